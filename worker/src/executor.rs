@@ -33,7 +33,7 @@ use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc, oneshot},
 };
-use transport::{Connection, blob};
+use transport::{Connection, blob, task};
 use wire::{
     audited::Audited,
     ballot::ReplicaId,
@@ -318,7 +318,7 @@ impl Executor {
             Engine::Cpu => self.watch(Arc::new(Mutex::new(Some(work))), computed, &control).await?,
             // Waiting for a GPU is no work for a computing thread.
             Engine::Gpu => {
-                drop(tokio::task::spawn_blocking(work));
+                drop(task::spawn_blocking(work));
                 computed.await.map_err(|_| panicked())??
             }
         };

@@ -5,7 +5,7 @@ use std::{convert::Infallible, io, time::Duration};
 
 use program::known::{KnownCoordinator, KnownCoordinators};
 use tracing::{debug, warn};
-use transport::{Connection, blob::fetch_head, lookout::Coordinators};
+use transport::{Connection, blob::fetch_head, lookout::Coordinators, task};
 
 use crate::config::WorkerConfig;
 
@@ -73,5 +73,5 @@ async fn with_known<T: Send + 'static>(
 ) -> Option<io::Result<T>> {
     let known = config.outlives.then(|| KnownCoordinators::in_folder(&config.state_dir))?;
     // A panic was printed when it happened.
-    tokio::task::spawn_blocking(move || work(known)).await.ok()
+    task::spawn_blocking(move || work(known)).await.ok()
 }

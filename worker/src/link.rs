@@ -14,6 +14,7 @@ use transport::{
     Backoff, CloseCode, ConnectError, Connection, ConnectionLost, FrameReader, FrameWriter, Lookout, Opening,
     Origin, Stream, blob, connect_from, lookout,
     lookout::{Coordinators, Leader},
+    task,
 };
 use wire::{
     ballot::ReplicaId,
@@ -390,7 +391,7 @@ async fn serve_blobs(connection: &Connection, store: &Arc<OutcomeStore>) -> Stri
             Err(lost) => return lost.to_string(),
         };
         let store = Arc::clone(store);
-        tokio::spawn(async move {
+        task::spawn(async move {
             let served = match stream.opening().await {
                 Ok(Opening::Blob(request)) => {
                     blob::serve(stream, request, &*store).await.map(|_| ()).map_err(|error| error.to_string())

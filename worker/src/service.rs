@@ -14,6 +14,7 @@ use transport::{
     Connection,
     claim::{self, InUse},
     identity::{self, IdentityError},
+    task::{self, BoxFuture},
 };
 use wire::{
     ballot::{Ballot, ReplicaId},
@@ -70,7 +71,11 @@ pub enum WorkerError {
 ///
 /// # Errors
 /// [`WorkerError`] when it cannot start, or is refused for good.
-pub async fn run(config: WorkerConfig, stop: CancellationToken) -> Result<(), WorkerError> {
+pub fn run(config: WorkerConfig, stop: CancellationToken) -> BoxFuture<'static, Result<(), WorkerError>> {
+    Box::pin(run_until_stopped(config, stop))
+}
+
+async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Result<(), WorkerError> {
     let key = identity::load_or_create(&config.state_dir)?;
     let _claimed = claim::claim(&config.state_dir)?;
     let store = Arc::new(OutcomeStore::open(&config.state_dir, config.outlives)?);
@@ -83,7 +88,7 @@ pub async fn run(config: WorkerConfig, stop: CancellationToken) -> Result<(), Wo
     info!(worker = %key.node_id(), name = %config.name, threads = config.threads, "starting");
     let (events, link_events) = mpsc::channel(PEER_QUEUE_MAX);
     let linked =
-        tokio::spawn(link::keep(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
+        task::spawn(link::keep(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
     let (corrected, corrections) = mpsc::channel(PEER_QUEUE_MAX);
     let (returned, returns) = mpsc::channel(1);
     let kept = tokio::spawn(Arc::clone(&config.gpus).keep(returned, stop.child_token()));
@@ -469,7 +474,7 @@ impl Service {
         warn!(task = %replica.task, %accepted, "outvoted: fetching the accepted outcome");
         let (connection, store) = (peer.connection.clone(), Arc::clone(&self.store));
         let (quorum, corrected) = (self.quorums.of(&replica), self.corrected.clone());
-        tokio::spawn(async move {
+        task::spawn(async move {
             match correction::obey(&connection, &store, replica, accepted, quorum).await {
                 Ok(()) => {
                     info!(task = %replica.task, "corrected");

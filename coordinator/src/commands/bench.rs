@@ -6,6 +6,7 @@ use std::{path::Path, process::ExitCode};
 use agreement::{Cluster, Point, Rate, Stages, Unexpected};
 use bytes::Bytes;
 use serde::Serialize;
+use transport::task;
 use wire::{
     identity::SecretKey,
     status::{JobProgress, WorkerStatus},
@@ -110,7 +111,7 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<Figures, CommandError
     let stages = match wire {
         Some(wire) => {
             let bundle = nearest(wire.ballots_per_bundle);
-            let taken_apart = tokio::task::spawn_blocking(move || stages(bundle, durability, &folder));
+            let taken_apart = task::spawn_blocking(move || stages(bundle, durability, &folder));
             taken_apart.await.ok().transpose()
         }
         None => Ok(None),

@@ -17,7 +17,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use tracing::{debug, info, warn};
-use transport::{Connection, FrameError, Opening, Stream, blob};
+use transport::{Connection, FrameError, Opening, Stream, blob, task};
 use wire::{
     codec,
     cosigned::Cosigned,
@@ -124,7 +124,7 @@ impl Circle {
         }
         while let Ok(stream) = connection.accept_stream().await {
             let (here, connection) = (Arc::clone(&self), connection.clone());
-            tokio::spawn(async move {
+            task::spawn(async move {
                 if let Err(error) = here.answer(stream, &connection).await {
                     debug!(%error, "a question of another coordinator was not answered");
                 }
@@ -237,7 +237,7 @@ impl Circle {
         // It serves nobody before it has gathered what the others have.
         let is_whole = self.duty.borrow().serves.is_some();
         let files = self.files.clone();
-        let names = tokio::task::spawn_blocking(move || files.names()).await;
+        let names = task::spawn_blocking(move || files.names()).await;
         let names = match names.map_err(io::Error::other).flatten() {
             Ok(names) => codec::encode(&names),
             Err(error) => {
@@ -334,7 +334,7 @@ async fn fetch_missing(
     theirs: &BTreeSet<BlobName>,
 ) -> io::Result<BTreeSet<BlobName>> {
     let here = files.clone();
-    let ours = tokio::task::spawn_blocking(move || here.names()).await.map_err(io::Error::other)??;
+    let ours = task::spawn_blocking(move || here.names()).await.map_err(io::Error::other)??;
     for file in theirs.difference(&ours) {
         if files.fetch(*file, connection).await? {
             info!("fetched a file that was missing here");
@@ -523,7 +523,7 @@ impl Colleagues for Circle {
                 return Err(format!("the coordinator at {address} is away; it can vote once it runs"));
             };
             // Once it votes, the others may go and leave it all that was ever told.
-            let ours = tokio::task::spawn_blocking(move || files.names()).await;
+            let ours = task::spawn_blocking(move || files.names()).await;
             let ours = ours.map_err(io::Error::other).flatten().map_err(|error| error.to_string())?;
             let is_close = timeout(CLOSE_TIMEOUT, group.until_close(member.number)).await;
             if !ours.is_subset(&theirs.names) || is_close.is_err() {

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use group::Group;
 use tokio::{task::JoinSet, time::timeout};
 use tracing::{debug, warn};
+use transport::task;
 use wire::{
     cosigned::{Cosignature, Cosigned},
     group::{GroupRequest, GroupResponse},
@@ -21,7 +22,7 @@ const PATIENCE: Duration = Duration::from_millis(500);
 /// The tree of a ledger when it had so many entries.
 pub(super) async fn root(ledger: &Reader, size: u64) -> Option<TreeRoot> {
     let ledger = ledger.clone();
-    tokio::task::spawn_blocking(move || ledger.root(size)).await.ok()?.ok()
+    task::spawn_blocking(move || ledger.root(size)).await.ok()?.ok()
 }
 
 /// The numbers of all that vote.

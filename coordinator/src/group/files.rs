@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use transport::{
     Connection,
     blob::{Blob, BlobError, BlobSource, PartialBlob},
+    task,
 };
 use wire::{
     digest::Digest,
@@ -57,7 +58,7 @@ impl SharedFiles {
             Err(error) => return Err(io::Error::other(error)),
         };
         let here = self.clone();
-        let kept = tokio::task::spawn_blocking(move || here.keep(file, bytes.into()));
+        let kept = task::spawn_blocking(move || here.keep(file, bytes.into()));
         kept.await.map_err(io::Error::other)?.map(|()| true)
     }
 
@@ -114,7 +115,7 @@ impl BlobSource for SharedFiles {
 impl SharedFiles {
     async fn expression_file(&self, digest: Digest) -> io::Result<Option<Blob>> {
         let files = self.ledger.files().clone();
-        let read = tokio::task::spawn_blocking(move || files.get(&digest)).await.map_err(io::Error::other)?;
+        let read = task::spawn_blocking(move || files.get(&digest)).await.map_err(io::Error::other)?;
         Ok(read.map_err(io::Error::other)?.map(Blob::Memory))
     }
 }

@@ -5,7 +5,7 @@ use std::{io, time::Duration};
 use bytes::Bytes;
 use tokio::time::sleep;
 use tracing::debug;
-use transport::{Connection, Opening, Stream};
+use transport::{Connection, Opening, Stream, task};
 use wire::{
     digest::Digest,
     group::{GroupRequest, GroupResponse},
@@ -29,7 +29,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// What this coordinator remembers.
 async fn memory(disk: &Disk) -> io::Result<Vec<u8>> {
     let reader = disk.reader().clone();
-    let memory = tokio::task::spawn_blocking(move || reader.memory()).await.map_err(io::Error::other)?;
+    let memory = task::spawn_blocking(move || reader.memory()).await.map_err(io::Error::other)?;
     Ok(memory.map_err(io::Error::other)?.unwrap_or_default())
 }
 

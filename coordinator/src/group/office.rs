@@ -10,7 +10,7 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{info, warn};
-use transport::{CertificateFiles, Listener};
+use transport::{CertificateFiles, Listener, task};
 use wire::{group::Standing, identity::SecretKey};
 
 use super::{
@@ -100,7 +100,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
             state::write_address(&office.state_dir, &office.address)
                 .map_err(ServeError::state(&office.state_dir))?;
             let life = office.live_alone(&rooms)?;
-            tasks.spawn(end(office.serve_alone(life, rooms), failure, stop.clone()));
+            tasks.spawn(task::boxed(end(office.serve_alone(life, rooms), failure, stop.clone())));
         }
         Some(mut membership) => {
             if membership.joins.is_none() && membership.address != office.address {
@@ -109,7 +109,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
                 membership.joins = Some(format!("{},{others}", office.address));
             }
             membership.address.clone_from(&office.address);
-            tasks.spawn(end(office.belong(membership, rooms), failure, stop.clone()));
+            tasks.spawn(task::boxed(end(office.belong(membership, rooms), failure, stop.clone())));
         }
     }
     let doors = Doors {
@@ -119,7 +119,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
         tasks: tasks.clone(),
         stop: stop.clone(),
     };
-    tasks.spawn(doors.open(listener));
+    tasks.spawn(task::boxed(doors.open(listener)));
     tasks.close();
     Ok(Server { address, tasks, failed })
 }
@@ -189,7 +189,7 @@ impl Office {
         rooms.duty.send_modify(|duty| duty.serves = None);
         let disk = rooms.disk.clone();
         // Whatever happens there, the journal has it, or the log of the group.
-        let _ = tokio::task::spawn_blocking(move || disk.close()).await;
+        let _ = task::spawn_blocking(move || disk.close()).await;
         ended
     }
 
@@ -207,7 +207,7 @@ impl Office {
         };
         let ledger = SharedLedger { disk, last: 0, target: target.clone(), state_dir };
         let opened = async {
-            let group = Group::open(setup, ledger).await?;
+            let group = Group::open(setup, Box::new(ledger)).await?;
             if membership.founds {
                 group.found().await?;
             }
@@ -222,7 +222,7 @@ impl Office {
         let joining = membership.joins.clone().map(|at| {
             let target = Target { address: at, ..target };
             let (disk, files) = (rooms.disk.clone(), rooms.circle.files());
-            tokio::spawn(joining::be_admitted(
+            task::spawn(joining::be_admitted(
                 target,
                 membership.clone(),
                 self.state_dir.clone(),

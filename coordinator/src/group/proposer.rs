@@ -10,6 +10,7 @@ use tokio::sync::{
     watch,
 };
 use tokio_util::task::TaskTracker;
+use transport::task;
 use wire::{codec, limits::INPUT_QUEUE_MAX};
 
 use super::shared_ledger::Change;
@@ -44,7 +45,7 @@ impl Proposer {
         let (queue, batches) = mpsc::channel(INPUT_QUEUE_MAX);
         let (told, progress) = watch::channel(Progress { batches: 0, head: disk.head(), failed: None });
         let reader = disk.reader().clone();
-        tasks.spawn(Clerk { group, disk, outline, told }.attend(batches));
+        tasks.spawn(task::boxed(Clerk { group, disk, outline, told }.attend(batches)));
         Ok(Self { queue, taken: 0, progress, reader })
     }
 }

@@ -14,6 +14,7 @@ use record::ledger::Entry;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use tracing::{debug, info};
+use transport::task::BoxFuture;
 use wire::{
     codec::{self, DecodeError},
     digest::Digest,
@@ -147,33 +148,44 @@ fn fit(disk: &Disk, change: &Bytes, tree: &mut TreeRoot) -> Result<Option<Batch>
 }
 
 impl group::State for SharedLedger {
-    async fn take(&mut self, changes: Vec<Bytes>) -> Result<Vec<bool>, group::Untaken> {
-        take(&self.disk, &mut self.last, changes).await.map_err(|untaken| match untaken {
-            Untaken::Newer(_) => group::Untaken::Newer(untaken.to_string()),
-            Untaken::Gap { .. } | Untaken::Other(_) => group::Untaken::Failed(untaken.to_string()),
+    fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, group::Untaken>> {
+        Box::pin(async move {
+            take(&self.disk, &mut self.last, changes).await.map_err(|untaken| match untaken {
+                Untaken::Newer(_) => group::Untaken::Newer(untaken.to_string()),
+                Untaken::Gap { .. } | Untaken::Other(_) => group::Untaken::Failed(untaken.to_string()),
+            })
         })
     }
 
-    async fn position(&mut self) -> Result<Vec<u8>, String> {
-        // What lies before it is forgotten, and comes no more.
-        let head = self.disk.settle().await.map_err(|error| error.to_string())?;
-        Ok(codec::encode(&head.head.tree))
+    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
+        Box::pin(async move {
+            // What lies before it is forgotten, and comes no more.
+            let head = self.disk.settle().await.map_err(|error| error.to_string())?;
+            Ok(codec::encode(&head.head.tree))
+        })
     }
 
-    async fn catch_up(&mut self, position: Vec<u8>, coordinators: Vec<String>) -> Result<(), String> {
-        let until: TreeRoot =
-            codec::decode("position", &position, position.len()).map_err(|error| error.to_string())?;
-        let here = self.disk.written(self.last).await.map_err(|error| error.to_string())?.head.tree;
-        let others: Vec<String> =
-            coordinators.into_iter().filter(|address| *address != self.target.address).collect();
-        info!(from = here.size, to = until.size, "fetching what is missing here of the ledger");
-        let copying = Copying::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
-        copying.reach(&self.target, &others, until.size).await.map_err(|error| error.to_string())?;
-        let root = self.disk.reader().root(until.size).map_err(|error| error.to_string())?;
-        if root == until {
-            Ok(())
-        } else {
-            Err("the ledger here is not a beginning of the group's".to_owned())
-        }
+    fn catch_up(
+        &mut self,
+        position: Vec<u8>,
+        coordinators: Vec<String>,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            let until: TreeRoot =
+                codec::decode("position", &position, position.len()).map_err(|error| error.to_string())?;
+            let here = self.disk.written(self.last).await.map_err(|error| error.to_string())?.head.tree;
+            let others: Vec<String> =
+                coordinators.into_iter().filter(|address| *address != self.target.address).collect();
+            info!(from = here.size, to = until.size, "fetching what is missing here of the ledger");
+            let copying =
+                Copying::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
+            copying.reach(&self.target, &others, until.size).await.map_err(|error| error.to_string())?;
+            let root = self.disk.reader().root(until.size).map_err(|error| error.to_string())?;
+            if root == until {
+                Ok(())
+            } else {
+                Err("the ledger here is not a beginning of the group's".to_owned())
+            }
+        })
     }
 }

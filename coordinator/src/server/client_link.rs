@@ -24,6 +24,7 @@ use tracing::debug;
 use transport::{
     Connection, FrameError, Opening, Stream, StreamError,
     blob::{self, ServeError},
+    task,
 };
 use wire::{
     codec,
@@ -99,7 +100,7 @@ pub(crate) async fn serve(connection: Connection, shared: &Shared) {
         };
         let shared = shared.clone();
         let connection = connection.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => answer(&mut stream, request, &connection, &shared).await,
                 Ok(Opening::Blob(request)) => {
@@ -255,7 +256,7 @@ async fn prove(
     position: Option<u64>,
 ) -> Result<Result<ProvenEntry, LedgerError>, Unanswered> {
     let ledger = shared.ledger.clone();
-    let proven = tokio::task::spawn_blocking(move || {
+    let proven = task::spawn_blocking(move || {
         let head = ledger.head()?;
         let size = head.head.tree.size;
         let position = position.unwrap_or_else(|| size.saturating_sub(1));
@@ -327,7 +328,7 @@ async fn submit(
     let planned = if file.is_none() && text.len() <= PLAN_AT_ONCE_BYTES_MAX {
         plan(text, file, by)
     } else {
-        let planned = tokio::task::spawn_blocking(move || plan(text, file, by)).await;
+        let planned = task::spawn_blocking(move || plan(text, file, by)).await;
         planned.map_err(|_| Unanswered::Stopping)?
     };
     let submission = match planned {
@@ -338,7 +339,7 @@ async fn submit(
         let files = shared.ledger.files().clone();
         // It may have 256 MiB, and stands in memory once.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));
-        let put = tokio::task::spawn_blocking(move || files.put(digest, bytes)).await;
+        let put = task::spawn_blocking(move || files.put(digest, bytes)).await;
         if let Err(error) = put.map_err(|_| Unanswered::Stopping)? {
             return Ok(Err(format!("the expression file cannot be kept: {error}")));
         }
@@ -459,7 +460,7 @@ async fn next_progress(progress: &mut watch::Receiver<JobProgress>) -> Result<()
 /// Copies the ledger to a nameless file, and sends it from there.
 pub(crate) async fn send_ledger(stream: &mut Stream, ledger: &Reader) -> Result<(), Unanswered> {
     let ledger = ledger.clone();
-    let copied = tokio::task::spawn_blocking(move || {
+    let copied = task::spawn_blocking(move || {
         let file = tempfile::tempfile()?;
         ledger.copy_to(file.try_clone()?).map_err(io::Error::other)?;
         let length_bytes = file.metadata()?.len();

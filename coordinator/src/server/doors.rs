@@ -11,7 +11,7 @@ use std::{
 use tokio::sync::watch;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{debug, warn};
-use transport::{CloseCode, Connection, Listener, Opening, Stream};
+use transport::{CloseCode, Connection, Listener, Opening, Stream, task};
 use wire::{
     group::Standing,
     message::{Hello, Introduction, Welcome},
@@ -63,10 +63,10 @@ impl Doors {
             };
             let Some(connection) = connection else { break };
             let here = Arc::clone(&doors);
-            doors.tasks.spawn(async move {
+            doors.tasks.spawn(task::boxed(async move {
                 let introduced = here.introduce(&connection);
                 unless_stopped(&connection, &here.stop, introduced).await;
-            });
+            }));
         }
         // Each connection's own task says farewell; waiting until QUIC has forgotten them all would take far longer.
         drop(listener);
@@ -101,7 +101,8 @@ impl Doors {
                 };
                 let meeting = Arc::clone(colleagues).meet(connection.clone(), stream, hello);
                 let (connection, stop) = (connection.clone(), self.stop.clone());
-                self.tasks.spawn(async move { unless_stopped(&connection, &stop, meeting).await });
+                self.tasks
+                    .spawn(task::boxed(async move { unless_stopped(&connection, &stop, meeting).await }));
             }
             Introduction::Reader => {
                 let serves = self.duty.borrow().serves.clone();
@@ -211,7 +212,7 @@ async fn let_in(
     if let Introduction::Worker(introduction) = hello.introduction {
         let link = WorkerLink { connection, stream, session, shared };
         if let Some(serving) = link.admit(introduction, operator).await {
-            tasks.spawn(serving);
+            tasks.spawn(task::boxed(serving));
         }
         return;
     }
@@ -223,7 +224,7 @@ async fn let_in(
             return;
         }
     }
-    tasks.spawn(async move {
+    tasks.spawn(task::boxed(async move {
         let serving = client_link::serve(connection.clone(), &shared);
         unless_stopped(&connection, &shared.stop, serving).await;
         if is_member {
@@ -232,7 +233,7 @@ async fn let_in(
         }
         // The conversation that began with the hello ends with the connection.
         drop(stream);
-    });
+    }));
 }
 
 /// Why somebody is not let in.

@@ -26,7 +26,7 @@ use record::verdict::Certificate;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, info, warn};
-use transport::{ListenError, Listener, blob::Blob, claim::InUse};
+use transport::{ListenError, Listener, blob::Blob, claim::InUse, task};
 use vote::Config;
 use wire::{digest::Digest, identity::SecretKey, limits::PROTOCOL_VERSION, names::JobId};
 
@@ -131,14 +131,14 @@ impl Shared {
     /// The certificate of a task of which only the ledger knows.
     async fn certificate(&self, job: JobId, index: u64) -> io::Result<Option<Certificate>> {
         let (ledger, proofs) = (self.ledger.clone(), Arc::clone(&self.proofs));
-        let found = tokio::task::spawn_blocking(move || proofs.of(job, index, &ledger)).await;
+        let found = task::spawn_blocking(move || proofs.of(job, index, &ledger)).await;
         found.map_err(io::Error::other)?.map_err(io::Error::other)
     }
 
     /// The file that a job was submitted with.
     pub(crate) async fn file(&self, digest: Digest) -> io::Result<Option<Blob>> {
         let files = self.ledger.files().clone();
-        let read = tokio::task::spawn_blocking(move || files.get(&digest)).await;
+        let read = task::spawn_blocking(move || files.get(&digest)).await;
         let file = read.map_err(io::Error::other)?.unwrap_or_else(|error| {
             warn!(%error, "the file of a job cannot be read");
             None
@@ -185,9 +185,9 @@ pub fn start(
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
     let (_, duty) = watch::channel(Duty { serves: Some(Arc::clone(&life.shared)), ..Duty::default() });
-    tasks.spawn(end(life.live(), failure, stop.clone()));
+    tasks.spawn(task::boxed(end(life.live(), failure, stop.clone())));
     let doors = Doors { duty, colleagues: None, reading: None, tasks: tasks.clone(), stop: stop.clone() };
-    tasks.spawn(doors.open(listener));
+    tasks.spawn(task::boxed(doors.open(listener)));
     tasks.close();
     Ok(Server { address, tasks, failed })
 }

@@ -20,7 +20,7 @@ use std::{
 use bytes::Bytes;
 use job::outcome::Outcome;
 use tracing::warn;
-use transport::blob::Blob;
+use transport::{blob::Blob, task};
 use wire::{
     digest::Digest,
     limits::{INLINE_OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
@@ -321,7 +321,7 @@ impl AcceptedOutcomes {
             Found::Memory(bytes) => Ok(Some(Blob::Memory(bytes))),
             Found::Row(jobs) => {
                 let (ledger, digest) = (self.ledger.clone(), *digest);
-                let read = tokio::task::spawn_blocking(move || row(&ledger, &jobs, &digest)).await;
+                let read = task::spawn_blocking(move || row(&ledger, &jobs, &digest)).await;
                 Ok(read.map_err(io::Error::other)?.map(Blob::Memory))
             }
             Found::File => Blob::from_file(&self.path(digest)).await,

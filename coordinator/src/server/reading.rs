@@ -11,6 +11,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 use tokio_util::sync::CancellationToken;
+use transport::task;
 use wire::{identity::SecretKey, message::Request};
 
 use super::{
@@ -69,10 +70,10 @@ impl Reading {
             Life::to_be_asked(home, self.behaviour, &self.colleagues, &self.stop.child_token(), &self.disk)
         })?;
         let shared = Arc::clone(&life.shared);
-        tokio::spawn(life.answer_questions());
+        task::spawn(life.answer_questions());
         *last = Some((Instant::now(), Arc::downgrade(&shared)));
         let kept = Arc::clone(&shared);
-        tokio::spawn(async move {
+        task::spawn(async move {
             sleep(KEPT).await;
             drop(kept);
         });

@@ -8,7 +8,7 @@ use tracing::{debug, warn};
 use transport::{
     CloseCode, Connection, FrameReader, FrameWriter, Opening, Stream,
     blob::{self, Blob, BlobSource},
-    identity,
+    identity, task,
 };
 use wire::{
     ballot::AuthenticBallot,
@@ -195,7 +195,7 @@ async fn serve_blobs(connection: &Connection, shared: &Arc<Shared>) -> End {
         };
         let source = ForWorkers(Arc::clone(shared));
         let worker = connection.peer();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let served = match stream.opening().await {
                 Ok(Opening::Blob(request)) => {
                     blob::serve(stream, request, &source).await.map(|_| ()).map_err(|error| error.to_string())

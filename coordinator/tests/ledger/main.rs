@@ -7,6 +7,7 @@ mod crash;
 mod damage;
 mod disk;
 mod figures;
+mod keeping;
 mod log;
 mod retired;
 mod store;

@@ -33,7 +33,6 @@ mod view;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    future::Future,
     path::PathBuf,
     sync::Arc,
 };
@@ -44,7 +43,10 @@ use openraft::{
     error::{CheckIsLeaderError, ClientWriteError, RaftError},
 };
 use serde::{Deserialize, Serialize};
-use transport::{Connection, ConnectionConfig};
+use transport::{
+    Connection, ConnectionConfig,
+    task::{self, BoxFuture},
+};
 use wire::identity::SecretKey;
 
 pub use decided::Heard;
@@ -105,23 +107,19 @@ pub trait State: Send + Sync + 'static {
     ///
     /// # Errors
     /// [`Untaken`] when it cannot go on.
-    fn take(&mut self, changes: Vec<Bytes>) -> impl Future<Output = Result<Vec<bool>, Untaken>> + Send;
+    fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, Untaken>>;
 
     /// How far it is; durable when it returns.
     ///
     /// # Errors
     /// When it cannot go on, in words for the operator: the member stops.
-    fn position(&mut self) -> impl Future<Output = Result<Vec<u8>, String>> + Send;
+    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>>;
 
     /// Fetches what it lacks up to a position from the members at these addresses, however long that takes; durable when it returns.
     ///
     /// # Errors
     /// As [`State::position`].
-    fn catch_up(
-        &mut self,
-        position: Vec<u8>,
-        members: Vec<String>,
-    ) -> impl Future<Output = Result<(), String>> + Send;
+    fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// Why a state does not take in a change, in words for the operator.
@@ -170,6 +168,8 @@ pub enum GroupError {
 }
 
 /// This member of a group.
+///
+/// Its methods return boxed futures, so openraft is compiled in this crate and not again in each caller.
 #[derive(Clone)]
 pub struct Group {
     raft: Raft<Types>,
@@ -185,88 +185,99 @@ impl Group {
     ///
     /// # Errors
     /// [`GroupError::Stopped`] when its folder cannot be used.
-    pub async fn open(setup: Setup, state: impl State) -> Result<Self, GroupError> {
-        let Setup { folder, member, address, key, connection, changes_kept } = setup;
-        let unsynced = Unsynced::of(member);
-        let storage = Storage::open(&folder, unsynced.clone()).map_err(|error| {
-            GroupError::Stopped(format!(
-                "its log in {} cannot be used: {error}; if it is damaged, {ANEW}",
-                folder.display()
-            ))
-        })?;
-        if storage.has_lost_changes() {
-            return Err(GroupError::Stopped(format!(
-                "the disk has lost changes in {} that others rely on; {ANEW}",
-                folder.display()
-            )));
-        }
-        let links = Links::new(key, connection);
-        let standstill = Standstill::default();
-        let machine = Machine::new(state, storage.clone(), standstill.clone()).await;
-        let machine = machine.map_err(GroupError::Stopped)?;
-        let network = Network::new(links.clone(), unsynced);
-        let raft = Raft::new(member, Arc::new(config(changes_kept)), network, storage.clone(), machine).await;
-        let raft = raft.map_err(|error| GroupError::Stopped(error.to_string()))?;
-        if raft.metrics().borrow().membership_config.voter_ids().eq([member]) {
-            // Nobody else could be elected: there is nobody to wait for.
-            let elected = raft.trigger().elect().await;
-            elected.map_err(|error| GroupError::Stopped(error.to_string()))?;
-        }
-        let goes = standstill.clone();
-        tokio::spawn(settle_draws(raft.clone(), move || goes.goes()));
-        let group = Self { raft, storage, links, standstill, member, address };
-        tokio::spawn(group.standstill.clone().watch(group.raft.clone(), group.views()));
-        Ok(group)
+    pub fn open(setup: Setup, state: Box<dyn State>) -> BoxFuture<'static, Result<Self, GroupError>> {
+        Box::pin(async move {
+            let Setup { folder, member, address, key, connection, changes_kept } = setup;
+            let unsynced = Unsynced::of(member);
+            let storage = Storage::open(&folder, unsynced.clone()).map_err(|error| {
+                GroupError::Stopped(format!(
+                    "its log in {} cannot be used: {error}; if it is damaged, {ANEW}",
+                    folder.display()
+                ))
+            })?;
+            if storage.has_lost_changes() {
+                return Err(GroupError::Stopped(format!(
+                    "the disk has lost changes in {} that others rely on; {ANEW}",
+                    folder.display()
+                )));
+            }
+            let links = Links::new(key, connection);
+            let standstill = Standstill::default();
+            let machine = Machine::new(state, storage.clone(), standstill.clone()).await;
+            let machine = machine.map_err(GroupError::Stopped)?;
+            let network = Network::new(links.clone(), unsynced);
+            let raft =
+                Raft::new(member, Arc::new(config(changes_kept)), network, storage.clone(), machine).await;
+            let raft = raft.map_err(|error| GroupError::Stopped(error.to_string()))?;
+            if raft.metrics().borrow().membership_config.voter_ids().eq([member]) {
+                // Nobody else could be elected: there is nobody to wait for.
+                let elected = raft.trigger().elect().await;
+                elected.map_err(|error| GroupError::Stopped(error.to_string()))?;
+            }
+            let goes = standstill.clone();
+            task::spawn(settle_draws(raft.clone(), move || goes.goes()));
+            let group = Self { raft, storage, links, standstill, member, address };
+            task::spawn(group.standstill.clone().watch(group.raft.clone(), group.views()));
+            Ok(group)
+        })
     }
 
     /// Makes this member the first of a new group. Does nothing where it belongs to one.
     ///
     /// # Errors
     /// [`GroupError::Stopped`].
-    pub async fn found(&self) -> Result<(), GroupError> {
-        let itself = BTreeMap::from([(self.member, Address(self.address.clone()))]);
-        match self.raft.initialize(itself).await {
-            // A crash may have come between this and what follows.
-            Ok(()) | Err(RaftError::APIError(_)) => {}
-            Err(RaftError::Fatal(error)) => return Err(GroupError::Stopped(error.to_string())),
-        }
-        // What the state held before stands in no change: with the first ones forgotten, whoever comes has to catch up with it.
-        let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
-        let mut metrics = self.raft.metrics();
-        if metrics.borrow().purged.is_some() {
-            return Ok(());
-        }
-        let is_led =
-            metrics.wait_for(|metrics| metrics.last_applied.is_some_and(|last| last.leader_id.term > 0));
-        is_led.await.map_err(|error| stopped(&error))?;
-        self.raft.trigger().snapshot().await.map_err(|error| stopped(&error))?;
-        let kept = metrics.wait_for(|metrics| metrics.snapshot.is_some()).await;
-        let kept = kept.map_err(|error| stopped(&error))?.snapshot.map_or(0, |kept| kept.index);
-        self.raft.trigger().purge_log(kept).await.map_err(|error| stopped(&error))?;
-        let is_forgotten = metrics.wait_for(|metrics| metrics.purged.is_some());
-        is_forgotten.await.map(drop).map_err(|error| stopped(&error))
+    pub fn found(&self) -> BoxFuture<'_, Result<(), GroupError>> {
+        Box::pin(async move {
+            let itself = BTreeMap::from([(self.member, Address(self.address.clone()))]);
+            match self.raft.initialize(itself).await {
+                // A crash may have come between this and what follows.
+                Ok(()) | Err(RaftError::APIError(_)) => {}
+                Err(RaftError::Fatal(error)) => return Err(GroupError::Stopped(error.to_string())),
+            }
+            // What the state held before stands in no change: with the first ones forgotten, whoever comes has to catch up with it.
+            let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
+            let mut metrics = self.raft.metrics();
+            if metrics.borrow().purged.is_some() {
+                return Ok(());
+            }
+            let is_led =
+                metrics.wait_for(|metrics| metrics.last_applied.is_some_and(|last| last.leader_id.term > 0));
+            is_led.await.map_err(|error| stopped(&error))?;
+            self.raft.trigger().snapshot().await.map_err(|error| stopped(&error))?;
+            let kept = metrics.wait_for(|metrics| metrics.snapshot.is_some()).await;
+            let kept = kept.map_err(|error| stopped(&error))?.snapshot.map_or(0, |kept| kept.index);
+            self.raft.trigger().purge_log(kept).await.map_err(|error| stopped(&error))?;
+            let is_forgotten = metrics.wait_for(|metrics| metrics.purged.is_some());
+            is_forgotten.await.map(drop).map_err(|error| stopped(&error))
+        })
     }
 
     /// Makes sure that this member leads now and has taken in everything that was decided before.
     ///
     /// # Errors
     /// [`GroupError`].
-    pub async fn lead(&self) -> Result<(), GroupError> {
-        match self.raft.ensure_linearizable().await {
-            Ok(_) => Ok(()),
-            Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => Err(GroupError::NotLeading),
-            Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => Err(GroupError::Unheard),
-            Err(RaftError::Fatal(error)) => Err(GroupError::Stopped(error.to_string())),
-        }
+    pub fn lead(&self) -> BoxFuture<'_, Result<(), GroupError>> {
+        Box::pin(async move {
+            match self.raft.ensure_linearizable().await {
+                Ok(_) => Ok(()),
+                Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
+                    Err(GroupError::NotLeading)
+                }
+                Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => Err(GroupError::Unheard),
+                Err(RaftError::Fatal(error)) => Err(GroupError::Stopped(error.to_string())),
+            }
+        })
     }
 
     /// Proposes a change; returns whether it fitted the state once it was decided.
     ///
     /// # Errors
     /// [`GroupError`]; the change may be decided all the same.
-    pub async fn propose(&self, change: Vec<u8>) -> Result<bool, GroupError> {
-        let written = self.raft.client_write(Change(change)).await;
-        written.map(|written| written.data.0).map_err(not_written)
+    pub fn propose(&self, change: Vec<u8>) -> BoxFuture<'_, Result<bool, GroupError>> {
+        Box::pin(async move {
+            let written = self.raft.client_write(Change(change)).await;
+            written.map(|written| written.data.0).map_err(not_written)
+        })
     }
 
     /// Takes a member in. If it is to vote, it does so once it has caught up; else it follows without a vote. A member that was reached
@@ -274,58 +285,72 @@ impl Group {
     ///
     /// # Errors
     /// [`GroupError`].
-    pub async fn admit(&self, member: u64, address: &str, votes: bool) -> Result<(), GroupError> {
-        let members = self.views().now().members;
-        let known = members.iter().find(|known| known.number == member);
-        if known.is_some_and(|known| known.address != address) {
-            // It is reached elsewhere now.
-            let moved = BTreeMap::from([(member, Address(address.to_owned()))]);
-            self.change(ChangeMembers::SetNodes(moved)).await?;
-        }
-        if known.is_none() {
-            self.raft.add_learner(member, Address(address.to_owned()), false).await.map_err(not_written)?;
-        }
-        if votes && !known.is_some_and(|known| known.votes) {
-            self.until_close(member).await?;
-            self.promote(member).await?;
-        }
-        let replaced = members.iter().filter(|known| known.address == address && known.number != member);
-        self.dismiss_all(replaced).await
+    pub fn admit<'a>(
+        &'a self,
+        member: u64,
+        address: &'a str,
+        votes: bool,
+    ) -> BoxFuture<'a, Result<(), GroupError>> {
+        Box::pin(async move {
+            let members = self.views().now().members;
+            let known = members.iter().find(|known| known.number == member);
+            if known.is_some_and(|known| known.address != address) {
+                // It is reached elsewhere now.
+                let moved = BTreeMap::from([(member, Address(address.to_owned()))]);
+                self.change(ChangeMembers::SetNodes(moved)).await?;
+            }
+            if known.is_none() {
+                self.raft
+                    .add_learner(member, Address(address.to_owned()), false)
+                    .await
+                    .map_err(not_written)?;
+            }
+            if votes && !known.is_some_and(|known| known.votes) {
+                self.until_close(member).await?;
+                self.promote(member).await?;
+            }
+            let replaced = members.iter().filter(|known| known.address == address && known.number != member);
+            self.dismiss_all(replaced).await
+        })
     }
 
     /// Gives a member a vote that is there and has caught up. To be awaited to its end: whoever has begun to vote is waited for.
     ///
     /// # Errors
     /// [`GroupError`].
-    pub async fn promote(&self, member: u64) -> Result<(), GroupError> {
-        self.change(ChangeMembers::AddVoterIds(BTreeSet::from([member]))).await
+    pub fn promote(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
+        Box::pin(async move { self.change(ChangeMembers::AddVoterIds(BTreeSet::from([member]))).await })
     }
 
     /// Waits until a member has nearly all changes: one that voted before that would hold up the others.
     ///
     /// # Errors
     /// [`GroupError::NotLeading`].
-    pub async fn until_close(&self, member: u64) -> Result<(), GroupError> {
-        let mut metrics = self.raft.metrics();
-        let is_settled = metrics.wait_for(|metrics| {
-            let Some(replication) = &metrics.replication else { return true };
-            let matched = replication.get(&member).copied().flatten();
-            matched.is_some_and(|matched| matched.index + CLOSE >= metrics.last_log_index.unwrap_or(0))
-        });
-        let is_led = is_settled.await.is_ok_and(|metrics| metrics.replication.is_some());
-        if is_led { Ok(()) } else { Err(GroupError::NotLeading) }
+    pub fn until_close(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
+        Box::pin(async move {
+            let mut metrics = self.raft.metrics();
+            let is_settled = metrics.wait_for(|metrics| {
+                let Some(replication) = &metrics.replication else { return true };
+                let matched = replication.get(&member).copied().flatten();
+                matched.is_some_and(|matched| matched.index + CLOSE >= metrics.last_log_index.unwrap_or(0))
+            });
+            let is_led = is_settled.await.is_ok_and(|metrics| metrics.replication.is_some());
+            if is_led { Ok(()) } else { Err(GroupError::NotLeading) }
+        })
     }
 
     /// Takes the member at an address out of the group; false where there is none.
     ///
     /// # Errors
     /// [`GroupError`].
-    pub async fn dismiss(&self, address: &str) -> Result<bool, GroupError> {
-        let members = self.views().now().members;
-        let dismissed: Vec<&Member> = members.iter().filter(|known| known.address == address).collect();
-        let is_there = !dismissed.is_empty();
-        self.dismiss_all(dismissed.into_iter()).await?;
-        Ok(is_there)
+    pub fn dismiss<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<bool, GroupError>> {
+        Box::pin(async move {
+            let members = self.views().now().members;
+            let dismissed: Vec<&Member> = members.iter().filter(|known| known.address == address).collect();
+            let is_there = !dismissed.is_empty();
+            self.dismiss_all(dismissed.into_iter()).await?;
+            Ok(is_there)
+        })
     }
 
     async fn dismiss_all(&self, members: impl Iterator<Item = &Member>) -> Result<(), GroupError> {
@@ -356,8 +381,8 @@ impl Group {
     ///
     /// # Errors
     /// When that was for somebody else, or this member has stopped.
-    pub async fn answer(&self, said: &[u8]) -> Result<Vec<u8>, GroupError> {
-        network::answer(&self.raft, &self.storage, self.member, said).await
+    pub fn answer<'a>(&'a self, said: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
+        Box::pin(async move { network::answer(&self.raft, &self.storage, self.member, said).await })
     }
 
     /// The connection to another member, while there is one.
@@ -379,11 +404,13 @@ impl Group {
     }
 
     /// Takes part no longer; what was decided is on the disk.
-    pub async fn close(&self) {
-        self.standstill.end("it stops".to_owned());
-        // It ends however it ends.
-        let _ = self.raft.shutdown().await;
-        self.links.close();
+    pub fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.standstill.end("it stops".to_owned());
+            // It ends however it ends.
+            let _ = self.raft.shutdown().await;
+            self.links.close();
+        })
     }
 }
 

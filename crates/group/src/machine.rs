@@ -18,8 +18,8 @@ use crate::{
 };
 
 /// The state of this member.
-pub(crate) struct Machine<S> {
-    state: S,
+pub(crate) struct Machine {
+    state: Box<dyn State>,
     storage: Storage,
     applied: Option<LogId<u64>>,
     membership: StoredMembership<u64, Address>,
@@ -45,9 +45,13 @@ fn addresses(membership: &StoredMembership<u64, Address>) -> Vec<String> {
     membership.nodes().map(|(_, address)| address.0.clone()).collect()
 }
 
-impl<S: State> Machine<S> {
+impl Machine {
     /// Goes on from what was kept. Where this member was catching up, it does that first, however long it takes.
-    pub(crate) async fn new(mut state: S, storage: Storage, standstill: Standstill) -> Result<Self, String> {
+    pub(crate) async fn new(
+        mut state: Box<dyn State>,
+        storage: Storage,
+        standstill: Standstill,
+    ) -> Result<Self, String> {
         let mut kept = storage.kept().map_err(|error| error.to_string())?;
         if let Some(due) = kept.due.take() {
             state.catch_up(due.position.0.clone(), addresses(&due.membership)).await?;
@@ -92,7 +96,7 @@ fn snapshot(kept: Kept) -> Snapshot<Types> {
     Snapshot { meta, snapshot: Box::new(position) }
 }
 
-impl<S: State> RaftStateMachine<Types> for Machine<S> {
+impl RaftStateMachine<Types> for Machine {
     type SnapshotBuilder = Keeper;
 
     async fn applied_state(

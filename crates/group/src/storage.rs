@@ -21,6 +21,7 @@ use openraft::{
 use raft_log::{Callback, Config, RaftLog, api::raft_log_writer::RaftLogWriter};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
+use transport::task;
 use wire::codec;
 
 use crate::{Address, Position, Syncing, Types, Unsynced, mark::Mark};
@@ -327,7 +328,7 @@ impl RaftLogStorage<Types> for Storage {
         // Until then a sync may be under way that is noted in the mark.
         self.write(|_| Ok(())).await.map_err(unwritten)?;
         let mark = Arc::clone(&self.mark);
-        let forgotten = tokio::task::spawn_blocking(move || mark.forget()).await;
+        let forgotten = task::spawn_blocking(move || mark.forget()).await;
         forgotten.map_err(io::Error::other).flatten().map_err(unwritten)?;
         let mut log = self.log();
         log.truncate(log_id.index).and_then(|_| log.flush(false, None)).map_err(unwritten)

@@ -25,6 +25,7 @@ pub mod lookout;
 mod organisation;
 mod restart;
 pub mod stream;
+pub mod task;
 mod tls;
 mod vouching;
 

@@ -1,4 +1,6 @@
 //! The one way bytes become values: MessagePack, bounded before it allocates, and nothing may trail.
+//!
+//! The generic functions are `#[inline(never)]`: rustc then reuses a dependency's copy for a type instead of compiling another.
 
 use std::io;
 
@@ -6,9 +8,16 @@ use rmp_serde::{
     Deserializer,
     decode::{Error, ReadRefReader},
 };
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{
+    Deserialize, Serialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
 
 use crate::limits::DECODE_DEPTH_MAX;
+
+/// The initial capacity of an encoding, which spares short values their first reallocations.
+const INITIAL_ROOM_BYTES: usize = 64;
+const ALWAYS_ENCODES: &str = "our own types always encode: no map with unknown length, no failing serializer";
 
 /// Reads values from bytes that stand in memory.
 type FromSlice<'b> = Deserializer<ReadRefReader<'b, [u8]>>;
@@ -52,23 +61,27 @@ pub enum DecodeError {
 
 /// The canonical bytes of a value: MessagePack with structs as arrays.
 #[must_use]
+#[inline(never)]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    rmp_serde::to_vec(value)
-        .expect("our own types always encode: no map with unknown length, no failing serializer")
+    encode_with_room(value, INITIAL_ROOM_BYTES)
 }
 
 /// The bytes of a message: MessagePack with structs as maps from the names of their fields. Whoever does not know a name passes
 /// over it, so a message may gain fields; whoever may miss one gives it a default.
 #[must_use]
+#[inline(never)]
 pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
-    rmp_serde::to_vec_named(value).expect("as in `encode`")
+    let mut bytes = Vec::with_capacity(INITIAL_ROOM_BYTES);
+    rmp_serde::encode::write_named(&mut bytes, value).expect(ALWAYS_ENCODES);
+    bytes
 }
 
 /// As [`encode`], with room at first for so many bytes: a long list is not moved again and again while it grows.
 #[must_use]
+#[inline(never)]
 pub fn encode_with_room<T: Serialize>(value: &T, room_bytes: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(room_bytes);
-    rmp_serde::encode::write(&mut bytes, value).expect("as in `encode`");
+    rmp_serde::encode::write(&mut bytes, value).expect(ALWAYS_ENCODES);
     bytes
 }
 
@@ -76,6 +89,7 @@ pub fn encode_with_room<T: Serialize>(value: &T, room_bytes: usize) -> Vec<u8> {
 ///
 /// # Errors
 /// [`DecodeError`] when the bytes are too many, not such a value, nested too deeply or followed by others.
+#[inline(never)]
 pub fn decode<T: DeserializeOwned>(
     what: &'static str,
     bytes: &[u8],
@@ -84,19 +98,25 @@ pub fn decode<T: DeserializeOwned>(
     if bytes.len() > limit_bytes {
         return Err(DecodeError::TooLong { what, actual_bytes: bytes.len(), limit_bytes });
     }
-    let malformed = |error: Error| DecodeError::Malformed { what, reason: error.to_string() };
-    // Texts and bytes are taken from where they stand. This reader does not tell how far it came.
     let mut reader = FromSlice::from_read_ref(bytes);
     reader.set_max_depth(DECODE_DEPTH_MAX);
-    let value = T::deserialize(&mut reader).map_err(malformed)?;
-    if is_at_end(&mut reader) {
-        return Ok(value);
-    }
-    // This one does.
+    let value = T::deserialize(&mut reader).map_err(|error| malformed(what, &error))?;
+    if is_at_end(&mut reader) { Ok(value) } else { Err(trailing(what, bytes)) }
+}
+
+fn malformed(what: &'static str, error: &Error) -> DecodeError {
+    DecodeError::Malformed { what, reason: error.to_string() }
+}
+
+/// Counts the bytes after the first value. [`FromSlice`] does not report its position, so a copying reader skips the value.
+/// Decoding it as its own type here would compile every decoder twice.
+fn trailing(what: &'static str, bytes: &[u8]) -> DecodeError {
     let mut reader = Deserializer::new(bytes);
     reader.set_max_depth(DECODE_DEPTH_MAX);
-    T::deserialize(&mut reader).map_err(malformed)?;
-    Err(DecodeError::Trailing { what, extra_bytes: reader.get_ref().len() })
+    match IgnoredAny::deserialize(&mut reader) {
+        Ok(IgnoredAny) => DecodeError::Trailing { what, extra_bytes: reader.get_ref().len() },
+        Err(error) => malformed(what, &error),
+    }
 }
 
 /// Whether no byte is left. If there is one, it is the marker of a value, which is read before anything else, and of what is
@@ -110,6 +130,7 @@ fn is_at_end(reader: &mut FromSlice<'_>) -> bool {
 ///
 /// # Errors
 /// As [`decode`], and [`DecodeError::NotCanonical`].
+#[inline(never)]
 pub fn decode_canonical<T: DeserializeOwned + Serialize>(
     what: &'static str,
     bytes: &[u8],

@@ -23,6 +23,7 @@ use job::{drill::MachineFault, outcome::Outcome, task::Task};
 use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
+use transport::task;
 use wire::{domain::Engine, message::EngineIntroduction};
 use worker::gpus::{Keeping, OnGpu};
 
@@ -198,7 +199,7 @@ impl Gpus {
                 }
                 let gpus = Arc::clone(&self);
                 // Drivers block, and so do known answers.
-                let is_back = tokio::task::spawn_blocking(move || gpus.open_again(place)).await;
+                let is_back = task::spawn_blocking(move || gpus.open_again(place)).await;
                 // A driver that panics has said so, and is not asked again.
                 if !is_back.unwrap_or_else(|_| self.give_up(place)) {
                     continue;

@@ -13,7 +13,7 @@ use program::{
 };
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use transport::{CertificateFiles, ConnectionConfig};
+use transport::{CertificateFiles, ConnectionConfig, task};
 use wire::token::{Role, Token, TokenError};
 use worker::{
     alone::{self, AloneError},
@@ -210,7 +210,7 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
     let result = runtime.block_on(async {
         let stop = CancellationToken::new();
         let on_signal = stop.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             interrupted().await;
             on_signal.cancel();
         });

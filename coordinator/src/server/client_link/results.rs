@@ -9,7 +9,7 @@ use tokio::{
     sync::watch,
     time::{sleep, timeout},
 };
-use transport::{Connection, Stream};
+use transport::{Connection, Stream, task};
 use wire::{
     message::Response,
     names::JobId,
@@ -80,7 +80,7 @@ pub(super) async fn write_early(
         let Some(known) = ask(shared, |reply| Asked::Running { job, reply }).await? else { continue };
         let draft = early.take().map(|(_, draft)| draft);
         let (shared, runtime) = (shared.clone(), Handle::current());
-        let written = tokio::task::spawn_blocking(move || {
+        let written = task::spawn_blocking(move || {
             let obtain = |sides, limit_bytes| runtime.block_on(answers::obtain(&shared, sides, limit_bytes));
             let draft = known.write_early(draft, &shared.ledger, &shared.outcomes, &obtain);
             draft.map(|draft| (known, draft))
@@ -102,10 +102,10 @@ pub(super) async fn certify_early(
     let mut draft = certificate::Draft::of(job);
     while waiting.goes_on().await? {
         let ledger = shared.ledger.clone();
-        let followed = tokio::task::spawn_blocking(move || draft.follow(&ledger).map(|_| draft));
+        let followed = task::spawn_blocking(move || draft.follow(&ledger).map(|_| draft));
         draft = followed.await.map_err(|_| Unanswered::Stopping)??;
         loop {
-            let given = tokio::task::spawn_blocking(move || draft.give().map(|piece| (piece, draft)));
+            let given = task::spawn_blocking(move || draft.give().map(|piece| (piece, draft)));
             let (piece, rest) = given.await.map_err(|_| Unanswered::Stopping)??;
             draft = rest;
             if piece.is_empty() {
@@ -128,7 +128,7 @@ pub(super) async fn send_certificate(
     let (ledger, admission) = (shared.ledger.clone(), Arc::clone(&shared.admission));
     let (outcomes, colleagues) = (Arc::clone(&shared.outcomes), shared.colleagues.clone());
     let runtime = Handle::current();
-    let written = tokio::task::spawn_blocking(move || {
+    let written = task::spawn_blocking(move || {
         let cosign = |tree| runtime.block_on(colleagues.as_ref()?.cosign(tree));
         let signers = Signers { coordinator: admission.key(), others: &cosign };
         draft.write_to_file(&ledger, signers, extent, |digest| outcomes.get(job, digest))
@@ -161,7 +161,7 @@ pub(super) async fn send(
         (Ok(past), Some(known)) => Ok(known.renewed(*past)),
         (Ok(past), None) => {
             let ledger = shared.ledger.clone();
-            let recalled = tokio::task::spawn_blocking(move || past.recall(&ledger));
+            let recalled = task::spawn_blocking(move || past.recall(&ledger));
             let recalled = recalled.await.map_err(|_| Unanswered::Stopping)?;
             recalled.map_err(|error| format!("job {job} has no result: {error}"))
         }
@@ -191,7 +191,7 @@ pub(super) async fn write(
         result.write(&ledger, &shared.outcomes, &|_, _| None)
     } else {
         let (writer, shared, runtime) = (Arc::clone(&result), shared.clone(), Handle::current());
-        let written = tokio::task::spawn_blocking(move || {
+        let written = task::spawn_blocking(move || {
             let obtain = |sides, limit_bytes| runtime.block_on(answers::obtain(&shared, sides, limit_bytes));
             match draft {
                 Some(draft) => writer.complete(draft, &ledger, &shared.outcomes, &obtain),

@@ -15,7 +15,7 @@ use record::{
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 use tracing::warn;
-use transport::{Connection, FrameError, Stream};
+use transport::{Connection, FrameError, Stream, task};
 use wire::{codec, digest::Digest, merkle::TreeRoot, message::Response, names::JobId};
 
 use super::{STALL, Unanswered};
@@ -57,7 +57,7 @@ pub(crate) async fn follow(
         awaited.entry(job).or_default().push_back(digest);
     }
     let here = ledger.clone();
-    let is_ours = tokio::task::spawn_blocking(move || is_beginning(&here, &copy)).await;
+    let is_ours = task::spawn_blocking(move || is_beginning(&here, &copy)).await;
     if !is_ours.map_err(|_| Unanswered::Stopping)?? {
         let reason = "this coordinator's ledger does not continue that copy of it: make a new one with `coordinator \
                       backup`, and let no coordinator run on it while this one does";
@@ -71,7 +71,7 @@ pub(crate) async fn follow(
     loop {
         progress.borrow_and_update();
         loop {
-            let read = tokio::task::spawn_blocking(move || (following.read(), following)).await;
+            let read = task::spawn_blocking(move || (following.read(), following)).await;
             let (stretch, still) = read.map_err(|_| Unanswered::Stopping)?;
             following = still;
             let stretch = stretch?;

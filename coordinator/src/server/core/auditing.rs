@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use job::plan::Plan;
 use tracing::{info, warn};
-use transport::{Connection, blob};
+use transport::{Connection, blob, task};
 use vote::Input;
 use wire::{
     digest::Digest,
@@ -48,7 +48,7 @@ impl Core {
             index,
             order,
         };
-        tokio::spawn(async move {
+        task::spawn(async move {
             let result = errand.run(is_here, witness).await;
             // The owner is gone only when the coordinator stops.
             let _ = sender.send(Event::Obtained(Obtained { job, index, order, result })).await;
@@ -127,6 +127,6 @@ async fn fetch_witness(
 ) -> Result<(), String> {
     let name = BlobName::Witness(outcome, prover);
     let witness = blob::fetch(connection, name, limit_bytes).await.map_err(|error| error.to_string())?;
-    let kept = tokio::task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
+    let kept = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
     kept.map_err(|error| error.to_string())?.map_err(|error| format!("it cannot be kept: {error}"))
 }

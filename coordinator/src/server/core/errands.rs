@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use driver::Order;
 use job::{outcome::Outcome, plan::Plan};
-use transport::{Connection, blob};
+use transport::{Connection, blob, task};
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, message::BlobName, names::JobId};
 
 use super::{Core, Event, report::PLACES_MAX};
@@ -18,7 +18,7 @@ impl Core {
         let connection = self.peers.get(&worker).map(|peer| peer.connection.clone());
         let outcomes = Arc::clone(&self.outcomes);
         let plan = Arc::clone(&work.plan);
-        tokio::spawn(async move {
+        task::spawn(async move {
             let result = match connection {
                 Some(connection) => fetch_and_keep(&connection, &outcomes, &plan, index, digest).await,
                 None => Err("it is not connected".to_owned()),
@@ -50,7 +50,7 @@ impl Core {
         // Whoever dissents when the job is over is told without that.
         let plan = record.work.as_ref().filter(|_| !known).map(|work| Arc::clone(&work.plan));
         let outcomes = Arc::clone(&self.outcomes);
-        tokio::spawn(async move {
+        task::spawn(async move {
             let place = if let Some(plan) = plan {
                 let other = match (inline, connection) {
                     (Some(bytes), _) => Some(bytes.into()),
@@ -64,7 +64,7 @@ impl Core {
                     let accepted = outcomes.get(replica.job, &accepted)?;
                     place_of_difference(&plan, index, &accepted, &other?)
                 };
-                tokio::task::spawn_blocking(find).await.ok().flatten()
+                task::spawn_blocking(find).await.ok().flatten()
             } else {
                 None
             };
@@ -86,7 +86,7 @@ pub(super) async fn fetch_and_keep(
         .await
         .map_err(|error| error.to_string())?;
     let keeper = Arc::clone(outcomes);
-    let kept = tokio::task::spawn_blocking(move || keeper.put(digest, bytes)).await;
+    let kept = task::spawn_blocking(move || keeper.put(digest, bytes)).await;
     kept.map_err(|error| error.to_string())?.map_err(|error| format!("it cannot be kept: {error}"))?;
     if outcomes.is_long(&digest) {
         outcomes.copied(BlobName::Outcome(digest)).await;

@@ -18,7 +18,7 @@
 //!
 //! What memory damages after a check is seen at the next result into which the number enters. Not covered are the finished string and
 //! words that never become long numbers. The residues take 3.5 % of the processor time of ten million decimals of pi.
-//! [`FaultDrill`](crate::control::FaultDrill) turns over a bit of any result, and `tests/faults.rs` does so in every phase.
+//! [`FaultDrill`](crate::control::FaultDrill) turns over a bit of any result, and `tests/compute/faults.rs` does so in every phase.
 
 use std::{cell::Cell, sync::Arc};
 

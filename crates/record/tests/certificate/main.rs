@@ -3,6 +3,7 @@
 mod audits;
 mod lies;
 mod retired;
+mod retired_records;
 mod story;
 mod vectors;
 mod verifier;

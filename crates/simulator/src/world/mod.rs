@@ -302,6 +302,7 @@ impl<D: Decider> World<D> {
     }
 
     /// Lets everything happen, and tells how it ended.
+    #[inline(never)] // Callers in other crates then reuse the copy in this one.
     pub fn run(mut self) -> (WorldReport, Option<Story>) {
         let end = self.run_to_rest();
         self.count_tallies();

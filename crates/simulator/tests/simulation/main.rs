@@ -2,5 +2,7 @@
 //! gives the same world.
 
 mod campaigns;
+mod disk;
 mod planted;
+mod statistics;
 mod worlds;

@@ -16,7 +16,7 @@ use openraft::{
     raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
 };
 
-use crate::{
+use super::{
     Types,
     disk::Disk,
     runtime::{Seeded, among, happens},

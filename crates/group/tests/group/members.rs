@@ -18,7 +18,7 @@ use tokio::{
     task::{AbortHandle, JoinSet},
     time::timeout,
 };
-use transport::{ConnectionConfig, Listener, ListenerConfig, Opening};
+use transport::{ConnectionConfig, Listener, ListenerConfig, Opening, task::BoxFuture};
 use wire::{
     group::{GroupRequest, GroupResponse},
     identity::SecretKey,
@@ -54,35 +54,39 @@ struct Numbers {
 }
 
 impl State for Numbers {
-    async fn take(&mut self, changes: Vec<Bytes>) -> Result<Vec<bool>, Untaken> {
-        let unread = self.taken.1.load(Ordering::Relaxed);
-        if unread > 0 && changes.iter().any(|change| **change == *unread.to_string().as_bytes()) {
-            return Err(Untaken::Newer("it is of a newer version".to_owned()));
-        }
-        let mut taken = self.taken.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let take = |change: Bytes| {
-            let fits = *change == *taken.len().to_string().as_bytes();
-            if fits {
-                taken.push(change);
+    fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, Untaken>> {
+        Box::pin(async move {
+            let unread = self.taken.1.load(Ordering::Relaxed);
+            if unread > 0 && changes.iter().any(|change| **change == *unread.to_string().as_bytes()) {
+                return Err(Untaken::Newer("it is of a newer version".to_owned()));
             }
-            fits
-        };
-        Ok(changes.into_iter().map(take).collect())
+            let mut taken = self.taken.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let take = |change: Bytes| {
+                let fits = *change == *taken.len().to_string().as_bytes();
+                if fits {
+                    taken.push(change);
+                }
+                fits
+            };
+            Ok(changes.into_iter().map(take).collect())
+        })
     }
 
-    async fn position(&mut self) -> Result<Vec<u8>, String> {
-        Ok(self.taken.all().len().to_string().into_bytes())
+    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
+        Box::pin(async move { Ok(self.taken.all().len().to_string().into_bytes()) })
     }
 
-    async fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> Result<(), String> {
-        assert!(!members.is_empty());
-        let length = String::from_utf8(position).ok().and_then(|length| length.parse().ok());
-        let length: usize = length.ok_or("no position")?;
-        let source = self.others.iter().map(Taken::all).max_by_key(Vec::len).unwrap_or_default();
-        let mut taken = self.taken.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let here = taken.len();
-        taken.extend(source.into_iter().take(length).skip(here));
-        Ok(())
+    fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            assert!(!members.is_empty());
+            let length = String::from_utf8(position).ok().and_then(|length| length.parse().ok());
+            let length: usize = length.ok_or("no position")?;
+            let source = self.others.iter().map(Taken::all).max_by_key(Vec::len).unwrap_or_default();
+            let mut taken = self.taken.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let here = taken.len();
+            taken.extend(source.into_iter().take(length).skip(here));
+            Ok(())
+        })
     }
 }
 
@@ -97,7 +101,7 @@ async fn open(folder: &Path, number: u64, address: &str, taken: &[Taken]) -> Res
         connection: ConnectionConfig::default(),
         changes_kept: KEPT,
     };
-    Group::open(setup, state).await
+    Group::open(setup, Box::new(state)).await
 }
 
 struct Member {

@@ -2,6 +2,7 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
+use ct_merkle::mem_backed_tree::MemoryBackedTree;
 use proptest::prelude::*;
 use wire::{
     digest::Digest,
@@ -41,6 +42,22 @@ fn stored(size: u64) -> (Nodes, Frontier) {
 
 fn built(size: u64) -> MerkleTree {
     MerkleTree::new((0..size).map(leaf))
+}
+
+#[test]
+fn roots_and_paths_equal_those_of_an_independent_implementation() {
+    let mut reference = MemoryBackedTree::<blake3::Hasher, Vec<u8>>::new();
+    for size in 1..=70_u8 {
+        reference.push(leaf(u64::from(size) - 1));
+        let tree = built(size.into());
+        assert_eq!(tree.root().root.0[..], reference.root().as_bytes()[..], "{size} leaves");
+        for position in 0..size {
+            let path = tree.path(position.into()).expect("a leaf of the tree");
+            let bytes: Vec<u8> = path.siblings.iter().flat_map(|sibling| sibling.0).collect();
+            assert_eq!(bytes, reference.prove_inclusion(position.into()).as_bytes(), "{position} of {size}");
+        }
+        assert_eq!(tree.path(size.into()), None);
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ use openraft::{
     storage::{LogFlushed, RaftLogStorage, RaftStateMachine},
 };
 
-use crate::{
+use super::{
     Change, Types,
     runtime::{Moment, Seeded, among},
 };

@@ -1,0 +1,18 @@
+//! Tests of constants, expressions, residues, audits and checkpoints against known values and plain references.
+
+mod audit_bounds;
+mod audit_faults;
+mod audit_samples;
+mod audits;
+mod checkpoints;
+mod constants;
+mod digit_extraction;
+mod expression_answers;
+mod expression_bounds;
+mod expression_integers;
+mod expression_range;
+mod expression_residues;
+mod faults;
+mod products;
+mod residues;
+mod series;

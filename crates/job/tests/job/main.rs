@@ -1,0 +1,11 @@
+//! Tests of job files, their error messages, and the plans and results that follow from them.
+
+mod hex_windows;
+mod job_files;
+mod job_menu;
+mod job_messages;
+mod job_properties;
+mod plan_results;
+mod plans;
+mod series_jobs;
+mod typed_jobs;
