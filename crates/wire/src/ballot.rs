@@ -101,7 +101,8 @@ impl Ballot {
     /// The digest that is signed.
     #[must_use]
     pub fn signing_digest(&self) -> Digest {
-        Digest::of(Domain::Ballot, &codec::encode(self))
+        const USUAL_BYTES_MAX: usize = 256;
+        Digest::of(Domain::Ballot, &codec::encode_with_room(self, USUAL_BYTES_MAX))
     }
 
     /// Signs with the worker's own key.

@@ -106,9 +106,9 @@ impl Digest {
     /// The digest of `bytes` in `domain`.
     #[must_use]
     pub fn of(domain: Domain, bytes: &[u8]) -> Self {
-        let mut hasher = Hasher::new(domain);
-        hasher.update(bytes);
-        hasher.finish()
+        // Wrapping the state in a `Hasher` would copy its 2 KB.
+        let mut hasher = blake3::Hasher::new_from_context_key(&CONTEXT_KEYS[domain as usize]);
+        Self(*hasher.update(bytes).finalize().as_bytes())
     }
 
     /// The first eight hexadecimal digits, for people.

@@ -2,14 +2,14 @@
 //!
 //! The leaf of some bytes is BLAKE3(0x00 ‖ bytes), a node is BLAKE3(0x01 ‖ left ‖ right), and a tree of n > 1 leaves has
 //! the largest power of two below n on its left. The same trees stand under a bundle of ballots, which is small and built
-//! at once, and under the ledger, which only grows and keeps its nodes on disk ([`NodeStore`]). The arithmetic is the
-//! crate `ct-merkle`'s; what arrives from elsewhere is checked here before it gets there.
+//! at once, and under the ledger, which only grows and keeps its nodes on disk ([`NodeStore`]). The crate `ct-merkle`
+//! verifies all paths, after this module has checked their bounds.
 
 use std::ops::Range;
 
 use ct_merkle::{
     ConsistencyProof, InclusionProof, RootHash, digest::Output, indices_for_consistency_proof,
-    indices_for_inclusion_proof, mem_backed_tree::MemoryBackedTree,
+    indices_for_inclusion_proof,
 };
 use serde::{Deserialize, Serialize};
 
@@ -125,37 +125,40 @@ fn check_sizes(old_size: u64, size: u64) -> Result<(), MerkleError> {
 }
 
 /// A tree that is built at once and held in memory.
-pub struct MerkleTree(MemoryBackedTree<Blake3, Vec<u8>>);
+pub struct MerkleTree {
+    /// The digests of the leaves, then each level above them. A last node without a sibling moves up unchanged.
+    levels: Vec<Vec<Digest>>,
+}
 
 impl MerkleTree {
-    /// The tree over these leaves.
+    /// The tree over these leaves. Each node is hashed once.
     #[must_use]
     pub fn new(leaves: impl IntoIterator<Item = Vec<u8>>) -> Self {
-        let mut tree = MemoryBackedTree::new();
-        for leaf in leaves {
-            tree.push(leaf);
+        let mut levels: Vec<Vec<Digest>> = vec![leaves.into_iter().map(|leaf| leaf_digest(&leaf)).collect()];
+        while let Some(level) = levels.last().filter(|level| level.len() > 1) {
+            let (pairs, unpaired) = level.as_chunks();
+            let parents = pairs.iter().map(|[left, right]| node_digest(left, right));
+            levels.push(parents.chain(unpaired.iter().copied()).collect());
         }
-        Self(tree)
+        Self { levels }
     }
 
     /// Its root.
     #[must_use]
     pub fn root(&self) -> TreeRoot {
-        if self.0.is_empty() {
-            return TreeRoot::empty();
-        }
-        TreeRoot { size: self.0.len(), root: Digest((*self.0.root().as_bytes()).into()) }
+        let root = self.levels.last().and_then(|top| top.first());
+        root.map_or_else(TreeRoot::empty, |&root| TreeRoot { size: self.levels[0].len() as u64, root })
     }
 
     /// The path of a leaf; none where there is no such leaf.
     #[must_use]
     pub fn path(&self, position: u64) -> Option<AuditPath> {
-        if position >= self.0.len() {
-            return None;
+        let leaf = usize::try_from(position).ok().filter(|leaf| *leaf < self.levels[0].len())?;
+        let mut siblings = Vec::with_capacity(self.levels.len() - 1);
+        for (height, level) in self.levels.iter().enumerate() {
+            siblings.extend(level.get((leaf >> height) ^ 1));
         }
-        let proof = self.0.prove_inclusion(usize::try_from(position).ok()?);
-        let (digests, _) = proof.as_bytes().as_chunks::<32>();
-        Some(AuditPath { position, siblings: digests.iter().copied().map(Digest).collect() })
+        Some(AuditPath { position, siblings })
     }
 }
 
@@ -186,11 +189,10 @@ pub fn leaf_digest(leaf: &[u8]) -> Digest {
 /// The digest of the node above two others.
 #[must_use]
 pub fn node_digest(left: &Digest, right: &Digest) -> Digest {
-    let mut hasher = Blake3::new();
-    hasher.update(&[1]);
-    hasher.update(&left.0);
-    hasher.update(&right.0);
-    Digest(*hasher.finalize().as_bytes())
+    let mut node = [1; 65];
+    node[1..33].copy_from_slice(&left.0);
+    node[33..].copy_from_slice(&right.0);
+    Digest(*blake3::hash(&node).as_bytes())
 }
 
 /// The right edge of a tree that grows: the roots of the full subtrees from the left, one for each bit of its size.

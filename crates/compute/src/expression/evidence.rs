@@ -197,10 +197,15 @@ pub(super) fn integer_bytes(value: i128, bytes: &mut Vec<u8>) {
     const ONE: [u8; 10] = [0, 1, 0, 0, 0, 0, 0, 0, 0, 1];
     let magnitude = value.unsigned_abs();
     let length = (u128::BITS - magnitude.leading_zeros()).div_ceil(8);
-    bytes.extend([b'X', u8::from(value < 0)]);
-    bytes.extend(u64::from(length).to_le_bytes());
-    bytes.extend(&magnitude.to_le_bytes()[..length as usize]);
-    bytes.extend(ONE);
+    // Copies of a fixed length compile to a few stores; the magnitude's leading zeros are cut off afterwards.
+    let mut numerator = [0; 26];
+    numerator[..2].copy_from_slice(&[b'X', u8::from(value < 0)]);
+    numerator[2..10].copy_from_slice(&u64::from(length).to_le_bytes());
+    numerator[10..].copy_from_slice(&magnitude.to_le_bytes());
+    let end = bytes.len() + 10 + length as usize;
+    bytes.extend_from_slice(&numerator);
+    bytes.truncate(end);
+    bytes.extend_from_slice(&ONE);
 }
 
 fn decimal_bytes(tag: char, decimal: &Decimal) -> Vec<u8> {

@@ -201,7 +201,11 @@ pub(super) fn binary(operator: BinaryOperator, left: i128, right: i128) -> Optio
     match operator {
         BinaryOperator::Add => left.checked_add(right),
         BinaryOperator::Subtract => left.checked_sub(right),
-        BinaryOperator::Multiply => left.checked_mul(right),
+        BinaryOperator::Multiply => match (i64::try_from(left), i64::try_from(right)) {
+            // One instruction, which cannot overflow.
+            (Ok(left), Ok(right)) => Some(i128::from(left) * i128::from(right)),
+            _ => left.checked_mul(right),
+        },
         BinaryOperator::Divide => {
             let (quotient, remainder) = divide_floor(left, right)?;
             (remainder == 0).then_some(quotient)

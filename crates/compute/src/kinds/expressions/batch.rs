@@ -73,7 +73,8 @@ fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
     let left: Vec<&str> =
         expressions.iter().zip(&first).filter(|(_, answer)| answer.is_none()).map(|(text, _)| text).collect();
     if left.is_empty() {
-        return Ok(first.into_iter().flatten().collect());
+        // Unlike `flatten`, this collects in place.
+        return Ok(first.into_iter().map_while(std::convert::identity).collect());
     }
     let late: Result<Vec<Answer>, Cancelled> =
         left.into_par_iter().map(|text| expression::answer_generally(text, rules, control)).collect();
