@@ -3,10 +3,14 @@
 # `make test` and `make demo` first run scripts/setup, which finds what the machine lacks (see there).
 
 CARGO ?= cargo
-RELEASE := $(or $(CARGO_TARGET_DIR),target)/release
-DEMO := $(or $(CARGO_TARGET_DIR),target)/demo
-PEERS := $(or $(CARGO_TARGET_DIR),target)/bench-peers
-DEBUG := $(or $(CARGO_TARGET_DIR),target)/debug
+TARGET := $(or $(CARGO_TARGET_DIR),target)
+RELEASE := $(TARGET)/release
+DEMO := $(TARGET)/demo
+PEERS := $(TARGET)/bench-peers
+PROGRAMS := --bin coordinator --bin worker --bin quorate-gateway --bin quorate-sandbox
+
+# Links this machine's GMP and MPFR if they are new enough. `SYSTEM_GMP=no` builds the bundled ones and links them statically.
+GMP = $(if $(filter no,$(SYSTEM_GMP)),,$$(scripts/system-gmp && echo --features quorate-coordinator/system-gmp))
 
 # A GPU test that finds no adapter fails; `QUORATE_GPU_TESTS=skip make test` lets it pass.
 export QUORATE_GPU_TESTS ?= require
@@ -15,52 +19,60 @@ export QUORATE_GPU_TESTS ?= require
 export CARGO_INCREMENTAL ?= 0
 
 .DEFAULT_GOAL := help
-# Most tests of whole clusters wait for them half of the time.
-TESTS_AT_ONCE := $(shell expr 2 \* "$$(getconf _NPROCESSORS_ONLN)")
 
 .PHONY: help demo page test test-long check build packages test-packages bench bench-peers clean format-check clippy doc deny python \
-	browser
+	browser test-programs
 
 help: ## list these commands
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 16
 
 demo: ## a million digits of pi, agreed on by an embedded cluster of three workers
 	@scripts/setup build
-	$(CARGO) build --profile demo --locked --package quorate-coordinator
+	$(CARGO) build --profile demo --locked --package quorate-coordinator $(GMP)
 	$(DEMO)/coordinator submit --embedded jobs/pi-digits.toml
 
 page: ## a cluster of three workers on this machine, and its page
 	@scripts/setup build
-	$(CARGO) build --profile demo --locked --bin coordinator --bin worker --bin quorate-gateway
+	$(CARGO) build --profile demo --locked --bin coordinator --bin worker --bin quorate-gateway $(GMP)
 	@scripts/page $(DEMO) $(DEMO)/page
 
 build: ## the programs, optimised: coordinator, worker, quorate-gateway and quorate-sandbox in target/release
 	@scripts/setup build
-	$(CARGO) build --release --locked --bin coordinator --bin worker --bin quorate-gateway --bin quorate-sandbox
+	$(CARGO) build --release --locked $(PROGRAMS) $(GMP)
+
+# A profile inherits the levels of single crates from `release`; this flag overrides them all.
+OPTIMISE_ALL := --config 'target."cfg(all())".rustflags = ["-Copt-level=3"]'
 
 # QUORATE_PROGRAMS=DIR takes the finished programs in that folder, and builds none.
-packages: $(if $(QUORATE_PROGRAMS),,build) ## a Debian package and a tarball of the programs, in target/packages
+packages: ## a Debian package and a tarball of the programs, in target/packages
 	@scripts/setup packages
-	packages/make $(or $(QUORATE_PROGRAMS),$(RELEASE))
+	$(if $(QUORATE_PROGRAMS),,$(CARGO) build --profile dist --locked $(PROGRAMS) $(OPTIMISE_ALL))
+	packages/make $(or $(QUORATE_PROGRAMS),$(TARGET)/dist)
 
 test-packages: packages ## install the Debian package in a bare Debian, compute a million digits there, and remove it (as root)
 	packages/test
 
-# The end-to-end tests start the real programs, which they find beside their own executable: one build makes both, with
-# the same features. Documentation examples run with the rest.
-test: ## what CI runs: check, then every test
-	@scripts/setup test
-	@$(MAKE) --no-print-directory check
-	$(CARGO) build --workspace --bins --tests --locked
-	RUST_TEST_THREADS=$(TESTS_AT_ONCE) $(CARGO) test --workspace --locked
-	@$(MAKE) --no-print-directory browser
+WITH_LINTS := RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/rustc-with-lints"
+RUN_TESTS := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
+	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src" \
+	python3 scripts/run_tests.py --python tests/browser clients/python/tests
 
-ON_A_CLUSTER = QUORATE_PROGRAMS=$(DEBUG) PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests/browser:clients/python/src python3 -m unittest
+# Examples in the documentation run beside the other tests.
+test: ## what CI runs: the checks, then every test
+	@scripts/setup test
+	@$(MAKE) --no-print-directory format-check deny python test-programs
+	$(WITH_LINTS) $(CARGO) test --quiet --workspace --doc --locked $(GMP) & examples=$$!; \
+		$(RUN_TESTS) --rust $(TARGET)/test-programs.json; tests=$$?; wait $$examples && exit $$tests
+
+# One build runs clippy and rustdoc, and makes the tests and the programs that the end-to-end tests start.
+test-programs:
+	@mkdir -p $(TARGET)
+	$(WITH_LINTS) $(CARGO) build --workspace --bins --tests --bench '*' --locked $(GMP) \
+		--message-format=json-render-diagnostics >$(TARGET)/test-programs.json
 
 # They start the programs that `make test` has built.
 browser: ## of these tests, those in Python: the page in headless Chromium, the dashboard, and the client
-	$(ON_A_CLUSTER) discover --start-directory tests/browser
-	$(ON_A_CLUSTER) discover --start-directory clients/python/tests
+	$(RUN_TESTS)
 
 # Those marked #[ignore = "long: …"], with a line for each as it begins and ends, and a summary.
 test-long: ## the tests that take minutes, with a summary: a thousand million digits skipped, and the like
@@ -74,20 +86,17 @@ format-check:
 	$(CARGO) fmt --all --check
 
 clippy:
-	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --locked $(GMP) -- -D warnings
 
 doc:
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --locked
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --locked $(GMP)
 
-# The client for Python, and the tests in Python: ruff on all of it, mypy on the sources.
+# ruff reads all Python except the peers of the benchmarks; mypy reads the sources among it.
 python:
-	@if ruff --version >/dev/null 2>&1 && mypy --version >/dev/null 2>&1; then \
-		ruff check --no-cache clients/python tests/browser && \
-		mypy --strict --cache-dir=/dev/null clients/python/src/quorate && \
-		MYPYPATH=tests/browser mypy --strict --cache-dir=/dev/null tests/browser/*.py; \
-	else \
-		echo "SKIPPED: lints of what is written in Python: ruff and mypy are not installed (pip install ruff mypy)."; \
-	fi
+	@scripts/setup lints
+	$(TARGET)/python-lints/bin/ruff check --no-cache --extend-exclude benches/peers,$(TARGET) .
+	$(TARGET)/python-lints/bin/mypy --strict --cache-dir=$(TARGET)/python-lints/cache --exclude-gitignore \
+		--exclude '(^|/)tests/|^benches/peers/' .
 
 deny:
 	@if ! $(CARGO) deny --version >/dev/null 2>&1; then \

@@ -25,7 +25,7 @@ const PAGES_PER_MIB: u64 = 16;
 /// Most tables of a program; compilers make one.
 const TABLES_MAX: u32 = 8;
 /// A program that takes longer to compile is given up.
-const COMPILING_MAX: Duration = Duration::from_mins(1);
+const COMPILING_MAX: Duration = Duration::from_mins(2);
 /// What compiling and the outputs may take beside the memory of a run.
 #[cfg(target_os = "linux")]
 const BESIDE_BYTES: u64 = 4 * 1024 * 1024 * 1024;

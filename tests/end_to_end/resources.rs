@@ -88,11 +88,11 @@ fn a_job_that_does_not_fit_is_refused_before_anything_is_computed() {
 fn a_worker_without_room_for_its_threads_says_so_in_one_sentence() {
     let cluster = Cluster::start();
     let token = cluster.token("ada", &[]);
-    let ended = run(limited(100_000, "worker")
-        .args(["--join", &token, "--threads", "8", "--state-dir"])
-        .arg(cluster.worker_dir("ada")));
-    let told = String::from_utf8_lossy(&ended.stderr);
-    assert_eq!(ended.status.code(), Some(6), "{told}");
+    // The stacks alone exceed the limit, whatever the size of the program.
+    let mut worker = limited(100_000, "worker");
+    worker.args(["--join", &token, "--threads", "64", "--state-dir"]).arg(cluster.worker_dir("ada"));
+    let (code, told) = Process::start(&mut worker).wait();
+    assert_eq!(code, Some(6), "{told}");
     assert!(told.lines().count() == 1 && told.contains("`ulimit -v`"), "{told}");
 }
 

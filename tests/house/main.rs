@@ -18,3 +18,4 @@ mod rust_source;
 mod setup;
 mod shaders;
 mod sleeping;
+mod test_scripts;

@@ -10,7 +10,7 @@ use std::process::{Command, Output};
 use crate::repository;
 
 /// What the script and the stubs need of any machine.
-const ALWAYS_THERE: &[&str] = &["sh", "sed", "mktemp", "rm", "dirname", "env", "cp", "true"];
+const ALWAYS_THERE: &[&str] = &["sh", "sed", "mktemp", "rm", "dirname", "env", "cp", "cmp", "true"];
 
 struct Machine {
     folder: tempfile::TempDir,
@@ -36,7 +36,16 @@ impl Machine {
         }
         machine.stub("cargo", "echo 'cargo 1.999.0 (0000000 2030-01-01)'");
         fs::write(machine.drivers().join("lvp_icd.x86_64.json"), "{}").unwrap();
+        fs::create_dir_all(machine.lints().join("bin")).unwrap();
+        symlink(machine.bin().join("true"), machine.lints().join("bin/mypy")).unwrap();
+        symlink(machine.bin().join("venv-python"), machine.lints().join("bin/python")).unwrap();
+        fs::copy(repository::root().join("scripts/python-lints.txt"), machine.lints().join("installed"))
+            .unwrap();
         machine
+    }
+
+    fn lints(&self) -> PathBuf {
+        self.folder.path().join("python-lints")
     }
 
     fn bin(&self) -> PathBuf {
@@ -91,6 +100,7 @@ impl Machine {
             .arg(purpose)
             .env_clear()
             .env("PATH", self.bin())
+            .env("CARGO_TARGET_DIR", self.folder.path())
             .env("TMPDIR", self.folder.path())
             .env("QUORATE_ICD_DIRS", self.drivers())
             .output()
@@ -243,20 +253,50 @@ fn a_python_that_is_too_old_or_has_no_venv_counts_as_missing() {
     machine.stub("python3", "exit 1");
     let answer = machine.setup("peers");
     assert!(
-        !answer.succeeded
-            && answer.remarks.contains("lacks Python 3.11 or newer with venv, and no package manager"),
+        !answer.succeeded && answer.remarks.contains("lacks Python 3.11 or newer with venv"),
         "{answer:?}"
     );
+    assert_eq!(answer.to_type, "dnf install -y python3");
 }
 
 #[test]
-fn python_without_venv_is_installed_for_tests() {
+fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
+    let machine = Machine::new(1000).has("venv-python", "exit 1");
+    fs::write(machine.lints().join("installed"), "ruff==0.1.0").unwrap();
+    assert!(machine.setup("build").succeeded, "a build needs neither");
+    let answer = machine.setup("test");
+    assert!(!answer.succeeded && answer.remarks.contains("could not be installed"), "{answer:?}");
+
+    let machine = machine.has("venv-python", "exit 0");
+    assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
+    assert_eq!(machine.log().matches("-m pip install").count(), 2, "one failure and one success");
+}
+
+#[test]
+fn ready_made_gmp_is_installed_only_where_it_is_new_enough_and_takes_no_question() {
+    let installed = "apt-get install -y --no-install-recommends libgmp-dev libmpfr-dev\n";
+    for (user, version, log) in [
+        (0, "2:6.3.0+dfsg-3", installed),
+        (0, "2:6.2.1+dfsg1-1.1", ""),
+        (0, "(none)", ""),
+        (1000, "2:6.3.0+dfsg-3", ""),
+    ] {
+        let machine = Machine::new(user).has("apt-get", "exit 0");
+        machine.stub("apt-cache", &format!("echo '  Candidate: {version}'"));
+        let answer = machine.setup("build");
+        assert!(answer.succeeded && answer.to_type.is_empty(), "{answer:?}");
+        assert_eq!(machine.log(), log, "user {user}, version {version}");
+    }
+}
+
+#[test]
+fn python_with_venv_is_installed_for_tests() {
     let machine = Machine::new(0).lacks("python3");
     let gives = machine.gives("python3");
     let machine = machine.has("apt-get", &gives);
     let answer = machine.setup("test");
     assert!(answer.succeeded, "{answer:?}");
-    assert_eq!(machine.log(), "apt-get install -y --no-install-recommends python3\n");
+    assert_eq!(machine.log(), "apt-get install -y --no-install-recommends python3 python3-venv\n");
     assert!(Machine::new(0).lacks("python3").setup("build").succeeded, "nothing else needs it");
 }
 
@@ -373,6 +413,8 @@ fn an_unknown_purpose_is_refused() {
     let answer = Machine::new(0).setup("everything");
     assert!(
         !answer.succeeded
-            && answer.remarks.contains("usage: scripts/setup build|test|peers|packages (got 'everything')")
+            && answer
+                .remarks
+                .contains("usage: scripts/setup build|lints|test|peers|packages (got 'everything')")
     );
 }

@@ -278,7 +278,7 @@ impl<'l, 'c> Ladder<'l, 'c> {
         decimals: u32,
         wanted: Wanted,
     ) -> Result<Option<Decimals>, Interrupted> {
-        debug_assert!(enclosure.width <= WIDTH_MAX);
+        assert!(enclosure.width <= WIDTH_MAX);
         let units = u64::from(enclosure.width);
         self.climb()?;
         let (whole, fraction) =

@@ -154,7 +154,7 @@ pub(super) fn in_blocks(digits: &[u8]) -> (&[u8], &[[u8; BLOCK_DIGITS]]) {
 /// The sums of limbs times powers, in units of 1, 2^52 and 2^104, of at most a block.
 #[target_feature(enable = "avx512f,avx512bw,avx512vbmi,avx512ifma")]
 fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u64; 3]; N] {
-    debug_assert!(words.len() <= BLOCK_WORDS, "there are no powers for more");
+    assert!(words.len() <= BLOCK_WORDS, "there are no powers for more");
     let bytes = words.as_ptr().cast::<u8>();
     let total = size_of_val(words);
     let mut sums = [[_mm512_setzero_si512(); 4]; N];

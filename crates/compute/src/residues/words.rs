@@ -51,7 +51,7 @@ pub(crate) struct WordReducer {
 impl WordReducer {
     /// For a modulus of at most [`RANDOM_PRIME_BITS`] bits.
     pub(crate) fn new(modulus: Modulus) -> Self {
-        debug_assert!(modulus.value() >> RANDOM_PRIME_BITS == 0, "sums of products outgrow their words");
+        assert!(modulus.value() >> RANDOM_PRIME_BITS == 0, "sums of products outgrow their words");
         let word = modulus.enter(modulus.one());
         let mut powers = [1; BLOCK_WORDS];
         for place in 1..BLOCK_WORDS {
@@ -108,7 +108,7 @@ impl WordReducer {
     /// [`BLOCK_WORDS`], unless there is nothing above them.
     fn continued<W: Word>(&self, above: u64, words: &[W]) -> u64 {
         let (blocks, top) = words.as_chunks::<BLOCK_WORDS>();
-        debug_assert!(above == 0 || top.is_empty(), "only the highest block may be a part of one");
+        assert!(above == 0 || top.is_empty(), "only the highest block may be a part of one");
         let mut form = if top.is_empty() { above } else { self.block_form(top) };
         for block in blocks.iter().rev() {
             form = self.modulus.add(self.modulus.product(form, self.block), self.block_form(block));

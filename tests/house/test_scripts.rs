@@ -1,0 +1,75 @@
+//! The scripts behind `make test` let no failed test and no warning pass.
+#![cfg(unix)]
+
+use std::{fs, path::Path, process::Command};
+
+use serde_json::json;
+
+use crate::repository;
+
+/// Whether the command succeeded, and what it printed.
+fn run(command: &mut Command) -> (bool, String) {
+    let output = command.output().expect("the script starts");
+    (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+}
+
+fn compile_with_lints(folder: &Path, source: &str, flags: &[&str]) -> (bool, String) {
+    fs::write(folder.join("sample.rs"), source).unwrap();
+    let mut wrapper = Command::new(repository::root().join("scripts/rustc-with-lints"));
+    run(wrapper.args(["rustc", "sample.rs", "--emit=link", "--out-dir", "."]).args(flags).current_dir(folder))
+}
+
+/// Runs a Rust test program and a Python module with these sources.
+fn run_tests(suite: &str, rust: &str, python: &str) -> (bool, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let (compiled, printed) = compile_with_lints(folder, rust, &["--test"]);
+    assert!(compiled, "{printed}");
+    let message = json!({
+        "executable": folder.join("sample"),
+        "manifest_path": folder.join("Cargo.toml"),
+        "profile": { "test": true },
+        "target": { "name": suite, "kind": ["test"] },
+    });
+    fs::write(folder.join("built.json"), message.to_string()).unwrap();
+    fs::write(folder.join("test_sample.py"), python).unwrap();
+    let runner = repository::root().join("scripts/run_tests.py");
+    run(Command::new("python3")
+        .arg(runner)
+        .args(["--rust", "built.json", "--python", "."])
+        .current_dir(folder))
+}
+
+#[test]
+fn a_warning_of_rustc_clippy_or_rustdoc_fails_the_build() {
+    let folder = tempfile::tempdir().unwrap();
+    for (kind, source, warning) in [
+        ("lib", "pub fn one() -> u8 { 1 }", None),
+        ("lib", "fn one() -> u8 { 1 }", Some("never used")),
+        ("lib", "pub fn one() -> u8 { return 1; }", Some("needless_return")),
+        ("lib", "/// See [`two`].\npub fn one() {}", Some("unresolved link")),
+        ("bin", "/// See [`two`].\nfn main() {}", Some("unresolved link")),
+    ] {
+        let (compiled, printed) = compile_with_lints(folder.path(), source, &["--crate-type", kind]);
+        assert_eq!(compiled, warning.is_none(), "{source}: {printed}");
+        assert!(printed.contains(warning.unwrap_or_default()), "{source}: {printed}");
+    }
+}
+
+#[test]
+fn the_runner_succeeds_only_if_it_finds_tests_and_all_of_them_pass() {
+    let good = "#[test] fn good() {} #[test] #[ignore] fn long() { panic!() }";
+    let bad = "#[test] fn good() {} #[test] fn good_at_first() { panic!(\"the reason\") }";
+    let python = |body| format!("import unittest\nclass T(unittest.TestCase):\n def test(self): {body}");
+    for (suite, rust, python, succeeds, expected) in [
+        ("sample", good, python("pass"), true, "2 passed, 0 failed"),
+        ("sample", bad, python("pass"), false, "2 passed, 1 failed"),
+        ("kernels", bad, python("pass"), false, "the reason"),
+        ("sample", good, python("self.fail()"), false, "1 passed, 1 failed"),
+        ("sample", good, "import no_such_module".to_owned(), false, "no_such_module"),
+        ("sample", "", String::new(), false, "no test was found"),
+    ] {
+        let (succeeded, printed) = run_tests(suite, rust, &python);
+        assert!(succeeded == succeeds && printed.contains(expected), "{expected}: {printed}");
+    }
+}
