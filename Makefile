@@ -61,8 +61,10 @@ RUN_TESTS := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" PYTHONPYCACHEPREFIX="
 test: ## what CI runs: the checks, then every test
 	@scripts/setup test
 	@$(MAKE) --no-print-directory format-check deny python test-programs
-	$(WITH_LINTS) $(CARGO) test --quiet --workspace --doc --locked $(GMP) & examples=$$!; \
-		$(RUN_TESTS) --rust $(TARGET)/test-programs.json; tests=$$?; wait $$examples && exit $$tests
+	@$(WITH_LINTS) $(CARGO) test --workspace --doc --locked $(GMP) >$(TARGET)/doc-tests.log 2>&1 & examples=$$!; \
+		$(RUN_TESTS) --rust $(TARGET)/test-programs.json; status=$$?; \
+		wait $$examples || { cat $(TARGET)/doc-tests.log; status=1; }; \
+		exit $$status
 
 # One build runs clippy and rustdoc, and makes the tests and the programs that the end-to-end tests start.
 test-programs:

@@ -21,10 +21,10 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from pathlib import Path
 
-# Test programs whose tests share an expensive fixture (compiled kernels, parsed sources), and so share a process.
-ONE_PROCESS = {"kernels", "house"}
+# Test programs whose tests share an expensive fixture (kernels, parsed sources, a verifier), and so share a process.
+ONE_PROCESS = {"kernels", "house", "certificate"}
 # Suites with long tests start first, in this order, so that none of them runs alone at the end.
-LONG_SUITES = ["kernels", "house", "simulation", "end_to_end", "group", "python", "ledger", "compute"]
+LONG_SUITES = ["kernels", "simulation", "end_to_end", "house", "certificate", "group", "python", "coordinator", "job"]
 # Cluster tests wait most of the time.
 PROCESSES_PER_CORE = 3
 # A process that runs longer is taken to hang, and killed.
@@ -70,7 +70,7 @@ def rust_batches(cargo_messages: Path) -> Iterator[Batch]:
         suite, folder = message["target"]["name"], Path(message["manifest_path"]).parent
         ignored = set(listed_tests(program, "--ignored"))
         tests = [test for test in listed_tests(program) if test not in ignored]
-        for names in [tests] if suite in ONE_PROCESS else [[test] for test in tests]:
+        for names in [tests] if tests and suite in ONE_PROCESS else [[test] for test in tests]:
             command = [program, "--test-threads=1", "--show-output", "--exact", *names]
             yield Batch(suite, names, command, folder)
 
@@ -133,7 +133,7 @@ def run_all(batches: list[Batch]) -> list[Result]:
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     pool = ThreadPoolExecutor(PROCESSES_PER_CORE * cores)
     rank = {suite: position for position, suite in enumerate(LONG_SUITES)}
-    ordered = sorted(batches, key=lambda batch: rank.get(batch.suite, len(rank)))
+    ordered = sorted(batches, key=lambda batch: (rank.get(batch.suite, len(rank)), batch.suite))
     results: list[Result] = []
     try:
         for ended in as_completed(pool.submit(run, batch) for batch in ordered):

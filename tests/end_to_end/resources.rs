@@ -51,6 +51,7 @@ fn a_task_that_is_too_large_for_one_worker_waits_for_a_larger_one_and_says_so() 
     assert!(status.contains(waits), "{status}");
     submitted.interrupt();
     assert_eq!(submitted.wait().0, Some(130));
+    assert!(cluster.ask(&["abandon", "large"]).status.success());
     // What fits is computed there all the same, and what does not by a larger one that joins later.
     let fits = cluster.submit(&cluster.job_file("fits", &pi("fits", 100_000)));
     let (code, printed) = fits.wait();
