@@ -234,7 +234,7 @@ impl Group {
                 Ok(()) | Err(RaftError::APIError(_)) => {}
                 Err(RaftError::Fatal(error)) => return Err(GroupError::Stopped(error.to_string())),
             }
-            // What the state held before stands in no change: with the first ones forgotten, whoever comes has to catch up with it.
+            // The initial state is in no log entry. Purging the first entries makes new members install a snapshot.
             let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
             let mut metrics = self.raft.metrics();
             if metrics.borrow().purged.is_some() {
