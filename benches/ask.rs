@@ -3,24 +3,19 @@
 //! A coordinator and three workers run as processes of their own on loopback; `coordinator ask` is run again and again
 //! as a process, and timed from its start to its end. What the client says of its own time, from the question to the
 //! result in its hands without start and handshake, is shown beside it.
-//! `--questions N` (default 200), `--json`.
+//! `--busy` asks while every worker computes 100,000,000 decimals of pi. `--questions N` (default 200), `--json`.
 
-use std::{
-    env,
-    error::Error,
-    path::{Path, PathBuf},
-    process::{Command, ExitCode},
-    time::Instant,
-};
+use std::{env, error::Error, process::ExitCode, time::Instant};
 
 use quorate_benches::{
-    program::{Background, build, command, run},
+    cluster::Cluster,
+    program::{build, run},
     timing::quantile,
 };
 use serde::Serialize;
 use serde_json::Value;
 
-const USAGE: &str = "usage: ask [--questions N] [--json]";
+const USAGE: &str = "usage: ask [--questions N] [--busy] [--json]";
 const QUESTION: &str = "2 * 2 * 2 * 2 == 16";
 /// What the house promises of the median, in milliseconds.
 const P50_MS_MAX: f64 = 5.0;
@@ -30,17 +25,19 @@ const WARM_UP: usize = 10;
 struct Arguments {
     questions: usize,
     json: bool,
+    busy: bool,
 }
 
 impl Arguments {
     fn parse(mut words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
-        let mut parsed = Self { questions: 200, json: false };
+        let mut parsed = Self { questions: 200, json: false, busy: false };
         while let Some(word) = words.next() {
             match word.as_str() {
                 "--questions" => {
                     let value = words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"))?;
                     parsed.questions = value.parse::<usize>()?.max(1);
                 }
+                "--busy" => parsed.busy = true,
                 "--json" => parsed.json = true,
                 // Cargo adds it to every benchmark.
                 "--bench" => {}
@@ -90,10 +87,21 @@ struct Report {
 fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     build()?;
     let folder = tempfile::tempdir()?;
-    let cluster = Cluster::start(folder.path())?;
+    let mut cluster = Cluster::start(folder.path())?;
+    for _ in 0..3 {
+        cluster.add_worker(&[])?;
+    }
+    if arguments.busy {
+        let job = folder.path().join("big.toml");
+        std::fs::write(
+            &job,
+            "name = \"big\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100_000_000\n",
+        )?;
+        run(cluster.client(&["submit", "--detach"])?.arg(job))?;
+    }
     let (mut process, mut inside) = (Vec::new(), Vec::new());
     for number in 0..WARM_UP + arguments.questions {
-        let mut ask = cluster.client("ask")?;
+        let mut ask = cluster.client(&["ask"])?;
         ask.arg(QUESTION).arg("--json");
         let start = Instant::now();
         // Exit code 0: the answer is `true`.
@@ -105,12 +113,16 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
             inside.extend(said["elapsed_ms"].as_f64());
         }
     }
+    if arguments.busy {
+        // This fails if the job was over before the last question.
+        run(&mut cluster.client(&["abandon", "big"])?)?;
+    }
     let report = Report {
         question: QUESTION,
         questions: arguments.questions,
         process: Times::of(process),
         inside: Times::of(inside),
-        promised_p50_ms: P50_MS_MAX,
+        promised_p50_ms: if arguments.busy { 1000.0 } else { P50_MS_MAX },
     };
     if arguments.json {
         println!("{}", serde_json::to_string_pretty(&report)?);
@@ -131,40 +143,4 @@ fn print(report: &Report) {
         println!("  {name:24} p50 {p50:>7}   p90 {p90:>7}   p99 {p99:>7}");
     }
     println!("  promised: p50 of the whole process under {:.0}", report.promised_p50_ms);
-}
-
-/// A coordinator and three workers; they end with it.
-struct Cluster {
-    address: String,
-    state_dir: PathBuf,
-    _programs: Vec<Background>,
-}
-
-impl Cluster {
-    fn start(folder: &Path) -> Result<Self, Box<dyn Error>> {
-        let state_dir = folder.join("coordinator");
-        let mut serve = command("coordinator")?;
-        serve.args(["serve", "--listen", "127.0.0.1:0", "--state-dir"]).arg(&state_dir);
-        let (coordinator, line) = Background::start(&mut serve, "listening on ")?;
-        let address = line.split_once("listening on ").and_then(|(_, rest)| rest.split_whitespace().next());
-        let address = address.ok_or("the coordinator does not say where it listens")?.to_owned();
-        let mut token = command("coordinator")?;
-        token.args(["token", "--operator", "bench", "--state-dir"]).arg(&state_dir);
-        let token = String::from_utf8(run(&mut token)?)?;
-        let mut programs = vec![coordinator];
-        for number in 1..=3 {
-            let mut worker = command("worker")?;
-            worker.args(["--threads", "1", "--name", &format!("bench-{number}"), "--log", "info"]);
-            worker.args(["--join", token.trim(), "--state-dir"]).arg(folder.join(format!("worker-{number}")));
-            programs.push(Background::start(&mut worker, "joined")?.0);
-        }
-        Ok(Self { address, state_dir, _programs: programs })
-    }
-
-    /// A command of `coordinator` that talks to the cluster.
-    fn client(&self, name: &str) -> Result<Command, Box<dyn Error>> {
-        let mut client = command("coordinator")?;
-        client.args([name, "--coordinator", &self.address, "--state-dir"]).arg(&self.state_dir);
-        Ok(client)
-    }
 }

@@ -50,7 +50,13 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: { app: quorate-coordinator }
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        # Otherwise every mount opens the secret key to the group.
+        fsGroupChangePolicy: OnRootMismatch
       containers:
         - name: coordinator
           image: registry.example.org/quorate:0.2.0
@@ -59,6 +65,7 @@ spec:
             - sh
             - -c
             - |
+              case $POD_IPS in *:*) export QUORATE_LISTEN='[::]:7676' ;; *) export QUORATE_LISTEN=0.0.0.0:7676 ;; esac
               token=/coordinators/token
               if [ -e ~/.local/state/quorate/coordinator/ledger.redb ] || { [ "$POD" = coordinator-0 ] && [ ! -e $token ]; }; then
                 exec coordinator serve
@@ -68,7 +75,8 @@ spec:
           env:
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: QUORATE_LISTEN, value: "0.0.0.0:7676" }
+            - name: POD_IPS
+              valueFrom: { fieldRef: { fieldPath: status.podIPs } }
             - { name: QUORATE_ADVERTISE, value: "$(POD).coordinators:7676" }
           ports:
             - { containerPort: 7676, protocol: UDP }
@@ -108,7 +116,13 @@ spec:
     metadata:
       labels: { app: quorate-worker }
     spec:
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        # Otherwise every mount opens the secret key to the group.
+        fsGroupChangePolicy: OnRootMismatch
       containers:
         - name: worker
           image: registry.example.org/quorate:0.2.0

@@ -3,6 +3,8 @@
 #SBATCH --job-name=quorate
 #SBATCH --ntasks-per-node=1
 #SBATCH --exclusive
+# All memory of each node, which --exclusive alone does not grant.
+#SBATCH --mem=0
 #SBATCH --time=12:00:00
 
 # Homes are often shared, and every worker needs a state of its own. A node that comes back goes on with the one it had.

@@ -77,7 +77,7 @@ struct Found {
 @group(0) @binding(1) var<storage, read_write> found: array<Found>;
 
 var<workgroup> sums: array<vec4<u32>, WORKGROUP>;
-// All ones minus the place, so that the zero that workgroup memory begins with means none.
+// All ones minus the place, so that zero means none.
 var<workgroup> false_from_top: atomic<u32>;
 var<workgroup> left_count: atomic<u32>;
 var<workgroup> left_places: array<u32, LISTED>;
@@ -364,6 +364,14 @@ fn from_words(a: vec4<u32>) -> Double {
 
 @compute @workgroup_size(WORKGROUP)
 fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) group: vec3<u32>) {
+    if local == 0u {
+        atomicStore(&false_from_top, 0u);
+        atomicStore(&left_count, 0u);
+    }
+    for (var place = local; place < LISTED; place += WORKGROUP) {
+        left_places[place] = 0u;
+    }
+    workgroupBarrier();
     // The host sees to it that the places of all invocations stay within 32 bits.
     let first = group.x * WORKGROUP * work.values_per_invocation + local;
     var sum = Double(word(0u, 0u), word(0u, 0u));

@@ -8,8 +8,9 @@ use std::{
 };
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use job::Priority;
 use program::{Address, Certificates, parse_address, parse_name};
-use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SUSPICION_THRESHOLD_MAX};
+use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
 
 use crate::room::Room;
 
@@ -33,7 +34,7 @@ pub enum Command {
     Watch(Watch),
     /// List the ready-made jobs, or print one
     Example(Example),
-    /// Say whether a job can be submitted; of one that brings a program, run the first task twice
+    /// Say whether a job can run, and estimate its memory and time; a job's program runs its first task twice
     Check(Check),
     /// Ask whether an expression is true: exit code 0 for true, 1 for false, 2 for anything else
     Ask(Ask),
@@ -47,14 +48,22 @@ pub enum Command {
     Members(Members),
     /// Take workers that are gone off the list of workers; one that comes back is listed again
     Remove(Remove),
-    /// Give a worker that is in quarantine leases again, before its pause is over
-    Readmit(Readmit),
+    /// Let a worker finish its tasks, and give it no new ones until `readmit`
+    Drain(OneWorker),
+    /// Give leases again to a worker that is drained or in quarantine
+    Readmit(OneWorker),
+    /// Set a client's share of the workers' time
+    Share(Share),
     /// Write the results of a job that is over
     Result(ResultOf),
     /// Check a job's certificate, without any network: exit code 0 where it holds, 1 where it does not
     Verify(Verify),
     /// Stop a job
-    Abandon(Abandon),
+    Abandon(OneJob),
+    /// Free the workers of a job until `resume`; decided tasks stay decided
+    Pause(OneJob),
+    /// Let a paused job go on
+    Resume(OneJob),
     /// Remove the value of a job that is over; its report and its certificate stay
     Forget(Forget),
     /// Print a token with which a worker (or, with --client, a client) joins
@@ -156,8 +165,11 @@ pub struct Serve {
 )]
 #[derive(Debug, Args)]
 pub struct Submit {
-    /// The job file, `-` for standard input, or the name of a ready-made job (`coordinator example` lists them)
+    /// The job file, a list of expressions, `-` for standard input, or the name of a ready-made job (`coordinator example` lists them)
     pub job: PathBuf,
+    /// The job's priority among your own jobs [default: that of the job file, or normal]
+    #[arg(long, value_name = "low|normal|high")]
+    pub priority: Option<Priority>,
     /// Where to write the results [default: results/NAME-OF-THE-JOB]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
@@ -221,7 +233,7 @@ pub struct Ask {
 /// `status`.
 #[derive(Debug, Args)]
 pub struct Status {
-    /// Also the questions of `ask`
+    /// Also the questions of `ask` that are over or just asked
     #[arg(long)]
     pub all: bool,
     /// Print JSON, which has them all
@@ -367,9 +379,23 @@ pub struct Verify {
     pub json: bool,
 }
 
-/// `abandon`.
+/// `share`.
 #[derive(Debug, Args)]
-pub struct Abandon {
+pub struct Share {
+    /// The operator as `clients` lists it, or the first digits of a client's key; `owner` for the coordinator's own key. All clients of an
+    /// operator have one share together
+    pub client: String,
+    /// The weight: a share of 3 gets three times as much as the default of 1
+    #[arg(value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARE_MAX)))]
+    pub weight: u32,
+    /// Which coordinator.
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+/// `abandon`, `pause` and `resume`.
+#[derive(Debug, Args)]
+pub struct OneJob {
     /// The job's name, its id, or the first digits of that
     pub job: String,
     /// Which coordinator.
@@ -427,9 +453,9 @@ pub struct Remove {
     pub reach: Reach,
 }
 
-/// `readmit`.
+/// `drain` and `readmit`.
 #[derive(Debug, Args)]
-pub struct Readmit {
+pub struct OneWorker {
     /// The worker's name, or the first digits of its key
     #[arg(value_name = "NAME|KEY")]
     pub worker: String,
@@ -571,6 +597,9 @@ pub struct BenchAgreement {
     /// How much is measured.
     #[command(flatten)]
     pub load: agreement::Load,
+    /// Retired: an ordinary vote is measured
+    #[arg(long)]
+    pub sealed: bool,
     /// Keep the ledger on the disk, in the system's folder for temporary files, instead of in memory
     #[arg(long, conflicts_with = "coordinator")]
     pub durable: bool,
@@ -614,6 +643,15 @@ pub struct Simulate {
     /// verdicts is that of counting heads
     #[arg(long, requires = "collude")]
     pub quarantine: bool,
+    /// Compare the cost and the error of the policies, with 1, 10 and 35 percent of colluding nodes, in a model without a network
+    #[arg(long, conflicts_with_all = ["faulty", "tolerate", "collude", "replicas", "everybody", "faults", "referendums", "rounds"])]
+    pub policies: bool,
+    /// How many tasks each policy decides
+    #[arg(long, value_name = "N", requires = "policies", default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000_000))]
+    pub tasks: u32,
+    /// Draw error against overhead into this SVG file
+    #[arg(long, value_name = "FILE", requires = "policies")]
+    pub plot: Option<PathBuf>,
     /// How many coordinators share the ledger; another one is elected now and then [default: 1 for rounds, drawn in a campaign]
     #[arg(long, value_name = "N")]
     pub coordinators: Option<u32>,

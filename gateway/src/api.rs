@@ -7,7 +7,7 @@ use std::{
 };
 
 use axum::{
-    Json, Router,
+    Extension, Json, Router,
     body::Bytes,
     extract::{DefaultBodyLimit, Path, Query, Request, State},
     http::{HeaderMap, StatusCode, header},
@@ -24,13 +24,11 @@ use coordinator::{
     nonce::nonce,
 };
 use data_encoding::{BASE64, HEXLOWER};
-use expression::typed;
-use futures_util::stream::{self, Stream};
+use futures_util::stream;
 use job::{Beside, Contents};
 use program::job_file::{CheckedJob, UnusableJob};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::sync::Semaphore;
 use tower::ServiceExt;
 use tower_http::services::ServeFile;
 use wire::{
@@ -44,9 +42,10 @@ use crate::{
     cluster::Cluster,
     counts::{Count, Counts},
     fault::Fault,
-    gate::{Gate, guard_key, guard_names},
+    gate::{Gate, User, guard_key, guard_names},
     metrics::{self, Rest},
     page,
+    questions::Questions,
     results::{FILES, Results},
     votes::{Vote, Votes},
 };
@@ -55,8 +54,6 @@ use crate::{
 const READY_WITHIN: Duration = Duration::from_secs(5);
 /// How often a job that somebody follows is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(300);
-/// How many questions wait for their answers at a time.
-pub(crate) const QUESTIONS: usize = 32;
 /// JSON writes some characters with six.
 const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 
@@ -67,7 +64,7 @@ pub(crate) struct Shared {
     pub(crate) results: Arc<Results>,
     pub(crate) counts: Arc<Counts>,
     pub(crate) votes: Arc<Votes>,
-    pub(crate) questions: Arc<Semaphore>,
+    pub(crate) questions: Arc<Questions>,
     pub(crate) gate: Gate,
 }
 
@@ -108,6 +105,8 @@ pub(crate) fn routes(shared: Shared) -> Router {
 
 /// Gives a browser the cookie for the key that it has shown.
 async fn session(State(shared): State<Shared>) -> Answer<impl IntoResponse> {
+    // It exists only if `coordinator open` sent the browser.
+    let _ = std::fs::remove_file(program::folders::sign_in_file());
     Ok(([(header::SET_COOKIE, shared.gate.cookie()?)], StatusCode::NO_CONTENT))
 }
 
@@ -168,7 +167,12 @@ enum Submitted {
     },
 }
 
-async fn submit(State(shared): State<Shared>, headers: HeaderMap, body: Bytes) -> Answer<Response> {
+async fn submit(
+    State(shared): State<Shared>,
+    Extension(user): Extension<User>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Answer<Response> {
     let wrong = |error: String| Fault::new(StatusCode::BAD_REQUEST, error);
     let is_json = headers
         .get(header::CONTENT_TYPE)
@@ -195,7 +199,7 @@ async fn submit(State(shared): State<Shared>, headers: HeaderMap, body: Bytes) -
     };
     let nonce = nonce().map_err(CommandError::Runtime)?;
     let file = checked.file.as_deref().map(|file| Bytes::copy_from_slice(file.as_bytes()));
-    let id = shared.cluster.client().await?.submit(&checked.text, file, nonce).await?;
+    let id = shared.cluster.client().await?.submit_for(user.0, &checked.text, file, nonce).await?;
     shared.cluster.has_changed();
     Ok((StatusCode::CREATED, Json(json!({ "job": id }))).into_response())
 }
@@ -232,13 +236,12 @@ async fn job(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<Js
 }
 
 /// A job's progress as it changes, until the job is over. However many follow, the coordinator is asked once a moment.
-async fn events(
-    State(shared): State<Shared>,
-    Path(job): Path<String>,
-) -> Answer<Sse<impl Stream<Item = Result<Event, axum::Error>>>> {
+async fn events(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<impl IntoResponse> {
     let status = shared.cluster.job(&job).await?;
     let followed = Followed { cluster: shared.cluster, status, is_told: false };
-    Ok(Sse::new(stream::unfold(followed, next_news)).keep_alive(KeepAlive::default()))
+    let events = Sse::new(stream::unfold(followed, next_news)).keep_alive(KeepAlive::default());
+    // Without this header nginx holds events back until its buffer is full.
+    Ok(([("x-accel-buffering", "no")], events))
 }
 
 /// A job that somebody follows.
@@ -307,7 +310,11 @@ struct Question {
     expression: String,
 }
 
-async fn ask(State(shared): State<Shared>, body: Bytes) -> Answer<Json<Value>> {
+async fn ask(
+    State(shared): State<Shared>,
+    Extension(user): Extension<User>,
+    body: Bytes,
+) -> Answer<Json<Value>> {
     let wrong = |error| {
         Fault::new(
             StatusCode::BAD_REQUEST,
@@ -315,16 +322,19 @@ async fn ask(State(shared): State<Shared>, body: Bytes) -> Answer<Json<Value>> {
         )
     };
     let Question { expression } = serde_json::from_slice(&body).map_err(wrong)?;
-    let expression = typed::plain(&expression);
-    question::check(&expression)?;
-    let Ok(_place) = shared.questions.try_acquire() else {
-        let error = format!("{QUESTIONS} questions wait for their answers already; try again later");
-        return Err(Fault::new(StatusCode::SERVICE_UNAVAILABLE, error));
+    let (expression, notes) = question::read(&expression)?;
+    let _place = shared.questions.admit(user)?;
+    let (client, began) = (shared.cluster.client_for_questions().await?, Instant::now());
+    let answered = match question::ask(&client, user.0, &expression, |_| {}).await {
+        // The connection may date from before a restart of the coordinator.
+        Err(_) if client.has_broken() => {
+            question::ask(&*shared.cluster.client_for_questions().await?, user.0, &expression, |_| {}).await?
+        }
+        answered => answered?,
     };
-    let (client, began) = (shared.cluster.client_of_its_own().await?, Instant::now());
-    let answered = question::ask(&client, &expression).await?;
-    client.close().await;
-    Ok(Json(answered.to_json(&expression, began.elapsed().as_secs_f64() * 1e3)))
+    let mut answer = answered.to_json(&expression, began.elapsed().as_secs_f64() * 1e3);
+    answer["notes"] = notes.into();
+    Ok(Json(answer))
 }
 
 /// An entry of the ledger by its position, or the `last` one, with the proof that it stands there.

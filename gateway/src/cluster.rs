@@ -33,6 +33,7 @@ pub(crate) struct Seen {
 pub(crate) struct Cluster {
     target: Target,
     client: Mutex<Option<Arc<Client>>>,
+    questions: Mutex<Option<Arc<Client>>>,
     last: RwLock<Last>,
     /// One looks at a time.
     looks: Mutex<()>,
@@ -54,12 +55,22 @@ struct Look {
 
 impl Cluster {
     pub(crate) fn new(target: Target) -> Self {
-        Self { target, client: Mutex::default(), last: RwLock::default(), looks: Mutex::default() }
+        Self {
+            target,
+            client: Mutex::default(),
+            questions: Mutex::default(),
+            last: RwLock::default(),
+            looks: Mutex::default(),
+        }
     }
 
     /// A connection that holds, or a new one.
     pub(crate) async fn client(&self) -> Result<Arc<Client>, CommandError> {
-        let mut held = self.client.lock().await;
+        self.connected(&self.client).await
+    }
+
+    async fn connected(&self, held: &Mutex<Option<Arc<Client>>>) -> Result<Arc<Client>, CommandError> {
+        let mut held = held.lock().await;
         if let Some(client) = held.as_ref().filter(|client| !client.has_broken()) {
             return Ok(Arc::clone(client));
         }
@@ -68,10 +79,9 @@ impl Cluster {
         Ok(client)
     }
 
-    /// A connection for a question, which lasts as long as the answer takes: over one that others need, a few that wait for workers
-    /// would stop everybody.
-    pub(crate) async fn client_of_its_own(&self) -> Result<Client, CommandError> {
-        Client::connect(&self.target).await
+    /// The connection for questions. They may wait long, and must not use up the streams of the other requests.
+    pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, CommandError> {
+        self.connected(&self.questions).await
     }
 
     /// How things stand now, or stood a moment ago.

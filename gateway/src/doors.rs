@@ -1,7 +1,13 @@
 //! Connections from browsers and scripts: each has a place of its own and may not dawdle. Where the organisation has certificates
 //! they are encrypted.
 
-use std::{convert::Infallible, io, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    io,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
 
 use axum::{
     Router,
@@ -23,6 +29,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 use tokio_rustls::TlsAcceptor;
+use tower::ServiceExt;
 use transport::CertificateFiles;
 
 use crate::fault::Fault;
@@ -46,6 +53,20 @@ pub(crate) fn open_wide() {
         if let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) {
             // Then there are fewer.
             let _ = setrlimit(Resource::RLIMIT_NOFILE, most, most);
+        }
+    }
+}
+
+/// Listens on `address`. If the port is taken it tries again for `patience`: the gateway of a coordinator that was just killed
+/// holds it for a moment.
+pub(crate) async fn listen(address: SocketAddr, patience: Duration) -> io::Result<TcpListener> {
+    let began = std::time::Instant::now();
+    loop {
+        match TcpListener::bind(address).await {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse && began.elapsed() < patience => {
+                sleep(PAUSE).await;
+            }
+            bound => return bound,
         }
     }
 }
@@ -94,6 +115,7 @@ pub(crate) async fn serve(
         let (doors, watcher) = (Arc::clone(&doors), graceful.watcher());
         tokio::spawn(async move { doors.admit(stream, watcher, place).await });
     }
+    drop(listener);
     graceful.shutdown().await;
 }
 
@@ -105,8 +127,9 @@ impl Doors {
         // A peer that vanished gives its place back.
         let _ = SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENCE));
         let is_served = place.is_served;
+        let Ok(peer) = stream.peer_addr() else { return };
         match &self.certificates {
-            None => self.speak(stream, watcher, is_served).await,
+            None => self.speak(stream, peer.ip(), watcher, is_served).await,
             Some(files) => {
                 // They may have been renewed.
                 let encrypted = async {
@@ -114,7 +137,7 @@ impl Doors {
                     TlsAcceptor::from(Arc::new(config)).accept(stream).await
                 };
                 if let Ok(Ok(stream)) = timeout(PATIENCE, encrypted).await {
-                    self.speak(stream, watcher, is_served).await;
+                    self.speak(stream, peer.ip(), watcher, is_served).await;
                 }
             }
         }
@@ -124,6 +147,7 @@ impl Doors {
     async fn speak(
         &self,
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        peer: IpAddr,
         watcher: Watcher,
         is_served: bool,
     ) {
@@ -131,7 +155,11 @@ impl Doors {
         http.timer(TokioTimer::new()).header_read_timeout(PATIENCE);
         // However it ends, nobody is there any more to be told.
         if is_served {
-            let service = TowerToHyperService::new(self.routes.clone());
+            let with_peer = move |mut request: Request<Incoming>| {
+                request.extensions_mut().insert(peer);
+                request
+            };
+            let service = TowerToHyperService::new(self.routes.clone().map_request(with_peer));
             let _ = watcher.watch(http.serve_connection(TokioIo::new(stream), service)).await;
         } else {
             let _ = watcher.watch(http.serve_connection(TokioIo::new(stream), service_fn(refuse))).await;

@@ -1,15 +1,15 @@
-//! Who is let in: whoever shows the key in a header, or the cookie that a browser got for it. Browsers show cookies to every server
-//! on a host, so that one is no key, and ends.
+//! Admits requests with the key in a header, or with a cookie that a browser got for it. Browsers send cookies to every server on a
+//! host, so a cookie does not hold the key, and it expires. It is signed instead of stored, so it outlives a restart.
 //!
 //! Any page that is open in a browser can send requests to this machine. So the key is asked for on loopback, too; a request must
 //! name a host that is an address, `localhost` or allowed, as one under a stranger's name may have been led here; and what changes
 //! anything must not come from another page.
 
 use std::{
+    hash::{DefaultHasher, Hash, Hasher},
     net::IpAddr,
     path::Path,
-    sync::{Arc, Mutex, PoisonError},
-    time::{Duration, Instant},
+    time::{Duration, UNIX_EPOCH},
 };
 
 use axum::{
@@ -24,48 +24,65 @@ use transport::identity;
 
 use crate::fault::Fault;
 
-const COOKIE: &str = "quorate";
+/// The header by which scripts on one machine tell themselves apart.
+const USER: &str = "quorate-user";
 /// What the key is derived for.
 const PURPOSE: &str = "quorate 2026-12 key of the gateway";
 
 /// How long a cookie is good for.
 const SESSION: Duration = Duration::from_hours(12);
-/// So many are good at a time: the newest.
-const SESSIONS_MAX: usize = 64;
+
+/// A browser or a script, as a hash of its cookie, its header `Quorate-User` or its address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct User(pub(crate) u64);
 
 /// The key, and the names under which the gateway may be reached.
 #[derive(Debug, Clone)]
 pub(crate) struct Gate {
     key: String,
     hosts: Vec<String>,
-    /// What cookies say, and since when.
-    sessions: Arc<Mutex<Vec<(String, Instant)>>>,
+    /// Differs between the gateways on one host: browsers ignore the port when they store a cookie.
+    cookie_name: String,
+    cookie_key: [u8; 32],
 }
 
 impl Gate {
     /// The gateway whose secret is in this folder, or a new one.
-    pub(crate) fn open(folder: &Path, hosts: Vec<String>) -> Result<Self, CommandError> {
+    pub(crate) fn open(folder: &Path, hosts: Vec<String>, port: u16) -> Result<Self, CommandError> {
         let secret = identity::load_or_create(folder)?;
         let key = blake3::derive_key(PURPOSE, &secret.seed());
-        Ok(Self { key: BASE32_NOPAD.encode(&key).to_lowercase(), hosts, sessions: Arc::default() })
+        let cookie_key = blake3::derive_key("quorate 2026-12 cookies of the gateway", &key);
+        let cookie_name = format!("quorate-{port}-{}", secret.node_id().short());
+        Ok(Self { key: BASE32_NOPAD.encode(&key).to_lowercase(), hosts, cookie_name, cookie_key })
     }
 
     pub(crate) fn key(&self) -> &str {
         &self.key
     }
 
-    fn is_session(&self, shown: &str) -> bool {
-        let sessions = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
-        sessions.iter().any(|(session, since)| since.elapsed() < SESSION && are_equal(session, shown))
+    fn signature(&self, session: &str) -> String {
+        blake3::keyed_hash(&self.cookie_key, session.as_bytes()).to_string()
     }
 
-    fn is_known(&self, headers: &HeaderMap) -> bool {
-        let text = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
-        let bearer = text(header::AUTHORIZATION).and_then(|text| text.strip_prefix("Bearer "));
-        let cookies = text(header::COOKIE).into_iter().flat_map(|text| text.split("; "));
-        let cookie = cookies.filter_map(|cookie| cookie.split_once('=')).find(|(name, _)| *name == COOKIE);
-        bearer.is_some_and(|shown| are_equal(&self.key, shown.trim()))
-            || cookie.is_some_and(|(_, shown)| self.is_session(shown))
+    /// Checks a cookie's value, which is `EXPIRY.NONCE.SIGNATURE`.
+    fn is_session(&self, shown: &str) -> bool {
+        let Some((session, signature)) = shown.rsplit_once('.') else { return false };
+        let expiry_s = session.split_once('.').and_then(|(expiry, _)| expiry.parse::<u64>().ok());
+        are_equal(&self.signature(session), signature) && expiry_s > Some(now_s())
+    }
+
+    /// Who sent a request; none without the key or a valid cookie.
+    fn user(&self, headers: &HeaderMap, peer: Option<&IpAddr>) -> Option<User> {
+        let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+        let cookies = text("cookie").into_iter().flat_map(|text| text.split("; "));
+        let cookie = cookies
+            .filter_map(|cookie| cookie.split_once('='))
+            .find(|(name, value)| *name == self.cookie_name && self.is_session(value));
+        let bearer = text("authorization").and_then(|text| text.strip_prefix("Bearer "));
+        let is_known = cookie.is_some() || bearer.is_some_and(|shown| are_equal(&self.key, shown.trim()));
+        let mut hasher = DefaultHasher::new();
+        (cookie, text(USER), peer).hash(&mut hasher);
+        is_known.then(|| User(hasher.finish()))
     }
 
     fn is_own_name(&self, host: &str) -> bool {
@@ -74,16 +91,18 @@ impl Gate {
         is_address || name == "localhost" || self.hosts.iter().any(|known| known.eq_ignore_ascii_case(name))
     }
 
-    /// A cookie for whoever has shown the key.
+    /// The `Set-Cookie` value for a new session.
     pub(crate) fn cookie(&self) -> Result<String, Fault> {
-        let session = HEXLOWER.encode(&nonce().map_err(CommandError::Runtime)?);
-        let mut sessions = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
-        if sessions.len() == SESSIONS_MAX {
-            sessions.remove(0);
-        }
-        sessions.push((session.clone(), Instant::now()));
-        Ok(format!("{COOKIE}={session}; Path=/; Max-Age={}; HttpOnly; SameSite=Strict", SESSION.as_secs()))
+        let (name, age_s) = (&self.cookie_name, SESSION.as_secs());
+        let session =
+            format!("{}.{}", now_s() + age_s, HEXLOWER.encode(&nonce().map_err(CommandError::Runtime)?));
+        let signature = self.signature(&session);
+        Ok(format!("{name}={session}.{signature}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Strict"))
     }
+}
+
+fn now_s() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
 }
 
 /// Compares what somebody must not find out by the time that it takes: hashes are compared in constant time.
@@ -125,8 +144,9 @@ pub(crate) async fn guard_names(State(gate): State<Gate>, request: Request, next
 }
 
 /// Asks for the key.
-pub(crate) async fn guard_key(State(gate): State<Gate>, request: Request, next: Next) -> Response {
-    if gate.is_known(request.headers()) {
+pub(crate) async fn guard_key(State(gate): State<Gate>, mut request: Request, next: Next) -> Response {
+    if let Some(user) = gate.user(request.headers(), request.extensions().get()) {
+        request.extensions_mut().insert(user);
         return next.run(request).await;
     }
     let error = "the key is missing or wrong: open the address that quorate-gateway printed, or send the header \
@@ -141,7 +161,7 @@ mod tests {
     #[test]
     fn only_addresses_and_allowed_names_are_its_own() {
         let hosts = vec!["cluster.example".to_owned()];
-        let gate = Gate { key: "k".to_owned(), hosts, sessions: Arc::default() };
+        let gate = Gate { key: "k".to_owned(), hosts, cookie_name: String::new(), cookie_key: [0; 32] };
         for host in
             ["127.0.0.1:7680", "[::1]:7680", "localhost:1", "localhost", "Cluster.example:80", "10.0.0.7"]
         {

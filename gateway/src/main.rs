@@ -16,6 +16,7 @@ mod gate;
 mod metrics;
 mod notices;
 mod page;
+mod questions;
 mod results;
 mod top;
 mod traces;
@@ -31,10 +32,7 @@ use coordinator::{
 };
 use futures_util::FutureExt;
 use program::{folders, interrupted};
-use tokio::{
-    net::TcpListener,
-    sync::{Semaphore, oneshot},
-};
+use tokio::sync::oneshot;
 use transport::CertificateFiles;
 
 use api::Shared;
@@ -85,6 +83,7 @@ enum What {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    folders::keep_temporary_files_on_disk();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let served =
         runtime.map_err(CommandError::Runtime).and_then(|runtime| runtime.block_on(serve(arguments)));
@@ -108,7 +107,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     }
     let cluster = Arc::new(Cluster::new(commands::target(&reach)?));
     doors::open_wide();
-    let listener = TcpListener::bind(listen).await;
+    let listener = doors::listen(listen, if attached { 5 * FAREWELL } else { FAREWELL }).await;
     let listener =
         listener.map_err(|error| CommandError::Input(format!("cannot listen on {listen}: {error}")))?;
     let address = listener.local_addr().map_err(CommandError::Runtime)?;
@@ -121,7 +120,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
         (Some(_), _) => ("https", address.to_string()),
         (None, _) => ("http", address.to_string()),
     };
-    let gate = Gate::open(&folder, host)?;
+    let gate = Gate::open(&folder, host, address.port())?;
     let page = format!("{scheme}://{shown}/#{}", gate.key());
     // `coordinator open` finds it there; the folder is its owner's alone.
     let path = folder.join(ADDRESS_FILE);
@@ -144,7 +143,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
         results: Results::new()?,
         counts,
         votes: Arc::default(),
-        questions: Arc::new(Semaphore::new(api::QUESTIONS)),
+        questions: Arc::default(),
         gate,
     });
     let ended = ended(attached).boxed().shared();

@@ -19,10 +19,12 @@ pub(crate) struct Rest {
 pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     let mut text = String::new();
     let mut metric = |name: &str, kind: &str, help: &str, values: Vec<(String, u64)>| {
-        // Writing to a string cannot fail.
-        let _ = writeln!(text, "# HELP quorate_{name} {help}\n# TYPE quorate_{name} {kind}");
-        for (labels, value) in values {
-            let _ = writeln!(text, "quorate_{name}{labels} {value}");
+        if kind == "counter" {
+            // Prometheus wants `_total` on counters. Dashboards may use the name without it.
+            write_metric(&mut text, &format!("{name}_total"), kind, help, &values);
+            write_metric(&mut text, name, "untyped", help, &values);
+        } else {
+            write_metric(&mut text, name, kind, help, &values);
         }
     };
     let Seen { jobs, workers, members } = seen;
@@ -117,6 +119,14 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     metric("member_behind", "gauge", "Changes that it lacks.", of_members(|member| member.behind));
     metric("member_term", "gauge", "The last election that it knows.", of_members(|member| member.term));
     text
+}
+
+fn write_metric(text: &mut String, name: &str, kind: &str, help: &str, values: &[(String, u64)]) {
+    // Writing to a string cannot fail.
+    let _ = writeln!(text, "# HELP quorate_{name} {help}\n# TYPE quorate_{name} {kind}");
+    for (labels, value) in values {
+        let _ = writeln!(text, "quorate_{name}{labels} {value}");
+    }
 }
 
 /// The value of a label: a name may have quotes in it.

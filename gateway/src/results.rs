@@ -44,7 +44,7 @@ struct Kept {
 impl Results {
     pub(crate) fn new() -> Result<Arc<Self>, CommandError> {
         let folder = tempfile::Builder::new().prefix("quorate-gateway-").tempdir().map_err(|source| {
-            CommandError::File { action: "make a folder in", path: std::env::temp_dir(), source }
+            CommandError::File { action: "make a folder in", path: tempfile::env::temp_dir(), source }
         })?;
         Ok(Arc::new(Self { folder, kept: Mutex::default() }))
     }

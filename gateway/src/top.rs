@@ -4,7 +4,7 @@ use std::{io, sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use coordinator::{
-    commands::query::{JOB_COLUMNS, job_cells},
+    commands::query::{JOB_COLUMNS, is_listed, job_cells},
     exit::CommandError,
 };
 use ratatui::{
@@ -98,7 +98,7 @@ fn draw(frame: &mut Frame<'_>, seen: Result<&Seen, &Fault>, selected: &mut Table
         Constraint::Length(1),
     ])
     .areas(frame.area());
-    frame.render_stateful_widget(jobs_table(jobs), above, selected);
+    frame.render_stateful_widget(jobs_table(jobs, above.width), above, selected);
     frame.render_widget(workers_table(workers), middle);
     if !members.is_empty() {
         frame.render_widget(members_table(members), below);
@@ -113,16 +113,38 @@ fn table<'t>(title: String, names: &[&'static str], widths: &[u16], rows: Vec<Ro
     Table::new(rows, widths).header(names).block(Block::bordered().title(title))
 }
 
-fn jobs_table(jobs: &[JobStatus]) -> Table<'_> {
-    let mut jobs: Vec<&JobStatus> = jobs.iter().filter(|job| job.name != "ask").collect();
+/// The columns of the job table that fit beside the names. The id goes first, then age, accepted tasks and disputes.
+fn fitting_columns(widths: &[u16], terminal_width: u16) -> Vec<usize> {
+    let mut shown: Vec<usize> = (0..widths.len()).filter(|column| widths[*column] > 0).collect();
+    for dropped in [0, 7, 5, 6, 4] {
+        if shown.iter().map(|column| widths[*column] + 1).sum::<u16>() >= terminal_width {
+            shown.retain(|column| *column != dropped);
+        }
+    }
+    shown
+}
+
+fn jobs_table(jobs: &[JobStatus], width: u16) -> Table<'_> {
+    let mut jobs: Vec<&JobStatus> = jobs.iter().filter(|job| is_listed(job)).collect();
+    let name_width = jobs.iter().filter_map(|job| u16::try_from(job.name.len()).ok()).fold(4, u16::max);
+    let outvoted_width = if jobs.iter().all(|job| job.outvoted.is_empty()) { 0 } else { 16 };
+    let widths = [12, name_width, 10, 4, 11, 15, 8, 11, outvoted_width];
+    let shown = fitting_columns(&widths, width);
     jobs.sort_by_key(|job| (job.progress.state.is_over(), job.age_ms));
     let running = jobs.iter().filter(|job| !job.progress.state.is_over()).count();
     let rows = jobs.iter().map(|job| {
-        let row = Row::new(job_cells(job));
+        let cells = job_cells(job);
+        let row = Row::new(
+            shown.iter().map(|column| cells.get(*column).cloned().unwrap_or_else(|| job.outvoted.join(", "))),
+        );
         if job.progress.disputes > 0 { row.style(Color::Yellow) } else { row }
     });
     let title = format!("jobs: {running} running, {} in all", jobs.len());
-    let table = table(title, &JOB_COLUMNS, &[13, 0, 11, 5, 12, 15, 9, 12], rows.collect());
+    let (names, widths): (Vec<_>, Vec<_>) = shown
+        .iter()
+        .map(|column| (*JOB_COLUMNS.get(*column).unwrap_or(&"outvoted"), widths[*column]))
+        .unzip();
+    let table = table(title, &names, &widths, rows.collect());
     table.row_highlight_style(Style::new().add_modifier(Modifier::REVERSED))
 }
 
@@ -132,7 +154,7 @@ fn workers_table(workers: &[WorkerStatus]) -> Table<'_> {
         let row = Row::new([
             worker.name.clone(),
             worker.operator.clone(),
-            worker.liveness.name().to_owned(),
+            worker.state().to_owned(),
             worker.leases.to_string(),
             worker.ballots.to_string(),
             worker.dissents.to_string(),
@@ -161,4 +183,29 @@ fn members_table(members: &[MemberStatus]) -> Table<'_> {
         &[32, 12, 0],
         rows.collect(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use ratatui::{Terminal, backend::TestBackend};
+    use wire::{names::JobId, status::JobProgress};
+
+    use super::*;
+
+    #[test]
+    fn eighty_columns_show_the_name_of_a_job_and_who_was_outvoted() {
+        let name = "a-conjecture-on-twin-primes".to_owned();
+        let job = JobStatus {
+            job: JobId([1; 16]),
+            name: name.clone(),
+            progress: JobProgress::starting(),
+            age_ms: 5,
+            outvoted: vec!["liar".to_owned()],
+        };
+        let seen = Seen { jobs: vec![job], workers: Vec::new(), members: Vec::new() };
+        let mut terminal = Terminal::new(TestBackend::new(80, 24)).expect("a terminal");
+        terminal.draw(|frame| draw(frame, Ok(&seen), &mut TableState::default())).expect("a frame");
+        let screen = terminal.backend().to_string();
+        assert!([&name, "running", "liar"].iter().all(|text| screen.contains(text)), "{screen}");
+    }
 }

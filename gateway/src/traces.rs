@@ -13,6 +13,7 @@ use opentelemetry::{
 use opentelemetry_otlp::SpanExporter;
 use opentelemetry_sdk::{
     Resource,
+    resource::EnvResourceDetector,
     trace::{SdkTracer, SdkTracerProvider},
 };
 use wire::status::{JobState, JobStatus};
@@ -42,8 +43,12 @@ impl Traces {
             CommandError::Input(format!("traces cannot be sent to the collector: {error}"))
         })?;
         let name = env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
-        let name = name.unwrap_or_else(|| "quorate".to_owned());
-        let resource = Resource::builder_empty().with_service_name(name).build();
+        // Later sources override earlier ones: `OTEL_RESOURCE_ATTRIBUTES`, then `OTEL_SERVICE_NAME`.
+        let resource = Resource::builder_empty()
+            .with_service_name("quorate")
+            .with_detector(Box::new(EnvResourceDetector::new()))
+            .with_attributes(name.map(|name| KeyValue::new("service.name", name)))
+            .build();
         let provider =
             SdkTracerProvider::builder().with_resource(resource).with_batch_exporter(exporter).build();
         let tracer = provider.tracer("quorate");

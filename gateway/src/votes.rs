@@ -1,7 +1,7 @@
 //! The last votes, as the ledger has them: of very many verdicts only the newest are looked at.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     time::{Duration, Instant},
 };
 
@@ -16,10 +16,14 @@ use wire::{ballot::CountedBallot, digest::Digest, names::JobId};
 
 use crate::cluster::Seen;
 
-/// So many entries are read at a time, the newest.
-const ENTRIES: u64 = 24;
-/// So many votes are kept.
+/// The ledger is read backwards until this many verdicts are found. After a dissent it is read further.
+const ENTRIES: usize = 24;
+/// The most entries that are read at a time.
+const ENTRIES_MAX: u64 = 512;
+/// This many votes are kept.
 const VOTES: usize = 60;
+/// Among them, this many dissents outlast newer votes that agree.
+const DISSENTS: usize = 20;
 /// For so long the same ones are shown: however many watch, the ledger is read once.
 const SEEN_FOR: Duration = Duration::from_millis(900);
 
@@ -47,9 +51,11 @@ pub(crate) struct Votes(Mutex<Read>);
 struct Read {
     at: Option<Instant>,
     next: u64,
+    /// The dissents of all workers at the last reading.
+    dissents: u64,
     votes: VecDeque<Vote>,
     /// What was accepted for the last tasks: a vote may come after the verdict.
-    accepted: BTreeMap<(JobId, u64), Digest>,
+    accepted: VecDeque<((JobId, u64), Digest)>,
 }
 
 impl Votes {
@@ -61,8 +67,25 @@ impl Votes {
             let end = last.path.position + 1;
             // Another ledger may be shorter.
             let next = if read.next > end { 0 } else { read.next };
-            for position in next.max(end.saturating_sub(ENTRIES))..end {
+            let dissents = seen.workers.iter().map(|worker| worker.dissents).sum();
+            let has_new_dissent = std::mem::replace(&mut read.dissents, dissents) < dissents;
+            // The list of workers may be older than the last reading, which may then have skipped the dissent.
+            let next = if has_new_dissent { 0 } else { next };
+            let mut entries = Vec::new();
+            for position in (next.max(end.saturating_sub(ENTRIES_MAX))..end).rev() {
                 let (entry, _) = client.ledger_entry(Some(position)).await?;
+                if matches!(entry.record, Record::Decided(_) | Record::Late(_)) {
+                    entries.push(entry);
+                }
+                let verdicts = entries.iter().filter(|entry| matches!(entry.record, Record::Decided(_)));
+                if !has_new_dissent && verdicts.count() >= ENTRIES {
+                    break;
+                }
+            }
+            if has_new_dissent && let Some(oldest) = entries.last() {
+                read.votes.retain(|vote| vote.at_ms < oldest.at_ms);
+            }
+            for entry in entries.into_iter().rev() {
                 read.take(entry.record, entry.at_ms, seen);
             }
             (read.next, read.at) = (end, Some(Instant::now()));
@@ -76,14 +99,13 @@ impl Read {
         match record {
             Record::Decided(Decided { job, index, verdict, ballots, .. }) => {
                 if let Verdict::Accepted(accepted) = verdict {
-                    self.accepted.insert((job, index), accepted);
+                    self.accepted.push_back(((job, index), accepted));
                 }
                 for counted in &ballots {
                     self.push(counted, at_ms, seen);
                 }
-                // As many as votes are kept of.
-                while self.accepted.len() > VOTES {
-                    self.accepted.pop_first();
+                if self.accepted.len() as u64 > ENTRIES_MAX {
+                    self.accepted.pop_front();
                 }
             }
             Record::Late(counted) => self.push(&counted, at_ms, seen),
@@ -96,7 +118,10 @@ impl Read {
         let (job, task) = (ballot.replica.job, ballot.replica.index);
         let known = seen.workers.iter().find(|worker| worker.worker == ballot.worker);
         if self.votes.len() == VOTES {
-            self.votes.pop_front();
+            let dissents = |vote: &Vote| vote.agrees == Some(false);
+            let keeps_dissents = self.votes.iter().filter(|vote| dissents(vote)).count() <= DISSENTS;
+            self.votes
+                .remove(self.votes.iter().position(|vote| !(keeps_dissents && dissents(vote))).unwrap_or(0));
         }
         self.votes.push_back(Vote {
             job,
@@ -105,7 +130,11 @@ impl Read {
             operator: ballot.domain.operator.clone(),
             engine: ballot.domain.engine.to_string(),
             formula: ballot.domain.formula.to_string(),
-            agrees: self.accepted.get(&(job, task)).map(|accepted| *accepted == ballot.digest),
+            agrees: self
+                .accepted
+                .iter()
+                .rfind(|(decided, _)| *decided == (job, task))
+                .map(|(_, accepted)| *accepted == ballot.digest),
             at_ms,
         });
     }

@@ -3,7 +3,7 @@
 //!
 //! It is a program of its own, so that only whoever allows such programs has a compiler, and a worker outlives whatever they do:
 //! it ends this one where nobody waits for a run any more.
-#![forbid(unsafe_code)]
+#![deny(unsafe_code)]
 
 mod canonical;
 mod sandbox;
@@ -12,6 +12,7 @@ mod world;
 use std::{
     io::{self, Read, Write},
     process::ExitCode,
+    sync::mpsc::{self, Receiver},
     thread,
 };
 
@@ -40,28 +41,36 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let serve = move || serve(instructions);
-    let served = thread::Builder::new().stack_size(STACK_BYTES).spawn(serve).map(thread::JoinHandle::join);
-    match served {
-        Ok(Ok(Ok(()))) => ExitCode::SUCCESS,
-        Ok(Ok(Err(error))) | Err(error) => {
-            eprintln!("error: {error}");
-            ExitCode::from(6)
+    let (orders, received) = mpsc::sync_channel(1);
+    let runner = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
+        // A panic was printed where it happened.
+        let served = std::panic::catch_unwind(|| serve(instructions, &received));
+        std::process::exit(served.map_or(101, exit_code).into())
+    });
+    // Standard input closes when the worker ends, however it ends. Returning from here then stops a program that still runs.
+    let read = runner.and_then(|_| {
+        while let Some(order) = next(&mut io::stdin().lock())? {
+            orders.send(order).map_err(io::Error::other)?;
         }
-        // The panic was printed where it happened.
-        Ok(Err(_)) => ExitCode::from(101),
-    }
+        Ok(())
+    });
+    // Keeps the runner waiting, so that only this thread ends the process.
+    std::mem::forget(orders);
+    ExitCode::from(exit_code(read))
 }
 
-/// Carries out orders until there are no more.
-fn serve(instructions: Instructions) -> io::Result<()> {
-    let (mut orders, mut answers) = (io::stdin().lock(), io::stdout().lock());
+fn exit_code(result: io::Result<()>) -> u8 {
+    let Err(error) = result else { return 0 };
+    eprintln!("error: {error}");
+    6
+}
+
+/// Carries out orders until the sandbox is spoilt.
+fn serve(instructions: Instructions, orders: &Receiver<Order>) -> io::Result<()> {
+    let mut answers = io::stdout().lock();
     let mut sandbox = Sandbox::new(instructions).map_err(io::Error::other)?;
-    while let Some(order) = next(&mut orders)? {
-        let answer = codec::encode(&match sandbox.carry_out(order) {
-            Ok(told) => Answer::Done(told),
-            Err(reason) => Answer::Failed(reason),
-        });
+    for order in orders {
+        let answer = codec::encode(&sandbox.carry_out(order).unwrap_or_else(Answer::Failed));
         let length = u32::try_from(answer.len()).map_err(io::Error::other)?;
         answers.write_all(&length.to_be_bytes())?;
         answers.write_all(&answer)?;

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use job::programs::{Bounds, Input, Order, Run, Stop, Told, Trap as Trapped};
+use job::programs::{self, Answer, Bounds, Input, Order, Run, Stop, Told, Trap as Trapped};
 use wasmtime::{Config, Engine, InstancePre, Linker, Module, PoolingAllocationConfig, Store, Trap};
 use wire::digest::Digest;
 
@@ -77,50 +77,69 @@ impl Sandbox {
     ///
     /// # Errors
     /// Why it cannot run here, in a sentence.
-    pub(crate) fn carry_out(&mut self, order: Order) -> Result<Vec<Told>, String> {
+    pub(crate) fn carry_out(&mut self, order: Order) -> Result<Answer, String> {
         let Order { digest, program, bounds, runs } = order;
         limit_memory(&bounds);
         if let Some(program) = program {
-            let compiled = self.compile(program)?;
+            let module = match program {
+                programs::Module::Source(source) => self.compile(source)?,
+                programs::Module::Compiled(code) => self.load(&code)?,
+            };
+            let compiled = self.link(&module)?;
             if self.compiled.len() >= KEPT_MAX {
                 self.compiled.clear();
             }
             self.compiled.insert(digest, compiled);
         }
         let program = self.compiled.get(&digest).ok_or("the sandbox does not have this program")?;
-        runs.into_iter().map(|input| run(&self.engine, program, &bounds, input)).collect()
+        if runs.is_empty() {
+            return program.module().serialize().map(Answer::Compiled).map_err(|error| error.to_string());
+        }
+        let runs = runs.into_iter().map(|input| run(&self.engine, program, &bounds, input));
+        runs.collect::<Result<_, _>>().map(Answer::Done)
     }
 
-    fn compile(&mut self, program: Vec<u8>) -> Result<InstancePre<World>, String> {
+    #[expect(unsafe_code, reason = "wasmtime cannot check machine code")]
+    fn load(&self, code: &[u8]) -> Result<Module, String> {
+        // SAFETY: the worker sends only the unchanged output of `Module::serialize`, from a sandbox that had run no program yet.
+        // It travels through pipes and the worker's memory. Wasmtime rejects the output of another version or configuration.
+        let module = unsafe { Module::deserialize(&self.engine, code) };
+        module.map_err(|error| format!("the compiled program cannot be loaded: {error:#}"))
+    }
+
+    fn compile(&mut self, program: Vec<u8>) -> Result<Module, String> {
         let (done, compiled) = mpsc::sync_channel(1);
         let engine = self.engine.clone();
         thread::spawn(move || {
             // Nobody listens any more where it took too long.
             let _ = done.send(compile(&engine, &program));
         });
-        let module = match compiled.recv_timeout(COMPILING_MAX) {
-            Ok(module) => module.map_err(|error| format!("the program cannot be compiled: {error:#}"))?,
+        match compiled.recv_timeout(COMPILING_MAX) {
+            Ok(module) => module.map_err(|error| format!("the program cannot be compiled: {error:#}")),
             Err(RecvTimeoutError::Timeout) => {
                 self.is_spoilt = true;
-                return Err(format!("the program was not compiled within {} s", COMPILING_MAX.as_secs()));
+                Err(format!("the program was not compiled within {} s", COMPILING_MAX.as_secs()))
             }
             Err(RecvTimeoutError::Disconnected) => {
-                return Err("the compiler failed; please report this program".to_owned());
+                Err("the compiler failed; please report this program".to_owned())
             }
-        };
+        }
+    }
+
+    fn link(&mut self, module: &Module) -> Result<InstancePre<World>, String> {
         if module.get_export("_start").is_none() {
             return Err("the program has no function `_start`; build it as a command for wasm32-wasip1, not as a library"
                 .to_owned());
         }
-        let missing = world::missing(&module);
+        let missing = world::missing(module);
         if !missing.is_empty() {
             return Err(format!(
                 "the program needs what no machine here has: {}; build it for wasm32-wasip1",
                 missing.join(", ")
             ));
         }
-        world::complete(&mut self.linker, &module);
-        self.linker.instantiate_pre(&module).map_err(|error| format!("the program cannot be used: {error:#}"))
+        world::complete(&mut self.linker, module);
+        self.linker.instantiate_pre(module).map_err(|error| format!("the program cannot be used: {error:#}"))
     }
 }
 

@@ -313,8 +313,9 @@ fn fd_write(mut program: Program<'_>, file: i32, list: i32, count: i32, written:
         let (bytes, world) = memory.data_and_store_mut(&mut program);
         let Some(text) = bytes.get(start..start + length) else { return Ok(FAULT) };
         if file == 2 {
-            let room = ERRORS_BYTES_MAX - world.errors.len();
-            world.errors.extend_from_slice(&text[..length.min(room)]);
+            world.errors.extend_from_slice(&text[length.saturating_sub(ERRORS_BYTES_MAX)..]);
+            let excess = world.errors.len().saturating_sub(ERRORS_BYTES_MAX);
+            world.errors.drain(..excess);
         } else if world.output.len() + length > world.output_max {
             return Err(world.end(End::Stop(Stop::Output)));
         } else {

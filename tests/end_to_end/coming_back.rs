@@ -92,7 +92,7 @@ async fn enter(token: &Token, protocol_version: u32) -> (Connection, Welcome) {
 
 /// Sends a submission and reads the answers until the job is over, or only the first.
 async fn submitted(connection: &Connection, text: &str, nonce: [u8; 16], follow: bool) -> Vec<Response> {
-    let submit = Request::Submit { job_bytes: text.len() as u64, file_bytes: None, follow, nonce };
+    let submit = Request::Submit { user: 0, job_bytes: text.len() as u64, file_bytes: None, follow, nonce };
     let mut stream = connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
     stream.writer.send_bytes(text.to_owned().into()).await.expect("it is sent");
     let mut answers = Vec::new();

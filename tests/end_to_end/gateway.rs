@@ -2,7 +2,7 @@
 
 use std::{
     fs,
-    io::{Read, Write},
+    io::{BufRead, BufReader, Read, Write},
     net::{TcpListener, TcpStream},
     os::unix::fs::PermissionsExt,
     process::Command,
@@ -10,8 +10,8 @@ use std::{
 };
 
 use quorate_tests::{
-    cluster::Cluster,
-    process::{PATIENCE, Process, command, program, run, succeeds},
+    cluster::{Cluster, WorkerSpec},
+    process::{PATIENCE, Process, command, program, run, succeeds, until},
 };
 use serde_json::Value;
 use wire::{
@@ -20,7 +20,7 @@ use wire::{
 };
 
 struct Gateway {
-    _process: Process,
+    process: Process,
     address: String,
     key: String,
 }
@@ -48,11 +48,14 @@ impl Gateway {
         gateway.args(more).envs(variables.iter().copied());
         gateway.args(["--listen", "127.0.0.1:0", "--coordinator", cluster.address(), "--state-dir"]);
         gateway.arg(cluster.state_dir()).env("XDG_STATE_HOME", cluster.folder().join("gateway"));
-        let mut process = Process::start(&mut gateway);
+        Self::of(Process::start(&mut gateway))
+    }
+
+    fn of(mut process: Process) -> Self {
         let line = process.wait_for("the cluster at http://");
         let (_, url) = line.split_once("http://").expect("it is in the line");
         let (address, key) = url.split_once("/#").expect("the key stands behind it");
-        Self { address: address.to_owned(), key: key.trim().to_owned(), _process: process }
+        Self { address: address.to_owned(), key: key.trim().to_owned(), process }
     }
 
     /// A request with these headers; the connection ends with the answer.
@@ -272,7 +275,11 @@ fn a_collector_of_traces_hears_of_a_job_that_has_ended() {
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let collector = TcpListener::bind("127.0.0.1:0").expect("a port");
     let endpoint = format!("http://{}", collector.local_addr().expect("it listens"));
-    let variables = [("OTEL_EXPORTER_OTLP_ENDPOINT", &*endpoint), ("OTEL_BSP_SCHEDULE_DELAY", "50")];
+    let variables = [
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", &*endpoint),
+        ("OTEL_BSP_SCHEDULE_DELAY", "50"),
+        ("OTEL_RESOURCE_ATTRIBUTES", "site=basement"),
+    ];
     let gateway = Gateway::start_with(&cluster, &[], &variables);
     let text = "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1 == 2\"]\n";
     assert_eq!(gateway.with_key("POST /api/v1/jobs", &[], text).status, 201);
@@ -285,7 +292,10 @@ fn a_collector_of_traces_hears_of_a_job_that_has_ended() {
         told.extend(&piece[..length]);
     }
     let told = String::from_utf8_lossy(&told).into_owned();
-    assert!(told.starts_with("POST /v1/traces") && told.contains("sums"), "{told}");
+    assert!(
+        told.starts_with("POST /v1/traces") && told.contains("sums") && told.contains("basement"),
+        "{told}"
+    );
     stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").expect("it reads");
 }
 
@@ -356,4 +366,91 @@ fn a_coordinator_starts_the_page_and_opens_it() {
     let mut open = command("coordinator");
     let opened = succeeds(&run(open.arg("open").env("XDG_STATE_HOME", folder.path()).env("BROWSER", "true")));
     assert!(line.ends_with(&opened) && opened.contains("/#"), "{line} and {opened}");
+}
+
+#[test]
+fn after_a_crash_the_page_is_back_at_its_port_and_the_browser_is_signed_in() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let at_home = |words: &[&str]| {
+        let mut coordinator = command("coordinator");
+        coordinator.args(words).env("HOME", home.path()).env("BROWSER", "true").env_remove("XDG_STATE_HOME");
+        coordinator
+    };
+    let serve = |http: &str, state: &str| {
+        Gateway::of(Process::start(&mut at_home(&[
+            "serve",
+            "--listen",
+            "127.0.0.1:0",
+            "--http",
+            http,
+            "--state-dir",
+            state,
+        ])))
+    };
+    let cookie = |gateway: &Gateway| {
+        let headers = gateway.with_key("POST /session", &[], "").headers;
+        headers
+            .split_once("set-cookie: ")
+            .and_then(|(_, rest)| rest.split(';').next())
+            .expect("a cookie")
+            .to_owned()
+    };
+    let mut first = serve("127.0.0.1:0", "~/state");
+    succeeds(&run(&mut at_home(&["open"])));
+    let sign_in = home.path().join("quorate-sign-in.html");
+    assert_eq!(sign_in.metadata().expect("outside hidden folders").permissions().mode() & 0o077, 0);
+    let session = cookie(&first);
+    assert!(!sign_in.exists());
+    assert_ne!(session.split('=').next(), cookie(&serve("127.0.0.1:0", "~/other")).split('=').next());
+
+    first.with_key("POST /api/v1/jobs", &["Content-Type: application/json"], "{\"name\": \"pi-digits\"}");
+    let mut follower = TcpStream::connect(&first.address).expect("it listens");
+    write!(
+        follower,
+        "GET /api/v1/jobs/pi-digits/events HTTP/1.1\r\nHost: localhost\r\nCookie: {session}\r\n\r\n"
+    )
+    .expect("it reads");
+    let mut headers =
+        BufReader::new(&follower).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+    assert!(headers.any(|line| line == "x-accel-buffering: no"));
+    first.process.kill();
+    let second = serve(&first.address, "~/state");
+    let status = |cookie: &str| second.send("GET /api/v1/jobs", &[&format!("Cookie: {cookie}")], "").status;
+    assert_eq!((status(&session), status(&session.replace('=', "=9"))), (200, 401));
+}
+
+#[test]
+fn a_dissent_stays_among_the_votes_and_questions_take_no_memory() {
+    let mut cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let mut liar = cluster.worker(&WorkerSpec {
+        name: "liar",
+        operator: "liar",
+        misbehave: Some("wrong-always"),
+        ..WorkerSpec::default()
+    });
+    let asker = Process::start(&mut cluster.client(&["ask", "1 == 1"]));
+    cluster.wait_for_worker("liar", |liar| liar["ballots"] == 1);
+    let _workers = cluster.honest_workers(&["ada", "bea"]);
+    assert_eq!(asker.wait().0, Some(0));
+    liar.end();
+    let ask = |times| {
+        for _ in 0..times {
+            assert_eq!(
+                gateway.with_key("POST /api/v1/ask", &[], "{\"expression\": \"2 × 2 == 4\"}").json()["answer"],
+                "true"
+            );
+        }
+    };
+    let get = |path: &str| gateway.with_key(&format!("GET {path}"), &[], "").body;
+    ask(50);
+    until(|| get("/api/v1/votes"), |votes| votes.contains("\"agrees\":false"));
+    assert!(get("/api/v1/jobs").contains("\"outvoted\":[\"liar\"]"));
+    let metrics = get("/metrics");
+    assert!(metrics.lines().filter(|line| line.ends_with(" counter")).all(|line| line.contains("_total ")));
+    assert!(
+        metrics.contains("quorate_worker_dissents_total{") && metrics.contains("quorate_worker_dissents{")
+    );
+    ask(350);
+    assert!(gateway.process.resident_kib() < 64 * 1024);
 }

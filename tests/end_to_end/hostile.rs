@@ -189,7 +189,11 @@ fn a_flood_of_words_about_other_peoples_work_ends_the_connection_and_changes_not
         assert_the_job_succeeds(&cluster);
         'flood: for index in 0..20_000 {
             let elsewhere = replica(JobId([1; 16]), index);
-            let heartbeat = WorkerMessage::Heartbeat { under_way: vec![(elsewhere, 65_535); 100] };
+            let heartbeat = WorkerMessage::Heartbeat {
+                draining: false,
+                stderr: Vec::new(),
+                under_way: vec![(elsewhere, 65_535); 100],
+            };
             let failed = WorkerMessage::Failed { replica: elsewhere, reason: "no\n".repeat(5000) };
             let corrected = WorkerMessage::Corrected { replica: elsewhere, digest: Digest([7; 32]) };
             for message in [heartbeat, failed, corrected, cast(&mallory.key, mallory.ballot(elsewhere), None)]
@@ -216,11 +220,23 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
         let nowhere = JobId([1; 16]);
         let claims = [
             (
-                Request::Submit { job_bytes: 1 << 60, file_bytes: None, follow: false, nonce: [1; 16] },
+                Request::Submit {
+                    user: 0,
+                    job_bytes: 1 << 60,
+                    file_bytes: None,
+                    follow: false,
+                    nonce: [1; 16],
+                },
                 "job file: ",
             ),
             (
-                Request::Submit { job_bytes: 0, file_bytes: Some(1 << 60), follow: true, nonce: [1; 16] },
+                Request::Submit {
+                    user: 0,
+                    job_bytes: 0,
+                    file_bytes: Some(1 << 60),
+                    follow: true,
+                    nonce: [1; 16],
+                },
                 "expression file: ",
             ),
             (Request::Watch(nowhere), "is not known here"),
@@ -235,8 +251,13 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
             );
         }
         let text = "name = \"x\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\n";
-        let submit =
-            Request::Submit { job_bytes: text.len() as u64, file_bytes: None, follow: false, nonce: [1; 16] };
+        let submit = Request::Submit {
+            user: 0,
+            job_bytes: text.len() as u64,
+            file_bytes: None,
+            follow: false,
+            nonce: [1; 16],
+        };
         let mut stream = mallory.connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
         stream.writer.send_bytes(text.into()).await.expect("it is sent");
         let response: Response = stream.reader.require_within(PATIENCE).await.expect("an answer");
@@ -244,7 +265,8 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
         // Submissions that never come to an end hold up nobody else.
         let mut stalled = Vec::new();
         for _ in 0..32 {
-            let submit = Request::Submit { job_bytes: 1000, file_bytes: None, follow: false, nonce: [1; 16] };
+            let submit =
+                Request::Submit { user: 0, job_bytes: 1000, file_bytes: None, follow: false, nonce: [1; 16] };
             stalled.push(mallory.connection.open_stream(&Opening::Request(submit)).await.expect("a stream"));
         }
         assert!(matches!(mallory.ask(Request::Status).await, Response::Status(_)));
@@ -327,7 +349,7 @@ fn a_dissenter_that_holds_its_acknowledgement_back_keeps_the_result_from_nobody(
     let say = |mallory: &mut Intruder, message: &WorkerMessage| {
         runtime.block_on(mallory.control.writer.send(message)).expect("it is sent");
     };
-    let beat = WorkerMessage::Heartbeat { under_way: Vec::new() };
+    let beat = WorkerMessage::Heartbeat { draining: false, stderr: Vec::new(), under_way: Vec::new() };
     let CoordinatorMessage::Lease(leases) = hear(&mut mallory) else { panic!("a lease comes first") };
     let (digest, bytes) = junk(1);
     let replica = leases[0].replica;

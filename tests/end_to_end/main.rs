@@ -30,5 +30,7 @@ mod retired;
 mod settings;
 mod terminal;
 mod tokens;
+mod turns;
 mod undecided;
 mod votes;
+mod words;

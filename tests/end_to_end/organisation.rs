@@ -11,10 +11,19 @@ fn issue(folder: &Path) {
     // One that is called like what it signs looks self-signed.
     authority.distinguished_name.push(DnType::OrganizationName, "authority");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    authority.key_usages = vec![KeyUsagePurpose::KeyCertSign];
+    authority.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     let key = KeyPair::generate().expect("random bytes");
     let root = authority.self_signed(&key).expect("it is sound").pem();
     let issuer = Issuer::new(authority, key);
+    let expired = rcgen::CertificateRevocationListParams {
+        this_update: rcgen::date_time_ymd(2020, 1, 1),
+        next_update: rcgen::date_time_ymd(2020, 2, 3),
+        crl_number: 1.into(),
+        issuing_distribution_point: None,
+        revoked_certs: Vec::new(),
+        key_identifier_method: rcgen::KeyIdMethod::Sha256,
+    };
+    let root = root + &expired.signed_by(&issuer).and_then(|list| list.pem()).expect("it is sound");
     let host = CertificateParams::new(["127.0.0.1".to_owned()]).expect("an address");
     let key = KeyPair::generate().expect("random bytes");
     let certificate = host.signed_by(&key, &issuer).expect("it is sound").pem();
@@ -58,6 +67,10 @@ fn every_node_shows_a_certificate_and_whoever_has_none_is_told_so() {
     let question = ["ask", "2 + 2 == 4"];
     let answer = run(certified(&mut on_state(&question), folder));
     assert_eq!(answer.status.code(), Some(0), "{}", String::from_utf8_lossy(&answer.stderr));
+    assert!(
+        String::from_utf8_lossy(&answer.stderr).contains("expired at 2020-02-03T00:00:00Z"),
+        "{answer:?}"
+    );
     let verified = run(certified(&mut on_state(&["ledger", "verify"]), folder));
     assert_eq!(verified.status.code(), Some(0), "{}", String::from_utf8_lossy(&verified.stderr));
     let (_, page) = page.split_once("the cluster at ").expect("it is in the line");

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use quorate_tests::{
     cluster::{Cluster, Results, WorkerSpec, last_json},
-    process::{Process, command, run},
+    process::{Process, command, printed, run, succeeds, until},
 };
 
 /// Writes its input to its output.
@@ -140,9 +140,9 @@ fn submit(folder: &Path, keys: &str) -> String {
     let mut submit = command("coordinator");
     submit.args(["submit", "--embedded", "own.toml", "--out", "out", "--json"]).current_dir(folder);
     let output = run(&mut submit);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert_eq!(last_json(&String::from_utf8_lossy(&output.stdout))["status"], "reconciled");
     let value = Results::read(&folder.join("out")).value;
+    assert_eq!(output.status.code(), Some(if value.contains("refused: ") { 3 } else { 0 }), "{output:?}");
     fs::remove_dir_all(folder.join("out")).expect("it was written");
     value
 }
@@ -192,4 +192,77 @@ fn a_program_is_tried_before_it_is_submitted() {
     assert!(code == Some(2) && said.contains("no function `_start`"), "{said}");
     let (code, said) = check("#!/bin/sh\n");
     assert!(code == Some(2) && said.contains("own.wat:1:1: it is no WebAssembly"), "{said}");
+}
+
+#[test]
+fn a_failed_run_gives_no_output_and_is_named_with_its_standard_error() {
+    // After the echo, an input that begins with `b` goes to standard error, and the program ends with code 7.
+    let failure = "(if (i32.eq (i32.load8_u (i32.const 1024)) (i32.const 98)) (then
+        (i32.store (i32.const 4) (i32.const 3))
+        (drop (call $write (i32.const 2) (i32.const 0) (i32.const 1) (i32.const 12)))
+        (call $exit (i32.const 7))))";
+    let exit = "(import \"wasi_snapshot_preview1\" \"proc_exit\" (func $exit (param i32))) (memory";
+    let program =
+        format!("{} {failure}))", ECHO.replace("(memory", exit).strip_suffix("))").expect("it ends so"));
+    let mut cluster = Cluster::start();
+    let _workers = workers(&mut cluster, &["ada", "bea"]);
+    fs::write(cluster.folder().join("lines.txt"), "one\nbad\ntwo\n").expect("a file");
+    for keys in ["fold = true", "batch = 2"] {
+        let (code, said) =
+            cluster.submit(&job(&cluster, &program, &format!("lines = \"lines.txt\"\n{keys}\n"))).wait();
+        assert_eq!(code, Some(3), "{said}");
+        for told in [last_json(&said), cluster.results().report] {
+            let first = &told["first_refused"][0];
+            assert!(
+                told["refused_runs"] == 1 && first["run"] == "run 2 (`bad`)" && first["stderr"] == "bad",
+                "{told}"
+            );
+        }
+    }
+    assert_eq!(cluster.results().value, "one\nrefused: it ended with the code 7\ntwo\n");
+    cluster.crash_coordinator();
+    let summary = printed(&cluster.ask(&["result", "own"]));
+    assert!(
+        summary.contains("refused: run 2 (`bad`): it ended with the code 7\n  stderr: bad\n"),
+        "{summary}"
+    );
+    let alone = run(command("worker").args(["compute", "own.toml"]).current_dir(cluster.folder()));
+    assert!(alone.status.code() == Some(3) && printed(&alone).contains("run 2"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn sandboxes_end_with_their_worker() {
+    let mut cluster = Cluster::start();
+    let mut workers = workers(&mut cluster, &["killed", "ended"]);
+    let endless =
+        "(module (memory (export \"memory\") 1) (func (export \"_start\") (loop $again (br $again))))";
+    job(&cluster, endless, "first = 1\nlast = 2\ninstructions = 100_000_000_000_000\n");
+    succeeds(&cluster.ask(&["submit", "--detach", "own.toml"]));
+    // The second sandbox of a worker starts when the program is compiled.
+    let sandboxes =
+        until(|| workers.iter().flat_map(Process::children).collect::<Vec<_>>(), |all| all.len() == 4);
+    workers[0].kill();
+    workers[1].terminate();
+    cluster.wait_for_worker("ended", |worker| worker["draining"] == true);
+    workers[1].terminate();
+    for sandbox in sandboxes {
+        until(|| fs::read(sandbox.join("cmdline")).unwrap_or_default(), Vec::is_empty);
+    }
+}
+
+#[test]
+fn inputs_over_the_limit_are_refused_with_their_size() {
+    let cluster = Cluster::start();
+    fs::create_dir(cluster.folder().join("table")).expect("a folder");
+    for name in 0..4 {
+        fs::File::create(cluster.folder().join(format!("table/{name}")))
+            .and_then(|file| file.set_len(50_400_000))
+            .expect("a sparse file");
+    }
+    let job = job(&cluster, ECHO, "folder = \"table\"\n");
+    for verb in ["check", "submit"] {
+        let said = printed(&run(command("coordinator").arg(verb).arg(&job)));
+        assert!(said.contains("have 201600000 bytes and the limit is 201326592"), "{said}");
+    }
 }

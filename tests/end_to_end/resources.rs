@@ -16,9 +16,14 @@ fn pi(name: &str, decimals: u64) -> String {
 /// A program whose address space is limited to so many KiB.
 #[cfg(target_os = "linux")]
 fn limited(kib: u64, name: &str) -> Command {
+    under_limit('v', kib, name)
+}
+
+#[cfg(target_os = "linux")]
+fn under_limit(flag: char, kib: u64, name: &str) -> Command {
     let program = command(name);
     let mut limited = Command::new("sh");
-    limited.args(["-c", &format!("ulimit -v {kib}; exec \"$0\" \"$@\"")]).arg(program.get_program());
+    limited.args(["-c", &format!("ulimit -{flag} {kib}; exec \"$0\" \"$@\"")]).arg(program.get_program());
     for (key, value) in program.get_envs() {
         match value {
             Some(value) => limited.env(key, value),
@@ -72,10 +77,12 @@ fn a_job_that_does_not_fit_is_refused_before_anything_is_computed() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let job = folder.path().join("large.toml");
     std::fs::write(&job, pi("large", 200_000_000)).expect("writable");
-    let alone = run(limited(400_000, "worker").args(["compute", "--threads", "1"]).arg(&job));
-    let told = String::from_utf8_lossy(&alone.stderr);
-    assert_eq!(alone.status.code(), Some(6), "{told}");
-    assert!(told.contains("task 0 does not fit here: it needs "), "{told}");
+    for flag in ['v', 'd'] {
+        let alone = run(under_limit(flag, 400_000, "worker").args(["compute", "--threads", "1"]).arg(&job));
+        let told = String::from_utf8_lossy(&alone.stderr);
+        assert_eq!(alone.status.code(), Some(6), "{told}");
+        assert!(told.contains("task 0 does not fit here: it needs "), "{told}");
+    }
     // Nobody can join an embedded cluster: the job ends there, with the reason.
     let out = folder.path().join("out");
     let embedded = run(limited(2_000_000, "coordinator").arg("submit").arg(&job).arg("--out").arg(&out));

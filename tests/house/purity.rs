@@ -82,8 +82,8 @@ const DENIED_PATHS: &[&str] = &[
 
 const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thread_local"];
 
-/// The only crates that may hold `unsafe`, each with its `SAFETY` comment (a lint sees to that).
-const UNSAFE_MAY_STAND_IN: [&str; 2] = ["crates/compute/", "crates/gpu/"];
+/// The only places that may hold `unsafe`, each with its `SAFETY` comment (a lint sees to that).
+const UNSAFE_MAY_STAND_IN: [&str; 3] = ["crates/compute/", "crates/gpu/", "sandbox/src/sandbox.rs"];
 
 /// The only crate that may take a ballot's signature for granted: its network is made of its own memory.
 const VOUCHING_MAY_STAND_IN: [&str; 3] =

@@ -58,6 +58,28 @@ pub fn succeeds(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
+/// Standard output, then standard error.
+#[must_use]
+pub fn printed(output: &Output) -> String {
+    String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
+}
+
+/// Observes until the observation is the expected one, and returns it.
+///
+/// # Panics
+/// After [`PATIENCE`].
+#[track_caller]
+pub fn until<T: std::fmt::Debug>(mut observe: impl FnMut() -> T, is_expected: impl Fn(&T) -> bool) -> T {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let seen = observe();
+        if is_expected(&seen) {
+            return seen;
+        }
+        assert!(Instant::now() < deadline, "it stayed {seen:?}");
+    }
+}
+
 /// A program that runs beside the test.
 pub struct Process {
     child: Child,
@@ -163,6 +185,22 @@ impl Process {
     /// When the signal cannot be sent.
     pub fn go_on(&self) {
         self.signal("CONT");
+    }
+
+    /// Asks it to stop as a service manager does.
+    pub fn terminate(&self) {
+        self.signal("TERM");
+    }
+
+    /// The folders in `/proc` of the processes that it started.
+    #[must_use]
+    pub fn children(&self) -> Vec<PathBuf> {
+        let parent = format!("\nPPid:\t{}\n", self.child.id());
+        let all = std::fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.path());
+        all.filter(|path| {
+            std::fs::read_to_string(path.join("status")).is_ok_and(|status| status.contains(&parent))
+        })
+        .collect()
     }
 
     fn signal(&self, name: &str) {

@@ -18,11 +18,15 @@ use job::{
     JobSpec,
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
+    programs::RefusedRun,
     task::Task,
 };
-use program::job_file::{CheckedJob, UnusableJob};
+use program::{
+    exit,
+    job_file::{CheckedJob, UnusableJob},
+};
 use serde_json::json;
-use wire::{formula::Formula, memory::TooLarge};
+use wire::{formula::Formula, limits::REFUSED_RUNS_NAMED_MAX, memory::TooLarge};
 
 use crate::{
     checkpoints::CheckpointStore,
@@ -119,6 +123,7 @@ struct Timing {
     elapsed: Duration,
     counts: AnswerCounts,
     digests: Vec<String>,
+    first_refused: Vec<RefusedRun>,
 }
 
 /// Computes the job.
@@ -135,7 +140,9 @@ pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
     } else {
         print(&spec, &plan, &timing, arguments.out.as_deref());
     }
-    Ok(ExitCode::SUCCESS)
+    timing.first_refused.iter().for_each(|run| eprintln!("refused: {run}"));
+    let has_failed = plan.files().is_some() && timing.counts.refused > 0;
+    Ok(ExitCode::from(if has_failed { exit::INCOMPLETE } else { exit::DONE }))
 }
 
 /// Computes one task as `worker compute` does, by the fastest formula, with as many threads as this machine has, and with the
@@ -192,7 +199,7 @@ fn compute_all(
     let started = Instant::now();
     let mut assembler = ResultAssembler::new(plan);
     let mut phases: Vec<(&'static str, Duration)> = Vec::new();
-    let mut digests = Vec::new();
+    let (mut digests, mut first_refused) = (Vec::new(), Vec::new());
     for index in 0..plan.tasks() {
         let Some(task) = plan.task(index) else { break };
         let formulas = task.formulas();
@@ -214,6 +221,8 @@ fn compute_all(
         }
         if let Some(programs) = &programs {
             programs.note(index, &outcome);
+            first_refused.extend(plan.refused_runs(index, &outcome));
+            first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         }
         if digests.len() < 1000 {
             digests.push(Outcome::digest_of_bytes(&outcome.to_bytes()).to_string());
@@ -222,7 +231,7 @@ fn compute_all(
     }
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
-    Ok(Timing { phases, elapsed: started.elapsed(), counts, digests })
+    Ok(Timing { phases, elapsed: started.elapsed(), counts, digests, first_refused })
 }
 
 /// The checkpoints that were asked for; a folder that takes none is told before anything is computed.

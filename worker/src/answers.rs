@@ -105,6 +105,7 @@ mod tests {
     fn lease(index: u64, number: u32, engine: Engine) -> Lease {
         let replica = replica(index, number);
         Lease {
+            question: false,
             replica,
             engine,
             formula: Formula::Direct,

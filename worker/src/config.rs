@@ -4,6 +4,7 @@ use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 
 use job::drill::{Conduct, Misbehaviour};
 use program::known::KnownCoordinator;
+use tokio_util::sync::CancellationToken;
 use transport::ConnectionConfig;
 use wire::{
     domain::Engine,
@@ -62,6 +63,8 @@ pub struct WorkerConfig {
     pub outlives: bool,
     /// How its connection behaves.
     pub connection: ConnectionConfig,
+    /// Once this is cancelled, the worker finishes its leases, asks for no new ones, and then stops.
+    pub drain: CancellationToken,
 }
 
 impl WorkerConfig {

@@ -1,9 +1,8 @@
 //! Computing: leases wait for a slot, run on the worker's own thread pool, and come back as outcomes to be signed.
 //!
-//! A small task costs less than a thread's sleep and waking, so light tasks stand in one line ([`line`]) from which the
-//! threads of the pool take them, and what they found is handed on in bundles. A heavy task, one for a GPU, and one that is
-//! too long for a lease each has a tokio task that waits for what it needs: a slot, and memory ([`crate::memory`]). Nobody waits
-//! for a computation that was cancelled and does not end (`crews`).
+//! Light tasks and questions each have a queue with threads of its own ([`line`]), so they run beside heavy tasks. A heavy task, a
+//! GPU task, and a task that is too long for a lease each get a tokio task, which waits for a slot and for memory
+//! ([`crate::memory`]). A cancelled computation that does not end is left behind (`crews`).
 
 mod audit;
 mod crews;
@@ -55,11 +54,13 @@ use crate::{
     store::{OutcomeStore, Role, StoreError},
 };
 use crews::{Crew, Crews};
-use line::{Line, Runners};
+use line::Line;
 
 /// How many light tasks share the slot of a heavy one; coordinators lease by the same measure.
 pub const LIGHT_PER_HEAVY: u32 = 64;
 
+/// The fewest threads for questions, so that one slow question does not hold up the next.
+const QUESTION_THREADS_MIN: usize = 2;
 /// How often it is looked whether a heavy task is still wanted.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// So many looks after it was cancelled, its threads are taken for held up.
@@ -90,6 +91,8 @@ pub struct Computed {
     pub elapsed: Duration,
     /// What was tested, where nothing was computed: then there is no outcome, and the digest says what was found.
     pub audited: Option<Audited>,
+    /// The end of the standard error of failed runs, by their position in the task.
+    pub stderr: Vec<(u32, String)>,
 }
 
 /// Why there is no outcome.
@@ -153,7 +156,9 @@ fn panicked() -> NotComputed {
 pub struct Executor {
     crews: Arc<Crews>,
     threads: NonZeroUsize,
+    /// One permit for each heavy task that may run.
     slots: Arc<Semaphore>,
+    slots_total: usize,
     store: Arc<OutcomeStore>,
     checkpoints: Arc<CheckpointStore>,
     gpus: Arc<dyn Gpus>,
@@ -163,13 +168,14 @@ pub struct Executor {
     /// How many outcomes there were, for a drill that turns after so many.
     outcomes: Arc<AtomicU64>,
     completed: mpsc::Sender<Vec<Completed>>,
-    line: Arc<Line>,
+    light: Arc<Line>,
+    questions: Arc<Line>,
     runtime: Handle,
 }
 
 impl Executor {
     /// An executor with the configuration's threads and GPUs that takes at most as many heavy tasks at once as it has
-    /// slots, or [`LIGHT_PER_HEAVY`] light ones in the place of each. Waiting happens on `runtime`.
+    /// slots. Waiting happens on `runtime`.
     ///
     /// # Errors
     /// When the threads cannot be started.
@@ -180,20 +186,23 @@ impl Executor {
         runtime: Handle,
     ) -> Result<Self, rayon::ThreadPoolBuildError> {
         let crews = Arc::new(Crews::new(config.threads)?);
-        let slots = Arc::new(Semaphore::new((config.slots() * LIGHT_PER_HEAVY) as usize));
+        let slots_total = config.slots() as usize;
+        let slots = Arc::new(Semaphore::new(slots_total));
         let gpus = Arc::clone(&config.gpus);
         let programs = config
             .sandboxes
             .as_ref()
             .map(|sandboxes| Arc::new(programs::Library::new(Arc::clone(sandboxes), runtime.clone())));
         let checkpoints = CheckpointStore::open(&config.state_dir, config.checkpoint_every);
-        let line = Arc::new(Line::new(config.threads));
+        let light = Line::new("light", config.threads, 1)?;
+        let questions = Line::new("question", config.threads, QUESTION_THREADS_MIN)?;
         let (threads, conduct) = (config.threads, config.conduct());
         let outcomes = Arc::default();
         Ok(Self {
             crews,
             threads,
             slots,
+            slots_total,
             store,
             checkpoints,
             gpus,
@@ -201,7 +210,8 @@ impl Executor {
             conduct,
             outcomes,
             completed,
-            line,
+            light,
+            questions,
             runtime,
         })
     }
@@ -211,10 +221,11 @@ impl Executor {
         if let Some(programs) = &self.programs {
             programs.connect(connection);
         }
-        let (mut in_line, mut alone) = (Vec::with_capacity(leases.len()), Vec::new());
+        let (mut light, mut questions, mut alone) =
+            (Vec::with_capacity(leases.len()), Vec::new(), Vec::new());
         let is_delayed = !self.conduct.delay.is_zero();
         for (lease, control) in leases {
-            let Lease { replica, engine, formula, task, audit, witness, quorum, .. } = lease;
+            let Lease { replica, engine, formula, task, audit, witness, quorum, question, .. } = lease;
             let work = Work { replica, way: (engine, formula), witness, quorum, control };
             if let Some(order) = audit {
                 let (executor, connection) = (self.clone(), connection.clone());
@@ -222,7 +233,10 @@ impl Executor {
                 continue;
             }
             match task {
-                Some(bytes) if engine == Engine::Cpu && !is_delayed => in_line.push((work, bytes)),
+                Some(bytes) if engine == Engine::Cpu && !is_delayed => {
+                    let line = if question { &mut questions } else { &mut light };
+                    line.push((work, bytes));
+                }
                 task => alone.push((work, task)),
             }
         }
@@ -233,15 +247,8 @@ impl Executor {
                 |work| async move { executor.fetch_and_execute(work, bytes, connection).await },
             );
         }
-        self.run_line(self.line.join(in_line));
-    }
-
-    /// More threads take from the line.
-    fn run_line(&self, Runners { count, shift }: Runners) {
-        for _ in 0..count {
-            let executor = self.clone();
-            self.crews.current().pool.spawn_fifo(move || line::run(executor, shift));
-        }
+        self.questions.join(questions, self);
+        self.light.join(light, self);
     }
 
     /// Hands on what one computation has ended with, once it has.
@@ -301,11 +308,10 @@ impl Executor {
         control: Control,
         run: impl FnOnce() -> Result<Computed, NotComputed> + Send + 'static,
     ) -> Result<Computed, NotComputed> {
-        let share = match weight {
-            Weight::Light => 1,
-            Weight::Heavy => LIGHT_PER_HEAVY,
+        let _slot = match weight {
+            Weight::Question | Weight::Light => None,
+            Weight::Heavy => Some(self.slots.acquire().await.map_err(|_| NotComputed::Cancelled)?),
         };
-        let _slot = self.slots.acquire_many(share).await.map_err(|_| NotComputed::Cancelled)?;
         let (done, computed) = oneshot::channel();
         let work = move || {
             let result = run();
@@ -315,6 +321,10 @@ impl Executor {
             let _ = done.send(result);
         };
         let computed = match engine {
+            Engine::Cpu if weight != Weight::Heavy => {
+                self.light.pool.spawn_fifo(work);
+                computed.await.map_err(|_| panicked())??
+            }
             Engine::Cpu => self.watch(Arc::new(Mutex::new(Some(work))), computed, &control).await?,
             // Waiting for a GPU is no work for a computing thread.
             Engine::Gpu => {
@@ -357,9 +367,7 @@ impl Executor {
                 looks += 1;
                 if looks == LOOKS_MAX {
                     drop((pending().take(), wanted));
-                    if self.crews.relieve(&crew) {
-                        self.run_line(self.line.relieve());
-                    }
+                    self.crews.relieve(&crew);
                     return Err(NotComputed::Cancelled);
                 }
             } else if crew.is_relieved() && pending().is_some() {
@@ -379,7 +387,7 @@ impl Executor {
         let Work { replica, way: (engine, formula), witness: wants_witness, ref control, .. } = *work;
         let id = replica.task;
         control.check().map_err(|_| NotComputed::Cancelled)?;
-        self.lend_programs(task, work);
+        let programs = self.lend_programs(task, work);
         let is_long = task.decimals().is_some() && task.weight() == Weight::Heavy;
         // They go when the task has ended, and wait where it was cancelled: it may be leased again.
         let _keeper = is_long.then(|| self.checkpoints.lend(control, &id, formula));
@@ -404,7 +412,11 @@ impl Executor {
             (outcome, witness, engine)
         };
         let elapsed = start.elapsed();
-        let computed = self.keep(truth, (id, Role::of(task)), formula, engine, elapsed)?;
+        let mut computed = self.keep(truth, (id, Role::of(task)), formula, engine, elapsed)?;
+        if let Some(programs) = programs {
+            computed.stderr =
+                std::mem::take(&mut programs.stderr.lock().unwrap_or_else(PoisonError::into_inner));
+        }
         if let Some(witness) = witness {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
             let kept = self.store.put_witness(computed.digest, pieces);
@@ -414,13 +426,16 @@ impl Executor {
     }
 
     /// Lets a task run its program, where it has one.
-    fn lend_programs(&self, task: &Task, work: &Work) {
-        if task.rules() > 0
-            && let Some(library) = self.programs.clone()
-        {
-            let of_job = programs::OfJob { library, job: work.replica.job, quorum: work.quorum };
-            work.control.run_programs_by(Arc::new(of_job));
-        }
+    fn lend_programs(&self, task: &Task, work: &Work) -> Option<Arc<programs::OfJob>> {
+        let library = Arc::clone(self.programs.as_ref().filter(|_| task.rules() > 0)?);
+        let of_job = Arc::new(programs::OfJob {
+            library,
+            job: work.replica.job,
+            quorum: work.quorum,
+            stderr: Mutex::default(),
+        });
+        work.control.run_programs_by(Arc::<programs::OfJob>::clone(&of_job));
+        Some(of_job)
     }
 
     /// Stores what was computed, or what a drill makes of it.
@@ -442,7 +457,16 @@ impl Executor {
         let short = (bytes.len() <= INLINE_OUTCOME_BYTES_MAX).then(|| bytes.clone());
         let kept = self.store.put(id, role, digest, bytes);
         kept.map_err(|error| NotComputed::Failed(error.to_string()))?;
-        Ok(Computed { short, digest, contradiction, formula, engine, elapsed, audited: None })
+        Ok(Computed {
+            short,
+            digest,
+            contradiction,
+            formula,
+            engine,
+            elapsed,
+            audited: None,
+            stderr: Vec::new(),
+        })
     }
 
     fn compute_on_cpu(

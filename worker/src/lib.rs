@@ -15,6 +15,7 @@ mod answers;
 pub mod checkpoints;
 pub mod config;
 pub mod correction;
+pub mod estimate;
 pub mod executor;
 pub mod gpus;
 mod known;

@@ -4,15 +4,16 @@
 //! ([`compute::engine::memory_bytes`]) and reserves that. What does not fit beside those under way waits for them; what would
 //! not fit alone is refused, with both sizes.
 //!
-//! There is as much as the tightest bound leaves: the machine's memory, that of the control groups around this process, and
-//! its address space (`ulimit -v`). What tasks under way have taken already is taken off what they reserved, not off both. Address
-//! space is never given back, but used again: there is as much as there was before the first task.
+//! The tightest bound counts: the machine's memory, the kernel's commit limit under `vm.overcommit_memory = 2`, `memory.max` and
+//! `memory.high` of the enclosing control groups, and the limits on address space and data (`ulimit -v`, `ulimit -d`). Memory that a
+//! running task has taken counts once, as part of its reservation. Allocators reuse address space and never return it, so those two
+//! limits are measured once, before the first task.
 //! All workers of a process share one `Memory`.
 
 use std::{
     fs,
     num::NonZeroUsize,
-    path::{Path, PathBuf},
+    path::Path,
     sync::{LazyLock, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -158,7 +159,7 @@ pub(crate) async fn reserve(
 /// What a process may not even start in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the address space of this process has {} MB left (`ulimit -v`), and a worker with {threads} threads takes {} MB before \
+    "the address space of this process has {} MB left (`ulimit -v`, `ulimit -d`), and a worker with {threads} threads takes {} MB before \
      its first task; raise the limit, or give fewer --threads",
     .free_bytes / 1_000_000,
     .needed_bytes.div_ceil(1_000_000)
@@ -174,8 +175,8 @@ pub struct NoRoom {
 /// # Errors
 /// [`NoRoom`] where the address space is limited to less than that takes.
 pub fn check_room(threads: NonZeroUsize) -> Result<(), NoRoom> {
-    // Those that compute, those that talk, and some that write files.
-    let all = threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
+    // Three pools compute; the other threads talk and write files.
+    let all = 3 * threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
     let needed_bytes = START_BYTES + all * THREAD_BYTES;
     match *ADDRESS_SPACE {
         Some(free_bytes) if free_bytes < needed_bytes => {
@@ -193,7 +194,8 @@ pub fn start_again_in_little_room() {
         use std::os::unix::process::CommandExt;
         /// KiB that the one claims at a time, and how often the other claims its 64 MB.
         const CLAIMS: [(&str, &str); 2] = [("MIMALLOC_ARENA_RESERVE", "32768"), ("MALLOC_ARENA_MAX", "1")];
-        if CLAIMS.iter().all(|(name, _)| std::env::var_os(name).is_some()) || address_space().is_none() {
+        let is_limited = address_space().is_some() || is_commit_limited();
+        if !is_limited || CLAIMS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
             return;
         }
         let Ok(program) = std::env::current_exe() else { return };
@@ -219,22 +221,44 @@ fn kib(text: &str, name: &str) -> Option<u64> {
 /// The memory of the machine and of this process's groups; none where the system does not tell.
 fn memory() -> Option<Bound> {
     let machine = fs::read_to_string("/proc/meminfo").ok()?;
-    let free = kib(&machine, "MemAvailable:")?.saturating_add(kib(&machine, "SwapFree:").unwrap_or(0));
+    let free = left_to_machine(&machine, is_commit_limited())?;
     let own = kib(&fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")?;
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let free = left_to_groups(&groups, Path::new("/sys/fs/cgroup")).map_or(free, |left| left.min(free));
     Some(Bound { free, own })
 }
 
-/// None where it has no limit.
+/// Whether the kernel refuses to map more than its commit limit.
+fn is_commit_limited() -> bool {
+    fs::read_to_string("/proc/sys/vm/overcommit_memory").is_ok_and(|mode| mode.trim() == "2")
+}
+
+/// The free memory by the text of `/proc/meminfo`.
+fn left_to_machine(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
+    /// The defaults of `vm.user_reserve_kbytes` and `vm.admin_reserve_kbytes`, which the kernel takes off the commit limit.
+    const RESERVES_BYTES: u64 = (128 + 8) * 1024 * 1024;
+    let free = kib(meminfo, "MemAvailable:")?.saturating_add(kib(meminfo, "SwapFree:").unwrap_or(0));
+    if !is_commit_limited {
+        return Some(free);
+    }
+    let uncommitted = kib(meminfo, "CommitLimit:")?.saturating_sub(kib(meminfo, "Committed_AS:")?);
+    Some(free.min(uncommitted.saturating_sub(RESERVES_BYTES)))
+}
+
+/// The tighter of `RLIMIT_AS` and `RLIMIT_DATA`; none if neither is set.
 fn address_space() -> Option<Bound> {
-    const NAME: &str = "Max address space";
     let limits = fs::read_to_string("/proc/self/limits").ok()?;
-    let limit = limits.lines().find_map(|line| line.strip_prefix(NAME))?;
-    // `unlimited` is no number.
-    let limit: u64 = limit.split_whitespace().next()?.parse().ok()?;
-    let own = kib(&fs::read_to_string("/proc/self/status").ok()?, "VmSize:")?;
-    Some(Bound { free: limit.saturating_sub(own), own })
+    let bound = |(name, used): (&str, &str)| {
+        let limit = limits.lines().find_map(|line| line.strip_prefix(name))?;
+        // `unlimited` is no number.
+        let limit: u64 = limit.split_whitespace().next()?.parse().ok()?;
+        let own = kib(&fs::read_to_string("/proc/self/status").ok()?, used)?;
+        Some(Bound { free: limit.saturating_sub(own), own })
+    };
+    [("Max address space", "VmSize:"), ("Max data size", "VmData:")]
+        .into_iter()
+        .filter_map(bound)
+        .min_by_key(|bound| bound.free)
 }
 
 /// What the control groups of a process leave it, by `/proc/self/cgroup` and the folder where they are mounted: the least of
@@ -258,12 +282,11 @@ fn left_to_groups(groups: &str, mounted: &Path) -> Option<u64> {
 
 /// The limit of a group less what it uses, without what the system holds of files and gives back when it is asked to.
 fn left_to_group(folder: &Path) -> Option<u64> {
-    let number = |names: [&str; 2]| {
-        let read = |name: &str| fs::read_to_string(PathBuf::from(folder).join(name)).ok();
-        names.into_iter().find_map(read)?.trim().parse::<u64>().ok()
-    };
-    let limit = number(["memory.max", "memory.limit_in_bytes"])?;
-    let used = number(["memory.current", "memory.usage_in_bytes"])?;
+    let number = |name: &str| fs::read_to_string(folder.join(name)).ok()?.trim().parse::<u64>().ok();
+    // Above `memory.high` the kernel throttles a process almost to a halt.
+    let limit =
+        ["memory.max", "memory.high", "memory.limit_in_bytes"].into_iter().filter_map(number).min()?;
+    let used = ["memory.current", "memory.usage_in_bytes"].into_iter().find_map(number)?;
     let told = fs::read_to_string(folder.join("memory.stat")).unwrap_or_default();
     let files: u64 = told
         .lines()
@@ -277,6 +300,25 @@ fn left_to_group(folder: &Path) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_commit_limit_counts_only_where_the_kernel_enforces_it() {
+        let meminfo =
+            "MemAvailable: 8388608 kB\nSwapFree: 0 kB\nCommitLimit: 4194304 kB\nCommitted_AS: 3145728 kB\n";
+        assert_eq!(left_to_machine(meminfo, false), Some(8 << 30));
+        assert_eq!(left_to_machine(meminfo, true), Some((1024 - 136) << 20));
+    }
+
+    #[test]
+    fn memory_high_bounds_a_group_without_a_maximum() {
+        let group = tempfile::tempdir().expect("a temporary folder");
+        for (name, value) in
+            [("memory.max", "max\n"), ("memory.high", "5000\n"), ("memory.current", "1000\n")]
+        {
+            fs::write(group.path().join(name), value).expect("a file");
+        }
+        assert_eq!(left_to_groups("0::/\n", group.path()), Some(4000));
+    }
 
     const MEGABYTE: u64 = 1_000_000;
 

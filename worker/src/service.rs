@@ -24,7 +24,7 @@ use wire::{
     formula::Formula,
     identity::SecretKey,
     limits::{PEER_QUEUE_MAX, RESUMES_MAX, SLOTS_MAX, TEXT_BYTES_MAX},
-    message::{CoordinatorMessage, EngineIntroduction, Lease, WorkerMessage},
+    message::{CoordinatorMessage, EngineIntroduction, Lease, RunStderr, WorkerMessage},
 };
 
 use crate::{
@@ -43,6 +43,9 @@ use crate::{
 const UNDER_WAY_MAX: usize = (SLOTS_MAX * LIGHT_PER_HEAVY * 2) as usize;
 /// Most replicas that one heartbeat names, so that it fits a frame.
 const HEARTBEAT_REPLICAS_MAX: usize = 512;
+
+/// A worker that sends more than this between two heartbeats is handing out an outcome.
+const IDLE_BYTES_MAX: u64 = 4096;
 
 /// Why a worker stopped.
 #[derive(Debug, thiserror::Error)]
@@ -117,8 +120,9 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         corrected,
         too_large: None,
         broken: None,
+        drain: Drain::No,
     };
-    let result = service.own(link_events, completions, corrections, returns, &stop).await;
+    let result = service.own(link_events, completions, corrections, returns, (&config.drain, &stop)).await;
     stop.cancel();
     // The link ends by itself once it is told to; a panic in it was printed when it happened.
     let _ = linked.await;
@@ -163,6 +167,19 @@ struct Service {
     too_large: Option<u64>,
     /// What the machine did wrong: it computes nothing more.
     broken: Option<HardwareFault>,
+    drain: Drain,
+}
+
+/// How far the worker is in shutting down.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Drain {
+    No,
+    /// It finishes its leases and hands out their outcomes.
+    Working,
+    /// At the last heartbeat it had nothing left to do, and had sent this many bytes.
+    Idle {
+        sent_bytes: u64,
+    },
 }
 
 /// A replica that is being computed.
@@ -189,8 +206,9 @@ impl Service {
         mut completions: mpsc::Receiver<Vec<Completed>>,
         mut corrections: mpsc::Receiver<(ReplicaId, Digest)>,
         mut returns: mpsc::Receiver<()>,
-        stop: &CancellationToken,
+        (drain, stop): (&CancellationToken, &CancellationToken),
     ) -> Result<(), WorkerError> {
+        let mut drain = std::pin::pin!(drain.cancelled());
         let mut heartbeat = tokio::time::interval(Duration::from_secs(1));
         heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -236,11 +254,38 @@ impl Service {
                     self.say(WorkerMessage::Corrected { replica, digest }).await;
                 }
                 Some(()) = returns.recv() => self.join_again_if_gpus_changed(),
-                _ = heartbeat.tick() => self.beat().await,
+                () = &mut drain, if self.drain == Drain::No => {
+                    self.drain = Drain::Working;
+                    if self.has_work() { self.beat(Vec::new()).await } else { stop.cancel() }
+                }
+                _ = heartbeat.tick() => {
+                    if self.is_drained() { stop.cancel() } else { self.beat(Vec::new()).await }
+                }
             }
             for message in self.voice.take(&self.key) {
                 self.say(message).await;
             }
+        }
+    }
+
+    /// Whether the coordinator waits for a ballot of this worker, or may yet fetch a long outcome from it.
+    fn has_work(&self) -> bool {
+        let is_long = |said: &Said<Ballot>| said.outcome.is_none() && said.ballot.audit.is_none();
+        self.peer.is_some() && (!self.under_way.is_empty() || self.uncounted.values().flatten().any(is_long))
+    }
+
+    /// Whether a draining worker has had no work, and has handed out nothing, since the last heartbeat.
+    fn is_drained(&mut self) -> bool {
+        if self.drain == Drain::No {
+            return false;
+        }
+        let sent_bytes = self.peer.as_ref().map_or(0, |peer| peer.connection.traffic().sent_bytes);
+        let next = if self.has_work() { Drain::Working } else { Drain::Idle { sent_bytes } };
+        match (std::mem::replace(&mut self.drain, next), next) {
+            (Drain::Idle { sent_bytes: earlier }, Drain::Idle { .. }) => {
+                sent_bytes <= earlier + IDLE_BYTES_MAX
+            }
+            _ => false,
         }
     }
 
@@ -416,13 +461,22 @@ impl Service {
     async fn complete(&mut self, completed: Vec<Completed>) {
         for Completed { replica, result } in completed {
             let replica = self.renamed.remove(&replica).unwrap_or(replica);
+            if matches!(result, Err(NotComputed::Cancelled)) {
+                // The same replica may be under way again, if its job was paused and resumed.
+                continue;
+            }
             // A cancelled replica is no longer under way, and its ballot is not missed.
             let under_way = self.under_way.remove(&replica);
             if self.conduct.is_silent {
                 continue;
             }
             match (result, under_way) {
-                (Ok(computed), Some(_)) => {
+                (Ok(mut computed), Some(_)) => {
+                    if !computed.stderr.is_empty() {
+                        let runs =
+                            computed.stderr.drain(..).map(|(run, text)| RunStderr { replica, run, text });
+                        self.beat(runs.collect()).await;
+                    }
                     let said = self.ballots(replica, computed);
                     self.uncounted.insert(replica, said.clone());
                     self.voice.cast(said);
@@ -449,7 +503,7 @@ impl Service {
     }
 
     fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<Said<Ballot>> {
-        let Computed { short, digest, contradiction, formula, engine, elapsed, audited } = computed;
+        let Computed { short, digest, contradiction, formula, engine, elapsed, audited, .. } = computed;
         let FailureDomain { operator, build, .. } = self.domain.clone();
         let domain = FailureDomain { operator, engine: engine.engine, formula, device: engine.device, build };
         let compute_us = u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX);
@@ -486,7 +540,7 @@ impl Service {
         });
     }
 
-    async fn beat(&mut self) {
+    async fn beat(&mut self, mut stderr: Vec<RunStderr>) {
         if self.conduct.is_silent {
             return;
         }
@@ -500,7 +554,8 @@ impl Service {
         // An idle worker is alive as well, and says so.
         let (first, rest) = under_way.split_at(under_way.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
-            self.say(WorkerMessage::Heartbeat { under_way: part.to_vec() }).await;
+            let (draining, stderr) = (self.drain != Drain::No, std::mem::take(&mut stderr));
+            self.say(WorkerMessage::Heartbeat { under_way: part.to_vec(), draining, stderr }).await;
         }
     }
 }

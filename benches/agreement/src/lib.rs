@@ -21,7 +21,7 @@ use serde::Serialize;
 use wire::status::{JobProgress, WorkerStatus};
 
 pub use load::{CHECK, Latency, Rate};
-pub use plot::{Point, draw};
+pub use plot::{Point, draw, draw_costs};
 pub use stages::{Stages, take_apart};
 
 /// So many times more checks are sent in batches, where each costs far less.

@@ -66,6 +66,20 @@ pub fn draw(points: &[Point], path: &Path) -> Drawn {
     Ok(())
 }
 
+/// Draws error against overhead into an SVG file: a panel for each percentage of colluders, with a line for each policy.
+///
+/// # Errors
+/// When the file cannot be written.
+pub fn draw_costs(panels: &[(u32, Vec<Line>)], path: &Path) -> Drawn {
+    let root = SVGBackend::new(path, SIZE).into_drawing_area();
+    root.fill(&WHITE)?;
+    for ((colluding, lines), area) in panels.iter().zip(root.split_evenly((panels.len(), 1))) {
+        let title = format!("share of wrong values if {colluding} % collude (none is drawn as one task)");
+        panel(&area, (&title, "computations of a task beyond the first"), lines)?;
+    }
+    Ok(root.present()?)
+}
+
 fn rates(points: &[&Point], place: impl Fn(&Point) -> f64) -> Vec<Line> {
     vec![("rate", points.iter().map(|point| (place(point), point.rate.checks_per_s)).collect())]
 }

@@ -239,8 +239,17 @@ impl Vote {
                     self.entries.push(Entry { at_ms: 1, record: *record });
                 }
                 Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness } => {
-                    let lease =
-                        Lease { replica, engine, formula, lease_ms, quorum, audit, witness, task: None };
+                    let lease = Lease {
+                        question: false,
+                        replica,
+                        engine,
+                        formula,
+                        lease_ms,
+                        quorum,
+                        audit,
+                        witness,
+                        task: None,
+                    };
                     if let Some(place) = self.by_id.get(&worker) {
                         self.workers[*place].leases.push(lease);
                     }

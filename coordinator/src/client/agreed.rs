@@ -8,6 +8,7 @@ use std::{
 use record::{
     agreed::{Agreed, check_text},
     ledger::{Entry, Record},
+    setting::Setting,
 };
 use transport::Backoff;
 use wire::{
@@ -24,6 +25,16 @@ use crate::exit::CommandError;
 const LASTING: Duration = Duration::from_mins(1);
 
 impl Client {
+    /// Changes a setting of the cluster; an empty value restores the default.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn set(&self, setting: &Setting, value: &str) -> Result<(), CommandError> {
+        self.ask(Request::Propose { key: setting.key(), value: value.to_owned(), if_version: None })
+            .await
+            .map(drop)
+    }
+
     /// Proposes a value; with `if_version` only where the key has that version now, 0 being none. Returns what was agreed.
     ///
     /// # Errors

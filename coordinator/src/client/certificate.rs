@@ -27,7 +27,7 @@ pub struct CertificateStream {
 impl CertificateStream {
     /// Gathers what comes before the rest, and begins with that. The coordinator may take so long each time until it says something.
     pub(super) async fn begin(mut stream: Stream, patience: Duration) -> Result<Self, CommandError> {
-        let failed = |source| CommandError::File { action: "write", path: std::env::temp_dir(), source };
+        let failed = |source| CommandError::File { action: "write", path: tempfile::env::temp_dir(), source };
         let mut entries = SpooledTempFile::new(SPOOLED_BYTES);
         loop {
             match accepted(stream.reader.require_within(patience).await?)? {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
-use wire::status::{JobProgress, JobState};
+use wire::status::{JobProgress, JobState, roughly};
 
 /// Where nobody looks at a bar: how often a line is printed.
 const LINE_PAUSE: Duration = Duration::from_secs(5);
@@ -20,6 +20,8 @@ enum Kind {
     Bar(Option<ProgressBar>),
     Lines {
         last: Option<(Instant, JobProgress)>,
+        /// Since when the job has run without waiting, and how far it was then.
+        running: Option<(Instant, u16)>,
     },
 }
 
@@ -30,7 +32,7 @@ impl Display {
             return Self(Kind::Quiet);
         }
         if !std::io::stderr().is_terminal() {
-            return Self(Kind::Lines { last: None });
+            return Self(Kind::Lines { last: None, running: None });
         }
         Self(Kind::Bar(None))
     }
@@ -44,8 +46,9 @@ impl Display {
                 bar.set_position(u64::from(progress.permille));
                 bar.set_message(describe(progress));
             }
-            Kind::Lines { last } => {
+            Kind::Lines { last, running } => {
                 let now = Instant::now();
+                *running = running.or(Some((now, progress.permille))).filter(|_| progress.waiting.is_none());
                 let due = match last {
                     None => true,
                     Some((at, before)) => {
@@ -54,7 +57,8 @@ impl Display {
                     }
                 };
                 if due && !progress.state.is_over() {
-                    eprintln!("{}", describe(progress));
+                    let left = running.and_then(|since| time_left(since, progress.permille));
+                    eprintln!("{}{}", describe(progress), left.unwrap_or_default());
                     *last = Some((now, progress.clone()));
                 }
             }
@@ -85,6 +89,20 @@ impl Display {
             bar.finish_and_clear();
         }
     }
+}
+
+impl Drop for Display {
+    fn drop(&mut self) {
+        self.finish();
+    }
+}
+
+/// Progress and time left for a log line, by the pace since a moment.
+fn time_left((since, permille_then): (Instant, u16), permille: u16) -> Option<String> {
+    let (done, rest) =
+        (permille.checked_sub(permille_then)?, 1000_u16.checked_sub(permille).filter(|rest| *rest > 0)?);
+    let left = (since.elapsed() * rest.into()).checked_div(done.into())?;
+    Some(format!("; {} %, {} left", permille / 10, roughly(left.as_millis().try_into().ok()?)))
 }
 
 fn new_bar(progress: &JobProgress) -> ProgressBar {

@@ -94,7 +94,7 @@ impl Follower {
             JobState::Correcting => accepted == tasks,
             JobState::Running | JobState::Incomplete | JobState::Abandoned => false,
         };
-        Ok(ExitCode::from(if is_accepted { DONE } else { INCOMPLETE }))
+        Ok(ExitCode::from(if is_accepted && !written.has_refused_runs { DONE } else { INCOMPLETE }))
     }
 
     async fn write(&mut self, client: &Client) -> Result<(Written, Duration), CommandError> {

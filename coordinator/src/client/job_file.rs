@@ -27,6 +27,9 @@ pub(crate) fn read(given: &Path) -> Result<CheckedJob, CommandError> {
     if given == Path::new("-") {
         let input = Path::new("standard input");
         let text = told(input, text_file::read_from(io::stdin().lock(), JOB_FILE_BYTES_MAX as u64))?;
+        if job::expressions::is_list(&text) {
+            return Ok(CheckedJob::of_list(text, "expressions.txt")?);
+        }
         return Ok(CheckedJob::check(&text, "standard input", |wanted| read_beside(Path::new(""), wanted))?);
     }
     let is_file = given.exists() && !given.is_dir();

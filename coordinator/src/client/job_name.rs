@@ -12,7 +12,7 @@ pub(crate) enum Purpose {
     Watch,
     /// Its results: the newest that is over.
     Result,
-    /// To stop it: the only one that runs.
+    /// To stop, pause or resume it: the only one that runs.
     Abandon,
     /// To remove its value: the only one that is over.
     Forget,
@@ -33,9 +33,9 @@ pub(crate) async fn find(client: &Client, text: &str, purpose: Purpose) -> Resul
     let is_fit = |status: &&&JobStatus| status.progress.state.is_over() == is_wanted_over;
     let fit: Vec<&JobStatus> = named.iter().filter(is_fit).copied().collect();
     match (purpose, &fit[..]) {
-        (Purpose::Abandon, []) => {
-            Err(CommandError::Input(format!("no job named `{text}` is running; there is nothing to stop")))
-        }
+        (Purpose::Abandon, []) => Err(CommandError::Input(format!(
+            "no job named `{text}` is running; there is nothing to stop or resume"
+        ))),
         (Purpose::Forget, []) => Err(CommandError::Input(format!(
             "the job `{text}` is still running; `coordinator abandon {text}` stops it"
         ))),

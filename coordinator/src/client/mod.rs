@@ -421,7 +421,21 @@ impl Client {
         file: Option<Bytes>,
         nonce: [u8; 16],
     ) -> Result<JobId, CommandError> {
-        let (job, _) = self.submit_with(text, file, nonce, false).await?;
+        self.submit_for(0, text, file, nonce).await
+    }
+
+    /// As [`Client::submit`], for one of several users of this client. They take turns within its share.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn submit_for(
+        &self,
+        user: u64,
+        text: &str,
+        file: Option<Bytes>,
+        nonce: [u8; 16],
+    ) -> Result<JobId, CommandError> {
+        let (job, _) = self.submit_with(user, text, file, nonce, false).await?;
         Ok(job)
     }
 
@@ -466,8 +480,18 @@ impl Client {
         file: Option<Bytes>,
         show: impl FnMut(&JobProgress),
     ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
+        self.run_for(0, text, file, show).await
+    }
+
+    async fn run_for(
+        &self,
+        user: u64,
+        text: &str,
+        file: Option<Bytes>,
+        show: impl FnMut(&JobProgress),
+    ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
         let (job, stream) =
-            self.submit_with(text, file, nonce().map_err(CommandError::Runtime)?, true).await?;
+            self.submit_with(user, text, file, nonce().map_err(CommandError::Runtime)?, true).await?;
         let mut told = ProgressStream { stream };
         let progress = told.until_over(show).await?;
         Ok((job, progress, ResultStream::begin(&self.connection(), told.stream, PREPARATION_TIMEOUT).await?))
@@ -475,6 +499,7 @@ impl Client {
 
     async fn submit_with(
         &self,
+        user: u64,
         text: &str,
         file: Option<Bytes>,
         nonce: [u8; 16],
@@ -485,6 +510,7 @@ impl Client {
             file_bytes: file.as_ref().map(|bytes| bytes.len() as u64),
             follow,
             nonce,
+            user,
         };
         let mut parts = vec![Bytes::copy_from_slice(text.as_bytes())];
         parts.extend(file);

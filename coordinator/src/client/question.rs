@@ -1,13 +1,15 @@
 //! One expression, its verdict, and who voted what.
 
-use expression::{ErrorKind, typed};
+use expression::{ErrorKind, spelling::Respeller, typed};
 use job::{
     JobSpec, ask_job_text,
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
 };
 use record::report::{BallotReport, JobReport};
+use rug::{Integer, Rational};
 use serde_json::{Value, json};
+use wire::{limits::VALUE_DIGITS_MAX, status::JobProgress};
 
 use super::Client;
 use crate::exit::CommandError;
@@ -32,6 +34,28 @@ impl Answered {
         self.report.verdicts.iter().flat_map(|verdict| &verdict.ballots)
     }
 
+    /// A line for people beside a value that is hard to read: a fraction, a long number, or nearly zero.
+    #[must_use]
+    pub fn explanation(&self) -> Option<String> {
+        let answer = &self.answer;
+        if answer == "0…" {
+            return Some(
+                "`0…` is zero in every digit computed; digits alone cannot prove that a value is exactly 0"
+                    .to_owned(),
+            );
+        }
+        let exponent = answer.split_once("…e").and_then(|(_, exponent)| exponent.parse::<u64>().ok());
+        if let Some(exponent) = exponent.filter(|exponent| *exponent >= u64::from(VALUE_DIGITS_MAX)) {
+            let (digits, most) = (exponent + 1, VALUE_DIGITS_MAX);
+            return Some(format!(
+                "it has {digits} digits before the point, and an answer holds {most}; for all digits of a whole number x, ask \
+                 `(x) % 10^{most}`, `(x) // 10^{most} % 10^{most}` and so on, and pad each part with leading zeros"
+            ));
+        }
+        let fraction: Rational = answer.parse().ok().filter(|_| answer.contains('/'))?;
+        Some(format!("{answer} = {}", decimals(&fraction)))
+    }
+
     /// What `coordinator ask --json` prints.
     #[must_use]
     pub fn to_json(&self, expression: &str, elapsed_ms: f64) -> Value {
@@ -46,11 +70,36 @@ impl Answered {
     }
 }
 
-/// Whether a text is an expression, and only one.
+/// A fraction truncated to twelve significant digits, and to no fewer than two decimals.
+fn decimals(fraction: &Rational) -> String {
+    const SIGNIFICANT: u32 = 12;
+    let least = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();
+    let (mut scaled, mut places) = (fraction.numer().clone().abs() * 100_u32, 2);
+    while scaled != 0 && scaled < least {
+        scaled *= 10;
+        places += 1;
+    }
+    let (digits, rest) = scaled.div_rem(fraction.denom().clone());
+    let mut text = format!("{digits:0>width$}", width = places + 1);
+    text.insert(text.len() - places, '.');
+    format!("{}{text}{}", if *fraction < 0 { "-" } else { "" }, if rest == 0 { "" } else { "…" })
+}
+
+/// Reads an expression as a person typed it. Returns its plain spelling, and notes on how it is understood.
 ///
 /// # Errors
 /// [`CommandError::Input`] with what is wrong, or what it leaves open.
-pub fn check(expression: &str) -> Result<(), CommandError> {
+pub fn read(written: &str) -> Result<(String, Vec<String>), CommandError> {
+    let mut respeller = Respeller::default();
+    let expression = respeller.respell(&typed::plain(written)).into_owned();
+    check(&expression)?;
+    let notes =
+        respeller.note().into_iter().chain(typed::notes(&expression).map(|note| note.to_string())).collect();
+    Ok((expression, notes))
+}
+
+/// Whether a text is an expression, and only one.
+fn check(expression: &str) -> Result<(), CommandError> {
     let mistake = expression::parse(expression).err().filter(|error| error.kind == ErrorKind::Syntax);
     let Some(error) = typed::question(expression).or(mistake) else { return Ok(()) };
     // Whoever prints the error says that it is one.
@@ -58,13 +107,18 @@ pub fn check(expression: &str) -> Result<(), CommandError> {
     Err(CommandError::Input(shown.trim_start_matches("error: ").trim_end().to_owned()))
 }
 
-/// Asks a cluster what an expression is.
+/// Asks a cluster what an expression is, for one `user` of the client. Dropping the future abandons the question.
 ///
 /// # Errors
 /// As [`Client::run`].
-pub async fn ask(client: &Client, expression: &str) -> Result<Answered, CommandError> {
+pub async fn ask(
+    client: &Client,
+    user: u64,
+    expression: &str,
+    show: impl FnMut(&JobProgress),
+) -> Result<Answered, CommandError> {
     let text = ask_job_text(expression);
-    let (_, _, mut stream) = client.run(&text, None, |_| {}).await?;
+    let (_, _, mut stream) = client.run_for(user, &text, None, show).await?;
     let mut report = Vec::new();
     while let Some(piece) = stream.next_report_piece().await? {
         report.extend(piece);

@@ -8,7 +8,7 @@ mod certificate;
 
 use std::{
     fs::{self, File},
-    io::{BufWriter, Read, Write},
+    io::{BufRead, BufReader, BufWriter, Read, Write},
     path::{Path, PathBuf},
 };
 
@@ -48,6 +48,10 @@ pub struct Written {
     pub report: JobReport,
     /// The answers, counted; all zero for digits.
     pub counts: AnswerCounts,
+    /// Whether a run of the job's program failed.
+    pub has_refused_runs: bool,
+    /// The first expressions that are false or refused: their numbers, and their lines of the value.
+    pub first_failing: Vec<(u64, String)>,
     /// What came out.
     pub value: Value,
     /// Where in the certificate the outcomes begin, where there is a certificate.
@@ -161,10 +165,12 @@ pub async fn collect(
         assembler.skip(absent, &mut value).map_err(failed)?;
     }
     let counts = assembler.finish(&mut value).map_err(failed)?;
+    let has_refused_runs = plan.files().is_some() && counts.refused > 0;
     let counts = plan.expressions().map_or_else(AnswerCounts::default, |_| counts);
     value.flush().map_err(failed)?;
     drop(value);
     let path = partial.path().join(VALUE_FILE);
+    let first_failing = first_failing(&path, counts.false_count + counts.refused).map_err(failed)?;
     let value = if is_anything_accepted {
         Value::read(&path).map_err(failed)?
     } else {
@@ -179,7 +185,31 @@ pub async fn collect(
     }
     let moved_aside = move_aside(folder).map_err(failed)?;
     fs::rename(partial.keep(), folder).map_err(failed)?;
-    Ok(Written { folder: folder.to_owned(), moved_aside, report, counts, value, outcomes_at })
+    Ok(Written {
+        folder: folder.to_owned(),
+        moved_aside,
+        report,
+        counts,
+        has_refused_runs,
+        first_failing,
+        value,
+        outcomes_at,
+    })
+}
+
+/// Finds the first of the `count` lines of a value whose answer is false or a refusal.
+fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>> {
+    const NAMED_MAX: u64 = 10;
+    let (mut lines, mut found) = ((1..).zip(BufReader::new(File::open(value)?).lines()), Vec::new());
+    while (found.len() as u64) < count.min(NAMED_MAX)
+        && let Some((number, line)) = lines.next()
+    {
+        let line = line?;
+        if line.starts_with("false") || line.starts_with("refused") {
+            found.push((number, line));
+        }
+    }
+    Ok(found)
 }
 
 /// Replaces the report, the ballots and the certificate of results that were written when they were decided by the final ones.
@@ -232,7 +262,7 @@ impl Value {
         if fs::metadata(path)?.len() > VALUE_SHOWN_BYTES_MAX {
             return Ok(Self::Long);
         }
-        let text = fs::read_to_string(path)?;
+        let Ok(text) = String::from_utf8(fs::read(path)?) else { return Ok(Self::Long) };
         let line = text.trim_end_matches('\n').replace('\t', "  ");
         Ok(if line.is_empty() || line.contains(char::is_control) { Self::Long } else { Self::Line(line) })
     }

@@ -2,6 +2,7 @@
 
 use std::{fmt::Write as _, time::Duration};
 
+use job::strict_toml::quoted;
 use record::report::{AuditsReport, DissenterReport};
 use serde_json::json;
 use wire::{names::JobId, v1::RETIRED_RESULT};
@@ -43,6 +44,8 @@ fn to_json(written: &Written, elapsed: Duration) -> serde_json::Value {
         "elapsed_s": elapsed.as_secs_f64(),
         "compute_s": report.compute_s,
         "audits": report.audits,
+        "refused_runs": report.refused_runs,
+        "first_refused": report.first_refused,
         (RETIRED_RESULT): null,
         "worth": report.worth,
         "answers": {
@@ -63,12 +66,17 @@ fn to_json(written: &Written, elapsed: Duration) -> serde_json::Value {
 fn to_text(written: &Written, elapsed: Duration) -> String {
     let report = &written.report;
     let mut text = String::new();
+    let status = match report.refused_runs {
+        0 => report.status.to_string(),
+        1 => "1 run refused".to_owned(),
+        runs => format!("{runs} runs refused"),
+    };
     // Writing to a string cannot fail.
     let _ = writeln!(
         text,
         "{}: {}, {} of {} tasks, in {:.1} s ({:.1} s of computing)",
         report.job,
-        report.status,
+        status,
         report.accepted,
         report.tasks,
         elapsed.as_secs_f64(),
@@ -93,6 +101,7 @@ fn to_text(written: &Written, elapsed: Duration) -> String {
     if counts.total() > 0 {
         let _ = writeln!(text, "answers: {counts}");
     }
+    write_failures(&mut text, written);
     for verdict in report.verdicts.iter().filter(|verdict| verdict.verdict != "accepted").take(5) {
         let reason = verdict.reason.as_deref().unwrap_or("no reason is known");
         let _ =
@@ -106,6 +115,27 @@ fn to_text(written: &Written, elapsed: Duration) -> String {
         let _ = writeln!(text, "an earlier result was moved to {}", aside.display());
     }
     text
+}
+
+/// Names the first expressions that are false or refused, and the first runs that were refused.
+fn write_failures(text: &mut String, written: &Written) {
+    const STDERR_LINES: usize = 5;
+    let Written { report, counts, first_failing, .. } = written;
+    for (number, line) in first_failing {
+        let (answer, expression) = line.split_once('\t').unwrap_or((line, ""));
+        let _ = writeln!(text, "  expression {number}, `{}`: {answer}", quoted(expression));
+    }
+    for run in &report.first_refused {
+        let _ = writeln!(text, "refused: {run}");
+        let lines: Vec<&str> = run.stderr.iter().flat_map(|stderr| stderr.lines()).collect();
+        for line in &lines[lines.len().saturating_sub(STDERR_LINES)..] {
+            let _ = writeln!(text, "  stderr: {line}");
+        }
+    }
+    let named = (first_failing.len() + report.first_refused.len()) as u64;
+    if let more @ 1.. = (counts.false_count + counts.refused + report.refused_runs).saturating_sub(named) {
+        let _ = writeln!(text, "  and {more} more");
+    }
 }
 
 /// What came out, and where it is: said as soon as it is written.

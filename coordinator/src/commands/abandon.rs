@@ -6,7 +6,7 @@ use wire::{message::Request, names::JobId, status::JobState};
 
 use super::session;
 use crate::{
-    arguments::Abandon,
+    arguments::OneJob,
     client::{
         Client,
         job_name::{self, Purpose},
@@ -14,7 +14,7 @@ use crate::{
     exit::{CommandError, DONE},
 };
 
-pub(super) async fn run(arguments: Abandon) -> Result<ExitCode, CommandError> {
+pub(super) async fn run(arguments: OneJob) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
     let job = job_name::find(&client, &arguments.job, Purpose::Abandon).await?;
     println!("{}", abandon(client, job).await?);

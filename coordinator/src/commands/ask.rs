@@ -1,32 +1,35 @@
 //! `coordinator ask`: one expression, its verdict, who voted what, and how long it took.
 
 use std::{
+    io::IsTerminal,
+    pin::pin,
     process::ExitCode,
     time::{Duration, Instant},
 };
 
-use expression::typed;
 use program::interrupted;
+use tokio::sync::watch;
+use transport::Backoff;
+use wire::status::JobProgress;
 
 use super::session::{self, Place};
 use crate::{
     arguments::Ask,
     client::{
         Client, Target,
+        display::Display,
         question::{self, Answered},
     },
     embedded::{Composition, EmbeddedCluster},
     exit::{CommandError, DONE, FALSE, NEITHER},
 };
 
+/// A question shows its progress once it has taken this long.
+const QUIET_FOR: Duration = Duration::from_secs(1);
+
 /// Runs `ask`; whatever goes wrong is neither true nor false.
 pub(super) async fn run(mut arguments: Ask) -> ExitCode {
-    arguments.expression = typed::plain(&arguments.expression).into_owned();
-    let asked = tokio::select! {
-        asked = ask(&arguments) => asked,
-        () = interrupted() => Err(CommandError::Interrupted),
-    };
-    match asked {
+    match Box::pin(ask(&mut arguments)).await {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             eprintln!("error: {error}");
@@ -35,23 +38,32 @@ pub(super) async fn run(mut arguments: Ask) -> ExitCode {
     }
 }
 
-async fn ask(arguments: &Ask) -> Result<u8, CommandError> {
-    let expression = arguments.expression.as_str();
-    question::check(expression)?;
-    for note in typed::notes(expression) {
+/// Runs a step unless Ctrl-C comes first.
+async fn interruptible<T>(step: impl Future<Output = Result<T, CommandError>>) -> Result<T, CommandError> {
+    tokio::select! {
+        result = step => result,
+        () = interrupted() => Err(CommandError::Interrupted),
+    }
+}
+
+async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
+    let notes;
+    (arguments.expression, notes) = question::read(&arguments.expression)?;
+    for note in notes {
         eprintln!("note: {note}");
     }
-    let reason = match Place::find(&arguments.reach, arguments.embedded, arguments.json).await? {
-        Place::Cluster(found) => {
-            let (target, client) = *found;
-            return ask_on(&target, client, arguments).await;
-        }
-        Place::Embedded(reason) => reason,
-    };
+    let reason =
+        match interruptible(Place::find(&arguments.reach, arguments.embedded, arguments.json)).await? {
+            Place::Cluster(found) => {
+                let (target, client) = *found;
+                return ask_on(&target, client, arguments).await;
+            }
+            Place::Embedded(reason) => reason,
+        };
     if !arguments.json {
         session::say_embedded(reason.as_deref(), "3 workers");
     }
-    let cluster = EmbeddedCluster::start(Composition::of(3)).await?;
+    let cluster = interruptible(EmbeddedCluster::start(Composition::of(3))).await?;
     let result = ask_on(&cluster.target(), None, arguments).await;
     cluster.stop().await;
     result
@@ -62,7 +74,7 @@ async fn ask(arguments: &Ask) -> Result<u8, CommandError> {
 async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Result<u8, CommandError> {
     let client = match client {
         Some(client) => client,
-        None => Client::connect(target).await?,
+        None => interruptible(Client::connect(target)).await?,
     };
     let started = Instant::now();
     let broke = || {
@@ -70,14 +82,40 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
             eprintln!("the connection to the coordinator broke; asking again");
         }
     };
-    let (client, code) =
-        client.surely(async |client| answer(client, arguments, started).await, broke).await?;
-    client.close().await;
-    Ok(code)
+    let (mut client, mut backoff) = (client, Backoff::new());
+    loop {
+        match interruptible(answer(&client, arguments, started)).await {
+            Err(error) if client.has_broken() && !matches!(error, CommandError::Interrupted) => {
+                broke();
+                client = interruptible(client.reconnect(&mut backoff, error)).await?;
+            }
+            result => {
+                // After Ctrl-C, this tells the coordinator to abandon the question.
+                client.close().await;
+                return result;
+            }
+        }
+    }
+}
+
+/// Shows the progress of a question that takes long. Ends when the question does.
+async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) {
+    tokio::time::sleep(QUIET_FOR).await;
+    let mut display = Display::new(quiet);
+    while progress.changed().await.is_ok() {
+        display.show(&progress.borrow_and_update());
+    }
 }
 
 async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8, CommandError> {
-    let answered = question::ask(client, &arguments.expression).await?;
+    let (latest, progress) = watch::channel(JobProgress::starting());
+    let mut asked = pin!(question::ask(client, 0, &arguments.expression, move |now| drop(
+        latest.send_replace(now.clone())
+    )));
+    let answered = tokio::select! {
+        answered = &mut asked => answered?,
+        () = show_progress(progress, arguments.json) => asked.await?,
+    };
     let code = match (answered.counts.true_count, answered.counts.false_count, answered.counts.total()) {
         (1, 0, 1) => DONE,
         (0, 1, 1) => FALSE,
@@ -94,6 +132,12 @@ fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
         return;
     }
     println!("{}", answered.answer);
+    match answered.explanation() {
+        Some(line) if std::io::stdout().is_terminal() => println!("  {line}"),
+        // Scripts read standard output.
+        Some(line) => eprintln!("note: {line}"),
+        None => {}
+    }
     for ballot in answered.ballots().take(12) {
         let digest = &ballot.digest[..ballot.digest.len().min(16)];
         println!(

@@ -10,7 +10,7 @@ use transport::task;
 use wire::{
     identity::SecretKey,
     status::{JobProgress, WorkerStatus},
-    v1::RETIRED_TERM,
+    v1::{RETIRED_TERM, SEALED_WARNING},
 };
 
 use crate::{
@@ -67,6 +67,9 @@ impl From<Unexpected> for CommandError {
 }
 
 pub(super) async fn agreement(arguments: BenchAgreement) -> Result<ExitCode, CommandError> {
+    if arguments.sealed {
+        eprintln!("warning: {SEALED_WARNING}");
+    }
     let figures = match &arguments.coordinator {
         Some(text) => {
             let coordinator_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());

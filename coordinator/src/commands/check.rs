@@ -1,20 +1,17 @@
-//! `coordinator check`: says whether a job can be submitted, and runs the first task of one that brings a program twice.
+//! `coordinator check`: says whether a job can run, and what it will cost. A job's program runs its first task twice.
 
-use std::{
-    fmt::Write as _,
-    process::ExitCode,
-    time::{Duration, Instant},
-};
+use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use job::programs::{Run, Told};
 use serde_json::json;
-use wire::grouped::grouped;
+use wire::{grouped::grouped, status::roughly};
 
 use crate::{
     arguments::Check,
     client::job_file::{self, CheckedJob},
-    embedded::recheck::try_out,
+    embedded::recheck::{estimate, try_out},
     exit::{CommandError, DONE, INCOMPLETE},
+    room::Room,
 };
 
 /// So much of what a program wrote is shown.
@@ -22,14 +19,19 @@ const SHOWN_BYTES: usize = 400;
 
 pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
     let job = job_file::read(&arguments.job)?;
-    let began = Instant::now();
+    let disagreement = || {
+        Some(format!("the two formulas give different numbers, from {}", estimate::disagreement(&job.plan)?))
+    };
+    if let Some(flaw) = job.spec.flaw().or_else(disagreement) {
+        return Err(CommandError::Input(flaw));
+    }
     let tried = try_out(&job.plan).map_err(CommandError::Input)?;
-    let Some([first, second]) = tried else {
+    let Some(([first, second], elapsed)) = tried else {
         tell(arguments, &job, None);
         return Ok(ExitCode::from(DONE));
     };
     let trial = Trial {
-        elapsed: began.elapsed() / 2,
+        elapsed,
         is_same: first.iter().map(|told| &told.run).eq(second.iter().map(|told| &told.run)),
         is_good: first.iter().all(|told| told.run.result().is_some()),
         runs: first,
@@ -41,7 +43,7 @@ pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
 /// What came of the first task.
 struct Trial {
     runs: Vec<Told>,
-    /// Compiling included, the first time.
+    /// Without compiling.
     elapsed: Duration,
     /// Whether both times gave the same.
     is_same: bool,
@@ -51,6 +53,12 @@ struct Trial {
 
 fn tell(arguments: &Check, job: &CheckedJob, trial: Option<&Trial>) {
     let (name, tasks) = (&job.spec.name, job.plan.tasks());
+    let memory_bytes = estimate::memory_bytes(&job.plan, &job.spec.policy);
+    let time = match trial {
+        Some(trial) => Some(trial.elapsed.saturating_mul(u32::try_from(tasks).unwrap_or(u32::MAX))),
+        None => estimate::seconds(&job.plan, &job.spec.policy)
+            .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()),
+    };
     if arguments.json {
         let runs = trial.map(|trial| trial.runs.iter().map(to_json).collect::<Vec<_>>());
         println!(
@@ -59,6 +67,8 @@ fn tell(arguments: &Check, job: &CheckedJob, trial: Option<&Trial>) {
                 "job": name,
                 "tasks": tasks,
                 "first_task": job.plan.summary(0),
+                "memory_bytes": memory_bytes,
+                "estimated_s": time.map(|time| time.as_secs_f64()),
                 "runs": runs,
                 "same_twice": trial.map(|trial| trial.is_same),
             })
@@ -69,6 +79,13 @@ fn tell(arguments: &Check, job: &CheckedJob, trial: Option<&Trial>) {
     println!("{name}: {} task{plural}, the first is {}", grouped(tasks), job.plan.summary(0));
     if let Some(trial) = trial {
         print!("{}", to_text(trial));
+    }
+    println!("memory: up to {} for a task", Room(memory_bytes));
+    let on = if trial.is_some() { "one thread" } else { "the processor" };
+    match time.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
+        None => println!("time: unknown, as a short measurement showed no progress"),
+        Some(..1000) => println!("time: under a second for each replica, on {on} of this machine"),
+        Some(ms) => println!("time: {} for each replica, on {on} of this machine", roughly(ms)),
     }
 }
 
@@ -118,7 +135,7 @@ fn to_text(trial: &Trial) -> String {
             let _ = writeln!(text, "run {} was stopped: {stop}", bad.unwrap_or(0) + 1);
         }
     }
-    show(&mut text, "errors", &shown.errors);
+    show(&mut text, "errors", &shown.errors[shown.errors.len().saturating_sub(SHOWN_BYTES)..]);
     text
 }
 

@@ -90,9 +90,9 @@ pub(super) async fn open() -> Result<ExitCode, CommandError> {
     let address = address.trim();
     println!("{address}");
     // The key is not to stand in the list of processes: the browser opens a file that leads on.
-    let page = path.with_file_name("open.html");
+    let page = folders::sign_in_file();
     let text = format!("<!doctype html><meta http-equiv=\"refresh\" content=\"0;url={address}\">");
-    fs::write(&page, text).map_err(|source| CommandError::File {
+    write_private(&page, &text).map_err(|source| CommandError::File {
         action: "write",
         path: page.clone(),
         source,
@@ -103,8 +103,17 @@ pub(super) async fn open() -> Result<ExitCode, CommandError> {
         let opened = command.arg(&page).stdout(Stdio::null()).stderr(Stdio::null()).status().await;
         // Without any, the address can be copied.
         if opened.is_ok_and(|status| status.success()) {
-            break;
+            return Ok(ExitCode::from(DONE));
         }
     }
+    // No browser will sign in, which is when the gateway removes the file.
+    let _ = fs::remove_file(&page);
     Ok(ExitCode::from(DONE))
+}
+
+/// Replaces a file by one that only its owner can read.
+fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
+    let file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+    fs::write(&file, text)?;
+    Ok(file.persist(path).map(drop)?)
 }

@@ -13,6 +13,8 @@ mod held_ledger;
 mod ledger;
 mod members;
 mod nodes;
+mod pause;
+mod policies;
 pub mod query;
 mod serve;
 mod session;
@@ -78,6 +80,10 @@ fn runtime(command: &Command) -> io::Result<Runtime> {
         | Command::Abandon(_)
         | Command::Forget(_)
         | Command::Readmit(_)
+        | Command::Drain(_)
+        | Command::Share(_)
+        | Command::Pause(_)
+        | Command::Resume(_)
         | Command::Revoke(_)
         | Command::Token(_)
         | Command::Ledger(_)
@@ -116,6 +122,10 @@ async fn run(command: Command) -> Result<ExitCode, CommandError> {
         Command::Result(arguments) => watch::result(arguments).await,
         Command::Verify(arguments) => verify::run(&arguments),
         Command::Abandon(arguments) => abandon::run(arguments).await,
+        Command::Pause(arguments) => pause::run(arguments, true).await,
+        Command::Resume(arguments) => pause::run(arguments, false).await,
+        Command::Drain(arguments) => nodes::drain(arguments).await,
+        Command::Share(arguments) => nodes::share(arguments).await,
         Command::Forget(arguments) => forget::run(arguments).await,
         Command::Token(arguments) => token::issue(arguments),
         Command::Readmit(arguments) => nodes::readmit(arguments).await,
@@ -125,6 +135,7 @@ async fn run(command: Command) -> Result<ExitCode, CommandError> {
         Command::Bench(arguments) => match arguments.what {
             BenchWhat::Agreement(arguments) => bench::agreement(arguments).await,
         },
+        Command::Simulate(arguments) if arguments.policies => policies::run(&arguments),
         Command::Simulate(arguments) => simulate::run(&arguments),
         Command::Open => gateway::open().await,
         Command::Top(reach) => gateway::top(&reach).await,

@@ -1,10 +1,11 @@
-//! `coordinator workers`, `clients`, `remove`, `readmit` and `revoke`: who belongs to a cluster.
+//! `coordinator workers`, `clients`, `share`, `remove`, `drain`, `readmit` and `revoke`: who belongs to a cluster.
 
 use std::{
     process::ExitCode,
     time::{Duration, SystemTime},
 };
 
+use record::setting::{ON, Setting, account_name};
 use serde::Serialize;
 use wire::{
     identity::NodeId,
@@ -14,9 +15,11 @@ use wire::{
 
 use super::session;
 use crate::{
-    arguments::{Query, Readmit, Remove, Revoke},
+    arguments::{OneWorker, Query, Remove, Revoke, Share},
+    client::Client,
     exit::{CommandError, DONE},
     room::Room,
+    server::admission::OWNER,
 };
 
 /// How many workers are taken off the list with one request, so that it fits a frame.
@@ -28,7 +31,7 @@ pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> 
     session::say_who_told(&client);
     client.close().await;
     if arguments.json {
-        let told = workers.iter().map(|status| ToldWorker { status, state: state(status) });
+        let told = workers.iter().map(|status| ToldWorker { status, state: status.state() });
         println!("{}", serde_json::json!(told.collect::<Vec<_>>()));
     } else if workers.is_empty() {
         println!("no workers; let one join with a token of `coordinator token --operator NAME`");
@@ -47,10 +50,6 @@ struct ToldWorker<'a> {
     state: &'static str,
 }
 
-fn state(worker: &WorkerStatus) -> &'static str {
-    if worker.connected { worker.liveness.name() } else { "gone" }
-}
-
 fn print_workers(workers: &[WorkerStatus]) {
     println!(
         "{:<10}{:<20}{:<16}{:<14}{:>7}{:>9}{:>9}  engines",
@@ -62,7 +61,7 @@ fn print_workers(workers: &[WorkerStatus]) {
             worker.worker.short(),
             worker.name,
             worker.operator,
-            state(worker),
+            worker.state(),
             worker.leases,
             worker.ballots,
             worker.dissents,
@@ -98,12 +97,12 @@ pub(super) async fn clients(arguments: Query) -> Result<ExitCode, CommandError> 
 }
 
 fn print_clients(clients: &[ClientStatus]) {
-    println!("{:<10}{:<16}{:<14}since", "key", "operator", "state");
+    println!("{:<10}{:<16}{:<14}{:<22}share", "key", "operator", "state", "since");
     for client in clients {
         let since = SystemTime::UNIX_EPOCH + Duration::from_millis(client.since_ms);
         let state = if client.connected { "connected" } else { "away" };
         let since = humantime::format_rfc3339_seconds(since);
-        println!("{:<10}{:<16}{state:<14}{since}", client.client.short(), client.operator);
+        println!("{:<10}{:<16}{state:<14}{since}  {}", client.client.short(), client.operator, client.share);
     }
 }
 
@@ -130,14 +129,52 @@ pub(super) async fn remove(arguments: Remove) -> Result<ExitCode, CommandError> 
     Ok(ExitCode::from(DONE))
 }
 
-pub(super) async fn readmit(arguments: Readmit) -> Result<ExitCode, CommandError> {
-    let client = session::client(&arguments.reach).await?;
-    let workers = client.workers().await?;
-    let key = find(&arguments.worker, workers.iter().map(Member::from))?;
-    client.ask(Request::Readmit(key)).await?;
+pub(super) async fn share(arguments: Share) -> Result<ExitCode, CommandError> {
+    let Share { client: mut operator, weight, reach } = arguments;
+    let client = session::client(&reach).await?;
+    let clients = client.clients().await?;
+    if operator != OWNER && clients.iter().all(|known| known.operator != operator) {
+        let key = find(&operator, clients.iter().map(Member::from))?;
+        operator =
+            clients.into_iter().find(|known| known.client == key).map_or(operator, |known| known.operator);
+    }
+    client.set(&Setting::Share(account_name(&operator)), &weight.to_string()).await?;
     client.close().await;
-    let name = workers.iter().find(|worker| worker.worker == key).map_or("", |worker| worker.name.as_str());
-    println!("worker {name} ({}) gets leases again", key.short());
+    println!("the clients of {operator} have a share of {weight}");
+    Ok(ExitCode::from(DONE))
+}
+
+async fn find_worker(client: &Client, text: &str) -> Result<WorkerStatus, CommandError> {
+    let mut workers = client.workers().await?;
+    let key = find(text, workers.iter().map(Member::from))?;
+    workers.retain(|worker| worker.worker == key);
+    Ok(workers.swap_remove(0))
+}
+
+pub(super) async fn drain(arguments: OneWorker) -> Result<ExitCode, CommandError> {
+    let client = session::client(&arguments.reach).await?;
+    let WorkerStatus { worker, name, leases, .. } = find_worker(&client, &arguments.worker).await?;
+    client.set(&Setting::Drained(worker), ON).await?;
+    client.close().await;
+    let key = worker.short();
+    println!(
+        "worker {name} ({key}) gets nothing new until `coordinator readmit {key}`; leases to finish: {leases}"
+    );
+    Ok(ExitCode::from(DONE))
+}
+
+pub(super) async fn readmit(arguments: OneWorker) -> Result<ExitCode, CommandError> {
+    let client = session::client(&arguments.reach).await?;
+    let WorkerStatus { worker, name, draining, standing, .. } =
+        find_worker(&client, &arguments.worker).await?;
+    if draining {
+        client.set(&Setting::Drained(worker), "").await?;
+    }
+    if !draining || standing.iter().any(|engine| engine.quarantine.is_some()) {
+        client.ask(Request::Readmit(worker)).await?;
+    }
+    client.close().await;
+    println!("worker {name} ({}) gets leases again", worker.short());
     Ok(ExitCode::from(DONE))
 }
 

@@ -45,8 +45,7 @@ fn print_room(room: &ResultsRoom) {
 /// The jobs as a table, the newest last, where it is read first.
 fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
     let count = jobs.len();
-    // A client sees no more of a question than its name.
-    jobs.retain(|job| all || job.name != "ask");
+    jobs.retain(|job| all || is_listed(job));
     let questions = count - jobs.len();
     jobs.sort_by_key(|job| Reverse(job.age_ms));
     let mut text = if jobs.is_empty() {
@@ -60,11 +59,20 @@ fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{:<14}waiting: {waiting}", "");
         }
+        if !job.outvoted.is_empty() {
+            let _ = writeln!(text, "{:<14}outvoted: {}", "", job.outvoted.join(", "));
+        }
     }
     if questions > 0 {
         let _ = writeln!(text, "questions of `ask`: {questions}; --all lists them");
     }
     text
+}
+
+/// Whether tables list a job. A question, which is named `ask`, is listed while it runs for longer than a second.
+#[must_use]
+pub fn is_listed(job: &JobStatus) -> bool {
+    job.name != "ask" || !job.progress.state.is_over() && job.age_ms > 1000
 }
 
 /// What is told of each job in a table.
@@ -79,7 +87,7 @@ pub fn job_cells(job: &JobStatus) -> [String; 8] {
     [
         short(job.job),
         job.name.clone(),
-        progress.state.to_string(),
+        if progress.paused { "paused".to_owned() } else { progress.state.to_string() },
         if is_running { format!("{}%", progress.permille / 10) } else { String::new() },
         left_ms(job).map(readable).unwrap_or_default(),
         format!("{}/{}", progress.accepted, progress.tasks),
@@ -96,9 +104,7 @@ fn job_line([id, name, state, done, left, accepted, disputes, age]: [impl std::f
 #[must_use]
 pub fn left_ms(job: &JobStatus) -> Option<u64> {
     let JobProgress { state, permille, waiting, .. } = &job.progress;
-    let done = u64::from(*permille);
-    let is_known = *state == JobState::Running && waiting.is_none() && (10..1000).contains(&done);
-    is_known.then(|| job.age_ms.saturating_mul(1000 - done) / done)
+    wire::status::left_ms(job.age_ms, *permille).filter(|_| *state == JobState::Running && waiting.is_none())
 }
 
 /// A time in its two largest units.
@@ -125,7 +131,7 @@ mod tests {
     fn job(name: &str, state: JobState, permille: u16, age_s: u64) -> JobStatus {
         let progress = JobProgress { state, permille, tasks: 8, ..JobProgress::starting() };
         let job = JobId::of_submission(name, None, [0; 16]);
-        JobStatus { job, name: name.to_owned(), progress, age_ms: 1000 * age_s }
+        JobStatus { outvoted: Vec::new(), job, name: name.to_owned(), progress, age_ms: 1000 * age_s }
     }
 
     #[test]

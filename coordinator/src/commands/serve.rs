@@ -67,6 +67,11 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     config.connection.certificates.clone_from(&certificates);
     // Whoever looks out for the one that leads has a connection for that.
     config.connections_max *= 2;
+    // The founder of a group began to listen while it was alone, without a salt.
+    let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
+    config.reset_salt = membership
+        .filter(|member| !member.founds)
+        .map_or_else(Vec::new, |member| member.member.to_be_bytes().to_vec());
     let listener = Listener::bind(&key, arguments.listen, config).map_err(ServeError::from)?;
     let port = listener.local_address().port();
     // The system may have chosen the port.

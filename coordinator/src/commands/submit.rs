@@ -32,7 +32,13 @@ use crate::{
 const FAREWELL: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
-    let job = job_file::read(&arguments.job)?;
+    let mut job = job_file::read(&arguments.job)?;
+    if let Some(priority) = arguments.priority {
+        priority.set_in(&mut job.text);
+    }
+    if let Some(flaw) = job.spec.flaw() {
+        eprintln!("warning: {flaw}");
+    }
     if !arguments.detach {
         let folder = arguments.out.clone().unwrap_or_else(|| default_folder(&job.spec.name));
         results_folder::check(&folder)?;

@@ -98,7 +98,7 @@ impl EmbeddedCluster {
         let sandboxes = composition.programs.then(Sandboxes::beside).transpose();
         let sandboxes = sandboxes.map_err(|error| CommandError::Embedded(error.to_string()))?.map(Arc::new);
         let folder = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(|source| {
-            CommandError::File { action: "make a folder in", path: std::env::temp_dir(), source }
+            CommandError::File { action: "make a folder in", path: tempfile::env::temp_dir(), source }
         })?;
         let stop = CancellationToken::new();
         let coordinator_dir = folder.path().join("coordinator");
@@ -197,6 +197,7 @@ impl EmbeddedCluster {
             misbehaviour,
             connection: ConnectionConfig::default(),
             outlives: false,
+            drain: CancellationToken::new(),
         };
         self.workers.spawn(worker::service::run(config, self.stop_workers.child_token()));
     }

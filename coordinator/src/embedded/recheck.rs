@@ -1,10 +1,14 @@
 //! Computing tasks again on this machine, to compare them with what was accepted: the coordinator does not compute, so
 //! the code of a worker does.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use job::{outcome::Outcome, plan::Plan, programs::Told, task::Task};
+pub use worker::estimate;
 use worker::programs::AtHome;
+
+/// The runs of both tries of a task, and the time of the second.
+pub type Tries = ([Vec<Told>; 2], Duration);
 
 /// Computes the tasks of one job.
 pub struct Recheck(Option<Arc<AtHome>>);
@@ -38,7 +42,7 @@ impl Recheck {
 ///
 /// # Errors
 /// Why that program cannot be used.
-pub fn try_out(plan: &Plan) -> Result<Option<[Vec<Told>; 2]>, String> {
+pub fn try_out(plan: &Plan) -> Result<Option<Tries>, String> {
     let programs = AtHome::of(plan).map_err(|error| error.to_string())?;
     programs.map(|programs| programs.try_out(plan)).transpose()
 }

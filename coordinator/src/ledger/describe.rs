@@ -7,7 +7,7 @@ use std::{
 
 use record::{
     agreed::Agreed,
-    ledger::{Decided, Enrolment, Record},
+    ledger::{Decided, Enrolment, Record, Topic},
     standing::Quarantined,
     verdict::Verdict,
 };
@@ -58,6 +58,14 @@ pub fn describe(record: &Record) -> String {
         Record::Removed { worker } => format!("removed     worker {} from the list", worker.short()),
         Record::Quarantined(Quarantined { worker, engine, reason, .. }) => {
             format!("quarantined {engine} of worker {}: {reason}", worker.short())
+        }
+        Record::Noted { job, index, worker, topic, text } => {
+            let topic = match topic {
+                Topic::Difference => "differs at",
+                Topic::Failure => "reports:",
+                Topic::Stderr(_) => "saw on standard error:",
+            };
+            format!("noted       job {job} task {index}: worker {} {topic} {text}", worker.short())
         }
         Record::Tested(tested) => tested.to_string(),
         Record::Readmitted { worker, engine } => {

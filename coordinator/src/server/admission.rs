@@ -149,7 +149,7 @@ impl Admission {
         };
         // Whoever holds the coordinator's own key is its operator, or another coordinator of its group.
         if role != Role::Worker && self.is_owner(peer) {
-            return Ok("owner".to_owned());
+            return Ok(OWNER.to_owned());
         }
         let members = self.members();
         if members.revoked.contains(&peer) {
@@ -231,6 +231,9 @@ pub(crate) fn fits_on_a_line(name: &str) -> bool {
 pub fn unix_now_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
+
+/// The operator of a client that holds the coordinator's own key.
+pub const OWNER: &str = "owner";
 
 #[cfg(test)]
 mod tests {

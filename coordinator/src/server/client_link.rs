@@ -129,8 +129,11 @@ async fn answer(
         request if shared.only_reads && !reading::only_reads(&request) => Response::Error(
             "this coordinator does not lead, and can only tell what it has".to_owned(),
         ),
-        Request::Submit { job_bytes, file_bytes, follow, nonce } => {
-            match submit(stream, (job_bytes, file_bytes), follow, (client, nonce), shared).await? {
+        Request::Submit { job_bytes, file_bytes, follow, nonce, user } => {
+            match submit(stream, (job_bytes, file_bytes), follow, (client, user, nonce), shared).await? {
+                Ok(Received::New(taken)) if follow && taken.is_question => {
+                    return follow_question(stream, taken, shared).await;
+                }
                 Ok(Received::New(taken)) if follow => return follow_job(stream, taken, shared).await,
                 Ok(Received::Again(job)) if follow => return follow_again(stream, job, shared).await,
                 Ok(Received::New(Taken { job, .. }) | Received::Again(job)) => Response::Submitted(job),
@@ -298,7 +301,7 @@ async fn submit(
     stream: &mut Stream,
     (job_bytes, file_bytes): (u64, Option<u64>),
     follow: bool,
-    by: (NodeId, [u8; 16]),
+    by: (NodeId, u64, [u8; 16]),
     shared: &Shared,
 ) -> Result<Result<Received, String>, Unanswered> {
     // Long files are received a few at a time, so that many clients together cannot take all the memory.
@@ -356,7 +359,7 @@ async fn submit(
 fn plan(
     text: Vec<u8>,
     file: Option<Vec<u8>>,
-    (client, nonce): (NodeId, [u8; 16]),
+    (client, user, nonce): (NodeId, u64, [u8; 16]),
 ) -> Result<Submission, String> {
     let text = String::from_utf8(text).map_err(|_| "the job file is not UTF-8".to_owned())?;
     let spec = JobSpec::parse(&text).map_err(|errors| errors.to_string())?;
@@ -379,12 +382,27 @@ fn plan(
     let policy = spec.policy.clone();
     let answers = plan.answers();
     let submitted = Submitted { job, nonce, submitter: client, policy, text, file: file_digest, answers };
-    Ok(Submission { submitted, file, spec, plan: Arc::new(plan) })
+    Ok(Submission { submitted, file, spec, plan: Arc::new(plan), user })
 }
 
-/// Tells whoever submitted a job all of it, to its result.
+/// As [`follow_job`], and abandons the question if its asker leaves before the answer.
+async fn follow_question(stream: &mut Stream, taken: Taken, shared: &Shared) -> Result<(), Unanswered> {
+    let (job, unwanted) = (taken.job, stream.writer.unwanted());
+    let answered = tokio::select! {
+        biased;
+        answered = follow_job(stream, taken, shared) => answered,
+        () = unwanted => Err(Unanswered::Gone),
+    };
+    if answered.is_err() {
+        // The question may be over and forgotten by now.
+        let _ = ask(shared, |reply| Asked::Abandon { job, by: None, reply }).await?;
+    }
+    answered
+}
+
+/// Sends the submitter the job's id, its progress and its result.
 async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Result<(), Unanswered> {
-    let Taken { job, is_durable, mut progress, mut result } = taken;
+    let Taken { job, is_durable, mut progress, mut result, .. } = taken;
     let mut is_durable = std::pin::pin!(is_durable);
     // A result that comes before anything is durable, and needs nothing of the disk, is made ready while the disk writes.
     let early = tokio::select! {

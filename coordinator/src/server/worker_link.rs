@@ -141,7 +141,14 @@ fn checked(worker: NodeId, message: WorkerMessage) -> Result<Option<Word>, Strin
             let reason = reason.replace(char::is_control, " ");
             Word::Failed { replica, reason }
         }
-        WorkerMessage::Heartbeat { under_way } => Word::Heartbeat(under_way),
+        WorkerMessage::Heartbeat { under_way, draining, mut stderr } => {
+            for run in &mut stderr {
+                let text = &run.text[..run.text.floor_char_boundary(TEXT_BYTES_MAX)];
+                // Terminals show it.
+                run.text = text.replace(|character: char| character.is_control() && character != '\n', " ");
+            }
+            Word::Heartbeat { under_way, draining, stderr }
+        }
         WorkerMessage::Corrected { replica, digest } => Word::Corrected { replica, digest },
         WorkerMessage::Goodbye => return Ok(None),
     }))

@@ -82,6 +82,7 @@ impl Cluster {
         let mut cluster = Self { folder, key, keep_bytes, server, stop, workers: JoinSet::new() };
         for name in ["ada", "bea", "cai"] {
             let config = WorkerConfig {
+                drain: CancellationToken::new(),
                 coordinator: cluster.token(Role::Worker).into(),
                 state_dir: cluster.folder.path().join(name),
                 threads: NonZeroUsize::MIN,

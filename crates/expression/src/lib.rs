@@ -32,6 +32,7 @@ mod kernel;
 pub mod limits;
 mod operator;
 mod range;
+pub mod spelling;
 mod syntax;
 mod token;
 pub mod typed;

@@ -135,12 +135,15 @@ pub enum Note {
     GroupedArguments,
     /// It is none: a spreadsheet could not compute what stood there.
     SpreadsheetError,
+    /// It is a number, a blank and a negative number, like a row of a table.
+    NegativeColumn,
 }
 
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::LeadingMinus => "the `- ` at its beginning is a minus; remove it where it is the sign of a list",
+            Self::NegativeColumn => "a row like `1 -1` is read as the difference `1 - 1`; of a table, keep only the column with the expressions",
             Self::CommonLogarithm => "`log(x)` is to base 10; the natural logarithm is `ln(x)`",
             Self::GroupedArguments => {
                 "a comma parts arguments; a number has none, or `_` between its digits, as in `12_345`"
@@ -166,7 +169,18 @@ pub fn notes(text: &str) -> impl Iterator<Item = Note> {
             has_grouped_arguments(text).then_some(Note::GroupedArguments),
         ]
     };
-    found.into_iter().flatten()
+    found.into_iter().flatten().chain(has_negative_column(text).then_some(Note::NegativeColumn))
+}
+
+fn has_negative_column(text: &str) -> bool {
+    let is_of_number =
+        |character: char| character.is_ascii_digit() || matches!(character, '.' | '-' | '+' | 'e' | 'E');
+    let rest = text.trim_start_matches(is_of_number);
+    let is_number = |column: &str| {
+        column.starts_with(|first: char| first.is_ascii_digit()) && column.chars().all(is_of_number)
+    };
+    text[..text.len() - rest.len()].ends_with(|last: char| last.is_ascii_digit())
+        && rest.strip_prefix(" -").is_some_and(|columns| columns.split(" -").all(is_number))
 }
 
 /// `#NAME?`, `#DIV/0!`, `#N/A`, and the same in other languages.

@@ -12,6 +12,7 @@ use std::{
 
 use super::{
     adapter::GpuAdapter,
+    deadline::{COMPILING_MAX, within},
     fault::GpuError,
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
@@ -178,8 +179,13 @@ impl Device {
 
     /// Remembers what went wrong unless something did before, and returns what went wrong first.
     pub(super) fn fail(&self, error: GpuError) -> GpuError {
-        let mut fault = self.fault.lock().unwrap_or_else(PoisonError::into_inner);
-        fault.get_or_insert(error).clone()
+        self.failer()(error)
+    }
+
+    /// [`Device::fail`] for a thread that does not hold the device.
+    pub(super) fn failer(&self) -> impl FnOnce(GpuError) -> GpuError + use<> {
+        let fault = Arc::clone(&self.fault);
+        move |error| fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error).clone()
     }
 
     /// Gives the device back: what is asked of it afterwards fails as on a device that was lost.
@@ -328,18 +334,24 @@ impl Device {
             bind_group_layouts: &[Some(layout)],
             immediate_size: 0,
         });
-        let constants = name.overrides();
-        let pipeline = self.gpu.create_compute_pipeline(&wgpu::ComputePipelineDescriptor {
-            label: Some(name.shader.name()),
-            layout: Some(&layout),
-            module: &module,
-            entry_point: Some("main"),
-            compilation_options: wgpu::PipelineCompilationOptions {
-                constants: &constants,
-                ..wgpu::PipelineCompilationOptions::default()
-            },
-            cache: None,
-        });
+        let (gpu, constants) = (self.gpu.clone(), name.overrides());
+        let compile = move || {
+            gpu.create_compute_pipeline(&wgpu::ComputePipelineDescriptor {
+                label: Some(name.shader.name()),
+                layout: Some(&layout),
+                module: &module,
+                entry_point: Some("main"),
+                compilation_options: wgpu::PipelineCompilationOptions {
+                    constants: &constants,
+                    // Every kernel writes workgroup memory before it reads it. Before Vulkan 1.3 the zeroing is compiled into the
+                    // kernel, which can take minutes.
+                    zero_initialize_workgroup_memory: false,
+                },
+                cache: None,
+            })
+        };
+        let pipeline = within(COMPILING_MAX, &self.name, name.shader.name(), compile)
+            .map_err(|error| self.fail(error))?;
         self.check()?;
         Ok(pipeline)
     }

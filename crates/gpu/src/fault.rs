@@ -61,6 +61,11 @@ pub enum GpuError {
         /// How long it was waited for, in seconds.
         waited_s: u64,
     },
+    /// The driver's compiler did not finish.
+    #[error(
+        "{device} did not compile its kernels within {waited_s} s; update its driver, or choose another with --gpu=NAME"
+    )]
+    SlowCompiler { device: String, waited_s: u64 },
     /// The device has no memory left.
     #[error("{device} is out of memory; end other programs that use it")]
     OutOfMemory { device: String },

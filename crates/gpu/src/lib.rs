@@ -37,6 +37,7 @@
 //! processor. [`GpuError::may_pass`] says whether it is worth opening the device again.
 
 mod adapter;
+mod deadline;
 mod device;
 mod digit_extraction;
 mod environment;
@@ -69,6 +70,7 @@ use residues::ResiduePaces;
 use word_arithmetic::{Operands, Results};
 
 pub use adapter::{GpuAdapter, GpuChoice};
+pub use deadline::COMPILING_MAX;
 pub use device::SENTINEL;
 pub use digit_extraction::sum_in_one_dispatch;
 pub use environment::quiet_drivers;
@@ -100,6 +102,7 @@ impl GpuEngine {
         for variant in adapter.variants() {
             match Self::open_variant(adapter, *variant) {
                 Ok(engine) => return Ok(engine),
+                Err(error @ GpuError::SlowCompiler { .. }) => return Err(error),
                 Err(error) => failed = failed.or(Some(error)),
             }
         }
@@ -111,11 +114,21 @@ impl GpuEngine {
     /// # Errors
     /// [`GpuError`] where the adapter lacks what the variant needs, or fails a known answer.
     pub fn open_variant(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
+        Self::open_within(adapter, variant, COMPILING_MAX)
+    }
+
+    /// As [`GpuEngine::open_variant`], with another limit on the time.
+    ///
+    /// # Errors
+    /// Also [`GpuError::SlowCompiler`].
+    pub fn open_within(adapter: &GpuAdapter, variant: Variant, limit: Duration) -> Result<Self, GpuError> {
         let device = Device::open(adapter, variant)?;
         let (rhythm, residue_paces, workshop) = (Mutex::default(), Mutex::default(), Mutex::default());
         let engine = Self { device, rhythm, residue_paces, workshop, bit_flip: false };
-        engine.check_known_answers()?;
-        Ok(engine)
+        let fail = engine.device.failer();
+        let check = move || engine.check_known_answers().map(|()| engine);
+        // The fault keeps the thread that is left behind from compiling the next kernel.
+        deadline::within(limit, &adapter.device_name(), "its kernels", check).map_err(fail)?
     }
 
     /// The same engine with a drill: one bit of a kernel's result is turned after the known answers were right, as by a

@@ -5,7 +5,7 @@
 
 use std::{fmt, str::FromStr, time::Duration};
 
-use wire::{formula::Formula, names::TaskId, v1::Retired};
+use wire::{formula::Formula, names::TaskId};
 
 /// What a worker does with its leases.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -202,26 +202,40 @@ pub struct Misbehaviour {
 
 /// Why a text is no misbehaviour.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-pub enum UnknownMisbehaviour {
-    #[error("`{0}` is no misbehaviour; known are {forms}", forms = forms())]
-    Unknown(String),
-    #[error(transparent)]
-    Retired(#[from] Retired),
+#[error("`{0}` is no misbehaviour; known are {forms}", forms = forms())]
+pub struct UnknownMisbehaviour(String);
+
+/// Retired drills, each with the drill that runs in its place.
+const RETIRED: [(&str, &str); 3] = [
+    ("replay", "equivocate"),
+    ("series-bit-flip", "wrong-always"),
+    ("series-bit-flip=lasting", "wrong-always"),
+];
+
+fn replacement(text: &str) -> Option<&'static str> {
+    RETIRED.into_iter().find_map(|(retired, today)| (retired == text).then_some(today))
+}
+
+impl Misbehaviour {
+    /// Says which drill runs instead, if this one is retired.
+    #[must_use]
+    pub fn retirement_warning(&self) -> Option<String> {
+        replacement(&self.text)
+            .map(|today| format!("the drill `{self}` is retired: `{today}` runs in its place"))
+    }
 }
 
 impl FromStr for Misbehaviour {
     type Err = UnknownMisbehaviour;
 
     fn from_str(text: &str) -> Result<Self, UnknownMisbehaviour> {
-        if let Some(retired) = Retired::argument(text) {
-            return Err(retired.into());
-        }
-        let (name, argument) = text.split_once('=').unwrap_or((text, ""));
+        let today = replacement(text).unwrap_or(text);
+        let (name, argument) = today.split_once('=').unwrap_or((today, ""));
         let drill = DRILLS.into_iter().find(|drill| drill.name() == name);
         let conduct = drill.and_then(|drill| (drill.conduct)(argument));
         conduct
             .map(|conduct| Self { text: text.to_owned(), conduct })
-            .ok_or_else(|| UnknownMisbehaviour::Unknown(text.to_owned()))
+            .ok_or_else(|| UnknownMisbehaviour(text.to_owned()))
     }
 }
 

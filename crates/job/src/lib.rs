@@ -19,4 +19,4 @@ mod value;
 
 pub use file::{JobFileError, JobFileErrors, JobFileFault};
 pub use kinds::*;
-pub use spec::{JobSpec, ask_job_text, is_question};
+pub use spec::{JobSpec, Priority, ask_job_text, is_question};

@@ -26,7 +26,10 @@ pub const TABLE: [(u8, &str); 9] = [
     (DONE, "done; `ask`: true; `verify`: it holds"),
     (FALSE, "`ask`: false; `verify`, `ledger`: it does not hold; `simulate`: an invariant is violated"),
     (NEITHER, "wrong usage, token, job file or GPU; `ask`: neither true nor false"),
-    (INCOMPLETE, "the job ended, and some of its tasks have no accepted value, or it was removed"),
+    (
+        INCOMPLETE,
+        "the job ended, and a task has no accepted value, a run was refused, or the value was removed",
+    ),
     (UNREACHABLE, "the coordinator cannot be reached"),
     (REFUSED, "the coordinator refused"),
     (FILES, "a file cannot be read or written; `worker`: there is too little memory"),

@@ -7,8 +7,11 @@ use std::{
     sync::Arc,
 };
 
-use job::{Beside, Contents, JobFileErrors, JobSpec, plan::Plan};
-use wire::limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX};
+use job::{Beside, Contents, JobFileErrors, JobSpec, expressions, plan::Plan};
+use wire::{
+    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX},
+    v1::RETIRED_KEYS,
+};
 
 use crate::text_file::{self, ReadError};
 
@@ -43,8 +46,25 @@ impl CheckedJob {
     /// [`UnusableJob`], with everything that is wrong.
     pub fn read(path: &Path) -> Result<Self, UnusableJob> {
         let beside = path.parent().unwrap_or(Path::new(""));
-        let text = told(path, text_file::read(path, JOB_FILE_BYTES_MAX as u64))?;
+        let may_be_list =
+            path.extension().is_none_or(|ending| !ending.eq_ignore_ascii_case("toml")) && path.is_file();
+        let limit_bytes = if may_be_list { EXPRESSION_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
+        let text = told(path, text_file::read(path, limit_bytes))?;
+        if may_be_list && expressions::is_list(&text) {
+            return Self::of_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
+        }
         Self::check(&text, &path.display().to_string(), |wanted| read_beside(beside, wanted))
+    }
+
+    /// The job that checks a plain list of expressions with the default policy.
+    ///
+    /// # Errors
+    /// As [`CheckedJob::read`].
+    pub fn of_list(mut list: String, file_name: &str) -> Result<Self, UnusableJob> {
+        let text = expressions::job_of_list(file_name);
+        let indented = text.trim_end().replace('\n', "\n  ");
+        crate::eprintln!("note: this is a list of expressions; it is read as the job file\n  {indented}");
+        Self::check(&text, file_name, |_| Ok(Contents::Text(std::mem::take(&mut list))))
     }
 
     /// Parses and plans a job whose file is `shown` as this; `read` reads the files beside it.
@@ -57,12 +77,24 @@ impl CheckedJob {
         read: impl FnMut(Beside<'_>) -> Result<Contents, UnusableJob>,
     ) -> Result<Self, UnusableJob> {
         let wrong = |errors: JobFileErrors| UnusableJob::Wrong(errors.render(shown).trim_end().to_owned());
-        let parse = |text: &str| JobSpec::parse(text).map(|spec| (text.to_owned(), spec));
-        let (text, spec) = text_file::parsed(text, parse).map_err(wrong)?;
+        let parse = |text: &str| match JobSpec::parse(text) {
+            Ok(spec) => Ok((text.to_owned(), spec, None)),
+            Err(errors) => {
+                let (text, note) = expressions::respelled_job(text).ok_or(errors)?;
+                JobSpec::parse(&text).map(|spec| (text, spec, Some(note)))
+            }
+        };
+        let (text, spec, respelled) = text_file::parsed(text, parse).map_err(wrong)?;
+        let may_be_retired = RETIRED_KEYS.iter().any(|key| text.contains(key));
+        if may_be_retired
+            && let Some(warning) = JobSpec::parse_recorded(&text).map_err(wrong)?.policy.retirement_warning()
+        {
+            crate::eprintln!("warning: {warning}");
+        }
         let files = spec.beside().into_iter().map(read).collect::<Result<_, _>>()?;
         let typed = spec.typed(files).map_err(wrong)?;
         let plan = Plan::new(&spec, typed.file.clone()).map_err(wrong)?;
-        for note in typed.notes {
+        for note in respelled.into_iter().chain(typed.notes) {
             crate::eprintln!("note: {note}");
         }
         Ok(Self { text, spec, file: typed.file, plan })
@@ -94,6 +126,16 @@ fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     let mut names: Vec<_> = found.into_iter().map(|entry| entry.file_name()).collect();
     names.retain(|name| !name.as_encoded_bytes().starts_with(b".") && name != "Thumbs.db");
     names.sort();
+    let bytes: u64 =
+        names.iter().filter_map(|name| folder.join(name).metadata().ok()).map(|file| file.len()).sum();
+    // They travel in base64.
+    let limit = EXPRESSION_FILE_BYTES_MAX / 4 * 3;
+    if bytes > limit {
+        let folder = folder.display();
+        return Err(UnusableJob::Wrong(format!(
+            "the files in {folder} have {bytes} bytes and the limit is {limit}; split them among several jobs"
+        )));
+    }
     let (mut files, mut left) = (Vec::new(), EXPRESSION_FILE_BYTES_MAX);
     for name in names {
         let path = folder.join(name);

@@ -28,7 +28,7 @@ pub mod text_file;
 pub use address::{Address, AddressError, parse_address};
 pub use certificates::{Certificates, IncompleteCertificates};
 pub use name::parse_name;
-pub use signal::interrupted;
+pub use signal::{Signal, interrupted, next_signal};
 pub use start::{Program, run};
 
 /// The commented default configuration file: every setting of both programs, each with its default.

@@ -5,9 +5,8 @@ use std::{any::TypeId, borrow::Cow, ffi::OsString, path::PathBuf, process::ExitC
 use clap::{
     Args, Command, CommandFactory, FromArgMatches,
     builder::{PathBufValueParser, Resettable, TypedValueParser as _},
-    error::ErrorKind,
+    error::{ContextKind, ContextValue},
 };
-use wire::v1::Retired;
 
 use crate::{
     DEFAULT_CONFIG, exit,
@@ -56,9 +55,6 @@ enum StartError {
     /// The command line; or help, which was asked for.
     #[error(transparent)]
     Usage(#[from] clap::Error),
-    /// A flag that earlier versions had.
-    #[error(transparent)]
-    Retired(#[from] Retired),
     /// The configuration file.
     #[error(transparent)]
     File(#[from] FileError),
@@ -79,10 +75,6 @@ impl StartError {
                     Cow::Borrowed(_) => drop(error.print()),
                     Cow::Owned(hidden) => crate::eprintln!("{}", hidden.trim_end()),
                 }
-                exit::NEITHER
-            }
-            Self::Retired(what) => {
-                crate::eprintln!("error: {what}");
                 exit::NEITHER
             }
             Self::File(error) => {
@@ -126,6 +118,7 @@ pub fn run<A: CommandFactory + FromArgMatches>(
     program: &Program,
     run: impl FnOnce(A) -> ExitCode,
 ) -> ExitCode {
+    folders::keep_temporary_files_on_disk();
     let code = match start(program, &std::env::args_os().collect::<Vec<_>>()) {
         Ok(Some(arguments)) => run(arguments),
         Ok(None) => ExitCode::SUCCESS,
@@ -154,8 +147,7 @@ fn start<A: CommandFactory + FromArgMatches>(
     }
     // What is wrong on the command line, and help, need no file.
     let matches = settings::without_empty(command.clone()).try_get_matches_from(arguments);
-    let matches =
-        matches.map_err(|error| retired(&error, arguments).map_or(error.into(), StartError::from))?;
+    let matches = matches.map_err(|error| with_synonym(error, &command))?;
     let place = place(Shared::from_arg_matches(&matches)?.config);
     let matches = match file::read(&place, program.table, &settings::of(&command))? {
         Some(file) => {
@@ -169,12 +161,25 @@ fn start<A: CommandFactory + FromArgMatches>(
     Ok(Some(A::from_arg_matches(&matches)?))
 }
 
-/// What is retired, if that is why the command line is not understood.
-fn retired(error: &clap::Error, arguments: &[OsString]) -> Option<Retired> {
-    let flags = arguments.iter().filter_map(|text| text.to_str()).filter(|text| text.starts_with("--"));
-    (error.kind() == ErrorKind::UnknownArgument)
-        .then(|| flags.into_iter().find_map(Retired::argument))
-        .flatten()
+/// Commands of other programs, and the command that does the same here.
+const SYNONYMS: [(&[&str], &str); 6] = [
+    (&["stop", "cancel", "kill", "abort"], "abandon"),
+    (&["list", "ls", "jobs", "history", "queue", "ps"], "status"),
+    (&["run"], "submit"),
+    (&["hold", "suspend"], "pause"),
+    (&["continue", "unpause"], "resume"),
+    (&["undrain", "uncordon"], "readmit"),
+];
+
+/// Suggests the command that an unknown one means, instead of the one that is spelled most like it.
+fn with_synonym(mut error: clap::Error, command: &Command) -> clap::Error {
+    if let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidSubcommand)
+        && let Some((_, meant)) = SYNONYMS.iter().find(|(words, _)| words.contains(&typed.as_str()))
+        && command.find_subcommand(meant).is_some()
+    {
+        error.insert(ContextKind::SuggestedSubcommand, ContextValue::String((*meant).to_owned()));
+    }
+    error
 }
 
 fn relaxed(command: Command) -> Command {

@@ -122,6 +122,13 @@ impl AgreedValues {
         found.into_iter().take_while(fits).cloned().collect()
     }
 
+    /// The keys of the settings that have a value.
+    pub fn settings(&self) -> impl Iterator<Item = &str> {
+        let settings =
+            self.values.range(SETTINGS.to_owned()..).take_while(|(key, _)| key.starts_with(SETTINGS));
+        settings.filter(|(_, agreed)| !agreed.value.is_empty()).map(|(key, _)| key.as_str())
+    }
+
     fn version(&self, key: &str) -> u64 {
         self.get(key).map_or(0, |value| value.version)
     }

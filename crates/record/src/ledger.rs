@@ -116,6 +116,25 @@ pub enum Record {
     SealBroken(Box<BrokenSeal>),
     /// A small value was agreed on.
     Agreed(Agreed),
+    /// A detail for the report of a job. It decides nothing, and no certificate holds it.
+    Noted {
+        job: JobId,
+        index: u64,
+        worker: NodeId,
+        topic: Topic,
+        text: String,
+    },
+}
+
+/// What the text of a [`Record::Noted`] says.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Topic {
+    /// Where the worker's outcome differs from the accepted one.
+    Difference,
+    /// Why the worker could not compute the task.
+    Failure,
+    /// The end of the standard error of the run at this position in the task.
+    Stderr(u32),
 }
 
 /// Who a worker is.
@@ -295,6 +314,7 @@ impl Record {
             | Self::ClientEnrolled { .. }
             | Self::Removed { .. }
             | Self::Forgotten { .. }
+            | Self::Noted { .. }
             | Self::Agreed(_) => None,
         }
     }

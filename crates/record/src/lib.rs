@@ -9,6 +9,7 @@ pub mod certificate;
 pub mod ledger;
 pub mod report;
 pub mod rule;
+pub mod setting;
 pub mod standing;
 pub mod stretch;
 pub mod verdict;

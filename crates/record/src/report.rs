@@ -2,7 +2,7 @@
 //!
 //! These are the shapes of `report.json` and of `--json`; internals never leak into them.
 
-use job::policy::Policy;
+use job::{policy::Policy, programs::RefusedRun};
 use serde::{Deserialize, Serialize};
 use wire::{audited::Audited, domain::FailureDomain, status::JobState};
 
@@ -36,6 +36,12 @@ pub struct JobReport {
     /// What the audits came to, where there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audits: Option<AuditsReport>,
+    /// How many runs of the job's program failed.
+    #[serde(default)]
+    pub refused_runs: u64,
+    /// The first of these runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub first_refused: Vec<RefusedRun>,
     /// Every task's verdict.
     pub verdicts: Vec<TaskReport>,
 }

@@ -52,6 +52,7 @@
 pub mod behaviour;
 pub mod campaign;
 pub mod chance;
+pub mod costs;
 pub mod disk;
 pub mod invariants;
 pub mod network;

@@ -101,6 +101,8 @@ impl ConnectionConfig {
 /// How a listener behaves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerConfig {
+    /// Tells apart listeners with the same key in their stateless resets. It should outlive a restart. Default: empty.
+    pub reset_salt: Vec<u8>,
     /// How its connections behave.
     pub connection: ConnectionConfig,
     /// How long a handshake may take.
@@ -125,6 +127,7 @@ const LISTENER_DATAGRAM_BYTES_MAX: u16 = 2400;
 impl Default for ListenerConfig {
     fn default() -> Self {
         Self {
+            reset_salt: Vec::new(),
             connection: ConnectionConfig {
                 streams_max: LISTENER_STREAMS_MAX,
                 datagram_bytes_max: LISTENER_DATAGRAM_BYTES_MAX,

@@ -24,6 +24,7 @@ pub mod listener;
 pub mod lookout;
 mod organisation;
 mod restart;
+mod revocation;
 pub mod stream;
 pub mod task;
 mod tls;

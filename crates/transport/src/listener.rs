@@ -30,6 +30,7 @@ use crate::{
     connection::Connection,
     organisation::{CertificateError, CertificateFiles},
     restart::recognise_connections,
+    revocation::warn_of_expired_lists,
     tls::{self, TlsError},
     vouching,
 };
@@ -137,7 +138,7 @@ impl Listener {
         widen(&socket);
         let runtime = Arc::new(TokioRuntime);
         let mut endpoint = endpoint_config();
-        recognise_connections(&mut endpoint, key);
+        recognise_connections(&mut endpoint, key, &config.reset_salt);
         let endpoint = Endpoint::new(endpoint, Some((*server).clone()), socket, runtime).map_err(bind)?;
         let local_address = endpoint.local_addr().map_err(bind)?;
         let places = config.connections_max.min(Semaphore::MAX_PERMITS);
@@ -224,6 +225,9 @@ impl Listener {
 
     /// Certificates that were renewed are shown from now on.
     fn renew_certificates(&mut self) {
+        if let Some(files) = &self.config.connection.certificates {
+            warn_of_expired_lists(&files.authority);
+        }
         let written = self.config.connection.certificates.as_ref().map(CertificateFiles::written);
         if written == self.certificates_written {
             return;

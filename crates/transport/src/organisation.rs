@@ -23,7 +23,10 @@ use rustls::{
     server::WebPkiClientVerifier,
 };
 
-use crate::tls::{TlsError, protocols};
+use crate::{
+    revocation::warn_of_expired_lists,
+    tls::{TlsError, protocols},
+};
 
 /// Where a node has its certificate, in PEM.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,6 +102,7 @@ impl CertificateFiles {
         let Self { certificate, key, authority } = self;
         let read = |path: &Path| fs::read(path).map_err(|error| missing(path, "text", &error));
         let trusted = read(authority)?;
+        warn_of_expired_lists(authority);
         let mut roots = RootCertStore::empty();
         for root in needed::<CertificateDer<'static>>(authority, &trusted, "certificate")? {
             roots.add(root).map_err(|error| unfit(authority, &error))?;

@@ -15,8 +15,11 @@ use wire::{
 };
 
 /// Lets an endpoint recognise the connections of earlier processes with the same key, and tell their peers.
-pub(crate) fn recognise_connections(config: &mut EndpointConfig, key: &SecretKey) {
-    let derived = |purpose: &[u8]| Digest::of(Domain::Connection, &[purpose, &key.seed()].concat()).0;
+///
+/// Nodes that share a key need different salts. Otherwise one would hand out the tokens that end another's connections (RFC 9000,
+/// section 21.11).
+pub(crate) fn recognise_connections(config: &mut EndpointConfig, key: &SecretKey, salt: &[u8]) {
+    let derived = |purpose: &[u8]| Digest::of(Domain::Connection, &[purpose, &key.seed(), salt].concat()).0;
     let reset_key = hmac::Key::new(hmac::HMAC_SHA256, &derived(b"reset"));
     let id = derived(b"id");
     let id_key = u64::from_le_bytes(std::array::from_fn(|place| id[place]));

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use job::task::Weight;
 use wire::{
     domain::{Axis, Engine},
     formula::Formula,
@@ -32,6 +33,8 @@ pub(crate) enum Unfit {
     WithoutPrograms,
     /// The engines of it that could are in quarantine.
     Quarantined,
+    /// It gets no new leases.
+    Draining,
 }
 
 /// How `worker` would compute the next replica of a task, or why it is not asked.
@@ -39,6 +42,9 @@ pub(crate) enum Unfit {
 /// # Errors
 /// [`Unfit`] when it may not take a seat.
 pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Placement, Unfit> {
+    if worker.is_draining {
+        return Err(Unfit::Draining);
+    }
     if worker.too_large.contains(&tally.terms().id) {
         return Err(Unfit::TooSmall);
     }
@@ -66,6 +72,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     {
         return Err(Unfit::Quarantined);
     }
+    // A light task would wait at the GPU for the heavy task that runs there.
+    let avoids_gpu = tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
     let engine = worker
         .open_engines()
         .filter(|(engine, _)| is_able(engine))
@@ -73,7 +81,7 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
         .min_by_key(|(engine, _)| {
             let shown = || occurrences(&tally.values_on(Axis::Engine), &engine.to_string());
             // A GPU is preferred where neither is needed more.
-            (if named(Axis::Engine) { shown() } else { 0 }, *engine == Engine::Cpu)
+            (if named(Axis::Engine) { shown() } else { 0 }, (*engine == Engine::Cpu) != avoids_gpu)
         })
         .ok_or(Unfit::NotDistinct(Axis::Device))?;
     let mut formulas = tally.formulas();
@@ -128,7 +136,7 @@ pub(crate) fn place_auditor(
 /// Those who computed what is on trial test it only where nobody else is here who could.
 pub(crate) fn admit_insiders(tally: &mut Tally, roster: &Roster) {
     let Some(trial) = tally.trial().filter(|trial| !trial.insiders) else { return };
-    let mut present = roster.iter().filter(|(_, worker)| worker.is_present());
+    let mut present = roster.iter().filter(|(_, worker)| worker.is_present() && !worker.is_draining);
     let is_outsider_left = tally.awaited_audits(trial).next().is_some()
         || present.any(|(id, worker)| place_auditor(tally, trial, id, worker).is_ok());
     if !is_outsider_left && let Some(trial) = tally.trial_mut() {

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use job::{
+    Priority,
     answers::Version,
     policy::{Policy, Ways},
     task::{Audits, Task, Weight},
@@ -46,6 +47,23 @@ pub trait Tasks: Send {
     fn is_question(&self) -> bool {
         false
     }
+    /// Who is charged for the workers' time.
+    fn submitter(&self) -> Submitter {
+        Submitter::default()
+    }
+    /// The job's priority among the jobs of its submitter.
+    fn priority(&self) -> Priority {
+        Priority::Normal
+    }
+}
+
+/// Who submitted a job, as two opaque ids.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Submitter {
+    /// Accounts divide the workers' time by their shares.
+    pub account: [u8; 16],
+    /// The users of an account divide its time equally.
+    pub user: [u8; 16],
 }
 
 /// What the vote needs to know of a task.
@@ -200,6 +218,12 @@ pub enum Input {
     },
     /// An operator lets the engines of a worker out of their quarantine.
     Readmitted { worker: NodeId },
+    /// A job was paused or resumed. Pausing cancels the leases of its open tasks.
+    JobPaused { job: JobId, paused: bool },
+    /// A worker began or ceased to drain. A draining worker keeps its leases and gets no new ones.
+    WorkerDraining { worker: NodeId, draining: bool },
+    /// The operator set the weight of a [`Submitter::account`]; the default is 1.
+    ShareSet { account: [u8; 16], share: u32 },
 }
 
 /// Something to be done.

@@ -26,7 +26,8 @@ pub mod standing;
 pub mod tally;
 mod waiting;
 
-pub use input::{Abilities, Input, Output, Rejected, TaskTerms, Tasks};
+pub use input::{Abilities, Input, Output, Rejected, Submitter, TaskTerms, Tasks};
 pub use jobs::Job;
 pub use machine::{Config, Machine, ReplayError, Summary};
 pub use roster::WorkerRecord;
+pub use waiting::Busy;

@@ -19,7 +19,7 @@ use wire::{
 use crate::{
     dispatch,
     input::{Abilities, Output, Outputs, TaskTerms, Tasks},
-    jobs::Jobs,
+    jobs::{Jobs, Search},
     roster::Roster,
 };
 
@@ -72,8 +72,13 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> Replica
     if jobs.tally((JOB, 0)).is_none() {
         let lots = &mut crate::lots::Lots::new([0; 32]);
         let job = jobs.get_mut(&JOB).expect("the job is there");
-        job.find((&id, known), roster.electors(), lots, 0, &mut Vec::new())
-            .expect("the first task is open to all");
+        job.find(
+            (&id, known),
+            Search { electors: roster.electors(), ahead_max: 1, may_open: true, now_ms: 0 },
+            lots,
+            &mut Vec::new(),
+        )
+        .expect("the first task is open to all");
     }
     let tally = jobs.tally((JOB, 0)).expect("it was opened");
     let placement = dispatch::place(tally, &id, known).expect("there is a seat");

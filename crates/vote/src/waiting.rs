@@ -1,13 +1,17 @@
 //! Why nothing happens: one sentence for people about the first task that waits for a worker which is not here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::standing::QuarantineReason;
-use wire::domain::{Axis, Engine};
+use wire::{
+    domain::{Axis, Engine},
+    names::JobId,
+    status::left_ms,
+};
 
 use crate::{
     dispatch::{self, Unfit},
-    jobs::Job,
+    jobs::{Job, Jobs},
     roster::{Roster, Worker},
     tally::Tally,
 };
@@ -15,9 +19,54 @@ use crate::{
 /// How many values a sentence names; the rest are counted.
 const VALUES_MAX: usize = 3;
 
+/// A job counts as waiting when no worker has computed for it for this long.
+const UNSERVED_MS_MIN: u64 = 1000;
+
+/// The job that occupies most of the workers that another job waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Busy {
+    pub job: JobId,
+    /// How many workers compute for it.
+    pub workers: usize,
+    /// The estimated wait, by the progress that the workers report.
+    pub left_ms: Option<u64>,
+}
+
+/// What occupies the workers while job `id` has tasks to lease and no lease.
+pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &Roster, now_ms: u64) -> Option<Busy> {
+    let waiting =
+        jobs.get(&id).filter(|job| job.wants_workers() && now_ms >= job.served_ms + UNSERVED_MS_MIN)?;
+    let mut workers: BTreeMap<JobId, usize> = BTreeMap::new();
+    for (_, worker) in roster.iter() {
+        for job in worker.leases.iter().map(|lease| lease.job).collect::<BTreeSet<_>>() {
+            *workers.entry(job).or_default() += 1;
+        }
+    }
+    if workers.contains_key(&id) {
+        return None;
+    }
+    let (job, workers) = workers.into_iter().max_by_key(|(_, workers)| *workers)?;
+    let running = jobs.get(&job)?;
+    let left_ms = if running.submitter == waiting.submitter && running.priority > waiting.priority {
+        left_ms(now_ms.saturating_sub(running.submitted_ms), running.progress(None).permille)
+    } else {
+        let leases = roster.iter().flat_map(|(_, worker)| &worker.leases).filter(|lease| lease.job == job);
+        let issued = leases.filter_map(|lease| running.tally(lease.index)?.replica(lease.number));
+        issued.filter_map(|issued| left_ms(issued.age_ms(now_ms), issued.permille()?)).min()
+    };
+    Some(Busy { job, workers, left_ms })
+}
+
 /// Why the first task of a job that has a vacancy waits, when it is not only for a busy worker.
 pub(crate) fn waiting_reason(job: &Job, roster: &Roster) -> Option<String> {
+    if job.is_paused && !job.state().is_over() {
+        return Some("it is paused; `coordinator resume` lets it go on".to_owned());
+    }
     let alive: Vec<_> = roster.iter().filter(|(_, worker)| worker.is_alive()).collect();
+    let draining = alive.iter().filter(|(_, worker)| worker.is_draining).count();
+    if draining > 0 && draining == alive.len() && job.wants_workers() {
+        return Some(waits_for_drained(draining, draining));
+    }
     if alive.is_empty() && job.wants_workers() {
         return Some(match roster.iter().filter(|(_, worker)| worker.connected).count() {
             0 => "no worker is connected".to_owned(),
@@ -41,7 +90,7 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster) -> Option<String> {
             Err(Unfit::TooSmall) => small += 1,
             Err(Unfit::TooOld) => old += 1,
             Err(Unfit::WithoutPrograms) => without += 1,
-            Err(Unfit::Asked) => {}
+            Err(Unfit::Asked | Unfit::Draining) => {}
         }
     }
     if let Some(reason) = tally.too_large().filter(|_| small > 0) {
@@ -52,6 +101,10 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster) -> Option<String> {
     }
     if without > 0 {
         return Some(waits_for_programs(index, without, alive.len()));
+    }
+    if draining > 0 {
+        // The ballots that are under way may decide the task without a drained worker.
+        return tally.outstanding().next().is_none().then(|| waits_for_drained(draining, alive.len()));
     }
     let workers: Vec<&Worker> = alive.into_iter().map(|(_, worker)| worker).collect();
     let first_shut = shut.first().and_then(|id| roster.standings().get(id));
@@ -64,6 +117,11 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster) -> Option<String> {
         (None, Some(axis)) => waits_for_another(index, axis, &workers),
         (None, None) => waits_for_more(index, workers.len(), tally),
     })
+}
+
+fn waits_for_drained(draining: usize, workers: usize) -> String {
+    let verb = if draining == 1 { "is" } else { "are" };
+    format!("{draining} of the {workers} workers here {verb} drained; `coordinator readmit` ends a drain")
 }
 
 /// Some of those who could be asked have too little memory, as one of them said.

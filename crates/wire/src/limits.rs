@@ -135,6 +135,8 @@ pub const PROGRAM_INSTRUCTIONS_MAX: u64 = 100_000_000_000_000;
 pub const PROGRAM_MEMORY_MIB_MAX: u32 = 4096;
 /// Longest output of a run, in KiB.
 pub const PROGRAM_OUTPUT_KIB_MAX: u32 = 16 * 1024;
+/// Most refused runs that a report names.
+pub const REFUSED_RUNS_NAMED_MAX: usize = 8;
 /// Most runs in one task.
 pub const PROGRAM_BATCH_MAX: u32 = 1024;
 /// Longest outputs of the runs of one task together, in KiB.
@@ -201,6 +203,8 @@ pub const GROUP_MEMBERS_MAX: usize = 32;
 pub const JOB_FILES_HELD_BYTES_MAX: usize = 1024 * 1024 * 1024;
 /// Most jobs that a coordinator keeps open.
 pub const JOBS_OPEN_MAX: usize = 1024;
+/// Largest share of a client; the default is 1.
+pub const SHARE_MAX: u32 = 1000;
 /// Most replicas that a worker names when it comes back.
 pub const RESUMES_MAX: usize = 512;
 /// Most heavy tasks that a worker computes at once.

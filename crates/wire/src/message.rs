@@ -8,6 +8,8 @@
 //! default for peers that lack them; a new choice in an enum needs a new [`crate::limits::PROTOCOL_VERSION`], or a peer
 //! that has said it knows it.
 
+use std::ops::Not;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -126,6 +128,12 @@ pub enum WorkerMessage {
     Heartbeat {
         /// The replicas and how far each is, in thousandths.
         under_way: Vec<(ReplicaId, u16)>,
+        /// The worker is shutting down and wants no new leases.
+        #[serde(default)]
+        draining: bool,
+        /// Standard error of failed runs, sent before the ballot of their task.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        stderr: Vec<RunStderr>,
     },
     /// It replaced its outcome by the accepted one.
     Corrected {
@@ -135,6 +143,16 @@ pub enum WorkerMessage {
     },
     /// It leaves on purpose: its leases are free.
     Goodbye,
+}
+
+/// The end of what a failed run wrote to standard error. It is not voted on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunStderr {
+    pub replica: ReplicaId,
+    /// The position of the run in its task, from 0.
+    pub run: u32,
+    /// At most [`crate::limits::TEXT_BYTES_MAX`] bytes.
+    pub text: String,
 }
 
 /// From the coordinator to a worker.
@@ -176,6 +194,9 @@ pub struct Lease {
     /// fetched as a blob.
     #[serde(with = "serde_bytes")]
     pub task: Option<Vec<u8>>,
+    /// Whether the task is a light question, which waits behind no job.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub question: bool,
 }
 
 /// What an auditor is to test. It fetches the outcome and, where there is one, the witness from the coordinator.
@@ -243,6 +264,9 @@ pub enum Request {
         /// Random bytes of the client's choice. With the files they make the job's id, so that a submission that is sent again is
         /// the same job; a question is a new one.
         nonce: [u8; 16],
+        /// Tells apart the users of one client, such as a gateway's. They take turns within its share.
+        #[serde(default)]
+        user: u64,
     },
     /// Tell the progress of a job until it is over.
     Watch(JobId),

@@ -64,6 +64,9 @@ pub struct JobProgress {
     pub permille: u16,
     /// Why open tasks wait, if they do.
     pub waiting: Option<String>,
+    /// Whether `coordinator pause` holds it. Its state stays `running`.
+    #[serde(default)]
+    pub paused: bool,
 }
 
 /// One line of `coordinator status`.
@@ -77,6 +80,9 @@ pub struct JobStatus {
     pub progress: JobProgress,
     /// How long since it was submitted, in milliseconds.
     pub age_ms: u64,
+    /// Names of the first workers that were outvoted in it.
+    #[serde(default)]
+    pub outvoted: Vec<String>,
 }
 
 /// How much room the results of a coordinator take on its disk.
@@ -151,6 +157,22 @@ pub struct WorkerStatus {
     pub received_bytes: u64,
     /// Its record of correctness, for each engine that it has.
     pub standing: Vec<EngineStanding>,
+    /// Whether it finishes its leases and gets no new ones.
+    #[serde(default)]
+    pub draining: bool,
+}
+
+impl WorkerStatus {
+    /// Its state in tables.
+    #[must_use]
+    pub fn state(&self) -> &'static str {
+        match self {
+            Self { connected: false, .. } => "gone",
+            Self { draining: true, leases: 0, .. } => "drained",
+            Self { draining: true, .. } => "draining",
+            _ => self.liveness.name(),
+        }
+    }
 }
 
 /// One line of `coordinator members`: a coordinator that shares the ledger.
@@ -196,6 +218,13 @@ pub struct ClientStatus {
     pub since_ms: u64,
     /// Whether it is connected.
     pub connected: bool,
+    /// The weight of its operator in the schedule.
+    #[serde(default = "default_share")]
+    pub share: u32,
+}
+
+const fn default_share() -> u32 {
+    1
 }
 
 impl JobProgress {
@@ -212,6 +241,7 @@ impl JobProgress {
             corrections: 0,
             permille: 0,
             waiting: None,
+            paused: false,
         }
     }
 }
@@ -251,4 +281,23 @@ pub struct QuarantineStatus {
     pub right_in_a_row: u32,
     /// Always 0.
     pub needed: u32,
+}
+
+/// The time that the rest takes if `permille` of the work took `elapsed_ms`. None below one percent, and at the end.
+#[must_use]
+pub fn left_ms(elapsed_ms: u64, permille: u16) -> Option<u64> {
+    let done = u64::from(permille);
+    (10..1000).contains(&done).then(|| elapsed_ms.saturating_mul(1000 - done) / done)
+}
+
+/// An estimated time in one unit, as in `about 6 min`.
+#[must_use]
+pub fn roughly(ms: u64) -> String {
+    match ms.div_ceil(1000).max(1) {
+        seconds @ ..10 => format!("about {seconds} s"),
+        seconds @ 10..95 => format!("about {} s", (seconds + 5) / 10 * 10),
+        seconds @ 95..7200 => format!("about {} min", (seconds + 30) / 60),
+        seconds @ 7200..172_800 => format!("about {} h", (seconds + 1800) / 3600),
+        seconds => format!("about {} days", (seconds + 43_200) / 86_400),
+    }
 }

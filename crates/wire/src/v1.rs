@@ -1,9 +1,8 @@
 //! What earlier versions wrote and this one does not: ways to vote that are retired, as they stand in old job files, ledgers,
 //! ballots and certificates.
 //!
-//! Old ledgers and certificates are read, verified and told with what is here, and a job that such a ledger left unfinished keeps
-//! the one rule that its certificate is judged by ([`RetiredPolicy::lead`]). Nothing else depends on this module, and it changes only
-//! where it reads an old record wrongly.
+//! Old ledgers and certificates are read and verified with these types. A new job with such keys runs as an ordinary vote, which
+//! takes two numbers from here: [`Adaptive::checkers`] and [`RetiredPolicy::lead`].
 //!
 //! - *Adaptive replication* let one worker answer, and drew by lot how many others checked that.
 //! - *Sealed ballots* were committed to before any of them was revealed.
@@ -28,49 +27,11 @@ use crate::{
 /// install.
 pub const ALPN: &[u8] = b"quorate/1";
 
-/// Something that was asked for and is retired: its name, and what serves instead.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Retired {
-    #[error(
-        "adaptive replication is retired; use `mode = \"audited\"`, where one worker computes and others test what came out"
-    )]
-    AdaptiveReplication,
-    #[error(
-        "sealed ballots are retired, as no worker sees the ballots of others; use `distinct` or `audit` against workers that are \
-         wrong together"
-    )]
-    SealedBallots,
-    #[error(
-        "the search for wrong terms of a series is retired; the report names the first digit that differs, and \
-         `--misbehave wrong-always` shows it"
-    )]
-    LocatedFaults,
-}
+/// The warning for `sealed = true` and `--sealed`.
+pub const SEALED_WARNING: &str =
+    "sealed ballots are retired: this is an ordinary vote, in which no worker sees another's ballot";
 
-impl Retired {
-    /// What a key of a job file's `[policy]` asked for.
-    #[must_use]
-    pub fn key(key: &str) -> Option<Self> {
-        match key {
-            "adaptive" | "error" | "faulty" => Some(Self::AdaptiveReplication),
-            "sealed" => Some(Self::SealedBallots),
-            _ => None,
-        }
-    }
-
-    /// What a flag, or the value of `--misbehave`, asked for.
-    #[must_use]
-    pub fn argument(argument: &str) -> Option<Self> {
-        match argument {
-            "--policies" => Some(Self::AdaptiveReplication),
-            "--sealed" | "replay" => Some(Self::SealedBallots),
-            "series-bit-flip" | "series-bit-flip=lasting" => Some(Self::LocatedFaults),
-            _ => None,
-        }
-    }
-}
-
-/// The keys of `[policy]` that [`Retired::key`] knows.
+/// The keys of `[policy]` that make a [`RetiredPolicy`].
 pub const RETIRED_KEYS: [&str; 4] = ["sealed", "adaptive", "error", "faulty"];
 
 /// What an old job asks for in its policy beside what there is today.
@@ -107,21 +68,35 @@ pub struct Adaptive {
     pub error_ppt: u64,
 }
 
+const MILLION: u128 = 1_000_000;
+/// A probability of one.
+const WHOLE: u128 = MILLION * MILLION * MILLION;
+
 impl Adaptive {
     pub const DEFAULT: Self = Self { faulty_ppm: 350_000, error_ppt: 1_000_000 };
+
+    /// How many others checked the answer of a worker without a record: the least c with 1 - π^c >= π / (π + 0.9 ε), where π is
+    /// the faulty share and ε the error. Every rounding is towards more checkers.
+    #[must_use]
+    pub fn checkers(self) -> u32 {
+        const CHECKERS_MAX: u32 = 64;
+        let share = u128::from(self.faulty_ppm).clamp(1, MILLION);
+        let faulty = share * MILLION * 10;
+        let caught = (faulty * (WHOLE / MILLION)).div_ceil(faulty + 9 * u128::from(self.error_ppt)) * MILLION;
+        let all_faulty = |checkers| (0..checkers).fold(WHOLE, |all, _| (all * share).div_ceil(MILLION));
+        (1..CHECKERS_MAX).find(|checkers| WHOLE - all_faulty(*checkers) >= caught).unwrap_or(CHECKERS_MAX)
+    }
 
     /// The smaller of two sides with a difference of `lead` ballots is right with a probability of at most (π / (1 - π))^lead
     /// (the gambler's ruin), where each worker is faulty with a probability of π. That is to be below a tenth of the error.
     fn lead(self) -> u32 {
         const LEAD_MAX: u32 = 256;
-        const MILLION: u128 = 1_000_000;
-        const WHOLE: u128 = MILLION * MILLION * MILLION;
         let faulty = u128::from(self.faulty_ppm);
         let honest = MILLION.saturating_sub(faulty).max(1);
         let bound = u128::from(self.error_ppt) * MILLION / 10;
         let (mut odds, mut lead) = (WHOLE, 0);
         while odds > bound && lead < LEAD_MAX {
-            odds = (odds * faulty).div_ceil(honest);
+            odds = odds.saturating_mul(faulty).div_ceil(honest);
             lead += 1;
         }
         lead

@@ -79,7 +79,11 @@ pub fn of_worker() -> Vec<WorkerMessage> {
     let outcome = decided::outcomes().first().map(job::outcome::Outcome::to_bytes);
     let mut messages = vec![
         WorkerMessage::Failed { replica, reason: "no such formula".to_owned() },
-        WorkerMessage::Heartbeat { under_way: vec![(replica, 500), (replica, 1000)] },
+        WorkerMessage::Heartbeat {
+            draining: false,
+            stderr: Vec::new(),
+            under_way: vec![(replica, 500), (replica, 1000)],
+        },
         WorkerMessage::Corrected { replica, digest: Digest([4; 32]) },
         WorkerMessage::Goodbye,
     ];
@@ -101,6 +105,7 @@ pub fn of_worker() -> Vec<WorkerMessage> {
 pub fn of_coordinator() -> Vec<CoordinatorMessage> {
     let replica = decided::replica();
     let lease = |task| Lease {
+        question: false,
         replica,
         engine: Engine::Gpu,
         formula: Formula::Chudnovsky,
@@ -132,7 +137,7 @@ pub fn of_coordinator() -> Vec<CoordinatorMessage> {
 pub fn requests() -> Vec<Request> {
     let job = JobId([1; 16]);
     vec![
-        Request::Submit { job_bytes: 100, file_bytes: Some(200), follow: true, nonce: [5; 16] },
+        Request::Submit { user: 0, job_bytes: 100, file_bytes: Some(200), follow: true, nonce: [5; 16] },
         Request::Watch(job),
         Request::Abandon(job),
         Request::Status,
@@ -201,8 +206,15 @@ pub fn group_responses() -> Vec<GroupResponse> {
 pub fn responses() -> Vec<Response> {
     let job = JobId([1; 16]);
     let progress = JobProgress { waiting: Some("for a worker".to_owned()), ..JobProgress::starting() };
-    let status = JobStatus { job, name: "pi-digits".to_owned(), progress: progress.clone(), age_ms: 5 };
+    let status = JobStatus {
+        outvoted: Vec::new(),
+        job,
+        name: "pi-digits".to_owned(),
+        progress: progress.clone(),
+        age_ms: 5,
+    };
     let worker = WorkerStatus {
+        draining: false,
         worker: NodeId([3; 32]),
         name: "w1".to_owned(),
         operator: "alice".to_owned(),
@@ -232,8 +244,13 @@ pub fn responses() -> Vec<Response> {
             quarantine: Some(QuarantineStatus { reason: "why".to_owned(), right_in_a_row: 15, needed: 16 }),
         }],
     };
-    let client =
-        ClientStatus { client: NodeId([3; 32]), operator: "alice".to_owned(), since_ms: 1, connected: true };
+    let client = ClientStatus {
+        share: 1,
+        client: NodeId([3; 32]),
+        operator: "alice".to_owned(),
+        since_ms: 1,
+        connected: true,
+    };
     let agreed = AgreedValue {
         key: "team/budget".to_owned(),
         value: "12".to_owned(),

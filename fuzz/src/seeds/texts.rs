@@ -115,6 +115,8 @@ pub fn report() -> JobReport {
         ballots: vec![ballot],
     };
     JobReport {
+        first_refused: Vec::new(),
+        refused_runs: 0,
         job: "pi-digits".to_owned(),
         job_id: "01".repeat(16),
         status: JobState::Reconciled,

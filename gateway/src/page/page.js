@@ -54,7 +54,7 @@ function showVotes(votes, jobs) {
   const names = new Map(jobs.map(({ job, name }) => [job, name]));
   const says = (agrees) => agrees === null ? ["nothing was accepted", ""] : agrees ? ["agrees", "good"] : ["dissents", "bad"];
   at("votes-section").hidden = votes.length === 0;
-  fill("last-votes", votes.slice(0, 12).map((vote) => [
+  fill("last-votes", votes.filter((vote, place) => place < 12 || vote.agrees === false).slice(0, 18).map((vote) => [
     cell(vote.worker),
     cell(vote.operator),
     cell(vote.engine),
@@ -74,9 +74,9 @@ const kindOf = (state) => ({ reconciled: "good", incomplete: "bad" })[state];
 function showJobs(jobs) {
   // A click that has begun would be lost with its row.
   if (at("jobs").matches(":active")) return;
-  const rows = jobs.filter((job) => job.name !== "ask");
+  const rows = jobs.filter((job) => job.name !== "ask" || (!isOver(job.progress.state) && job.age_ms > 1000));
   const focused = document.activeElement?.dataset?.job;
-  fill("jobs", rows.map(({ job, name, progress, age_ms }) => {
+  fill("jobs", rows.map(({ job, name, progress, age_ms, outvoted }) => {
     const open = document.createElement("button");
     open.textContent = name;
     open.dataset.job = job;
@@ -84,9 +84,9 @@ function showJobs(jobs) {
     const done = progress.state === "running" ? ` ${Math.floor(progress.permille / 10)} %${left(progress, age_ms)}` : "";
     return [
       cell(open),
-      cell(WORDS[progress.state] + done, kindOf(progress.state)),
+      cell((progress.paused ? "paused" : WORDS[progress.state]) + done, kindOf(progress.state)),
       cell(`${progress.accepted.toLocaleString()} of ${progress.tasks.toLocaleString()}`),
-      cell(progress.disputes, progress.disputes ? "bad" : ""),
+      cell(progress.disputes + (outvoted.length ? `; outvoted: ${outvoted.join(", ")}` : ""), progress.disputes || outvoted.length ? "bad" : ""),
       cell(age(age_ms)),
     ];
   }));
@@ -98,7 +98,7 @@ function showWorkers(workers) {
   fill("workers", workers.map((worker) => [
     cell(worker.name),
     cell(worker.operator),
-    cell(worker.liveness, worker.liveness === "alive" ? "good" : "bad"),
+    cell(!worker.connected ? "gone" : worker.draining ? "draining" : worker.liveness, worker.liveness === "alive" ? "good" : "bad"),
     cell(worker.engines.join(", ")),
     cell(worker.ballots.toLocaleString()),
     cell(worker.dissents, worker.dissents ? "bad" : ""),
@@ -208,7 +208,11 @@ async function showResult(job, tasks) {
   const report = tasks > TOLD ? {} : await list(`/api/v1/jobs/${job}/files/report.json`);
   if (job !== chosen) return;
   at("worth").textContent = report.worth ?? "";
-  const ballots = report.verdicts?.flatMap((verdict) => verdict.ballots ?? []).slice(0, 50) ?? [];
+  const outvoted = (report.dissenters ?? []).map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
+  const refused = (report.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
+  at("trouble").textContent = [...outvoted, ...refused].join(" ");
+  const agrees = (ballot) => ballot.standing === "agrees";
+  const ballots = report.verdicts?.flatMap((verdict) => verdict.ballots ?? []).sort((a, b) => agrees(a) - agrees(b)).slice(0, 50) ?? [];
   fill("ballots", ballots.map((ballot) => [
     cell(ballot.name),
     cell(ballot.domain.operator),

@@ -221,6 +221,7 @@ fn what_is_no_number_has_the_same_form_as_by_the_compilers_own_way_and_costs_no_
         let bounds = Bounds { output_kib: 16, ..Bounds::default() };
         let told = match sandbox.ask(&order(program.as_bytes(), bounds, vec![input(&[], "")])) {
             Answer::Done(told) => told.into_iter().next().expect("one run"),
+            Answer::Compiled(_) => panic!("the order had runs"),
             Answer::Failed(reason) => panic!("program {seed}: {reason}"),
         };
         let (written, instructions) = by_the_compiler(&program);

@@ -54,7 +54,7 @@ fn whoever_wants_too_much_is_stopped_for_that() {
     ] {
         let told = match sandbox.ask(&order(&program(head, what), LITTLE, vec![input(&[], "")])) {
             Answer::Done(told) => told,
-            Answer::Failed(reason) => panic!("{head} {what}: {reason}"),
+            Answer::Compiled(_) => panic!("the order had runs"), Answer::Failed(reason) => panic!("{head} {what}: {reason}"),
         };
         assert_eq!(told[0].run, Run::Stopped(stop), "{head} {what}");
     }

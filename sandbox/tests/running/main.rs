@@ -10,7 +10,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use job::programs::{Answer, Bounds, Code, Input, Order, Run, Told};
+use job::programs::{Answer, Bounds, Code, Input, Module, Order, Run, Told};
 use wire::codec;
 
 /// A sandbox that runs.
@@ -57,7 +57,7 @@ fn input(arguments: &[&str], input: &str) -> Input {
 
 fn order(program: &[u8], bounds: Bounds, runs: Vec<Input>) -> Order {
     let Code { digest, bytes } = Code::new(program.to_vec());
-    Order { digest, program: Some(bytes.to_vec()), bounds, runs }
+    Order { digest, program: Some(Module::Source(bytes.to_vec())), bounds, runs }
 }
 
 /// One run of a program, in a sandbox of its own.
@@ -65,6 +65,7 @@ fn run(program: &[u8], bounds: Bounds, given: Input) -> Result<Told, String> {
     match Sandbox::start().ask(&order(program, bounds, vec![given])) {
         Answer::Done(told) => Ok(told.into_iter().next().expect("one run")),
         Answer::Failed(reason) => Err(reason),
+        Answer::Compiled(_) => panic!("the order had a run"),
     }
 }
 
@@ -74,4 +75,19 @@ fn written(program: &[u8], given: Input) -> String {
         Run::Ended { code: 0, output } => String::from_utf8(output).expect("text"),
         other => panic!("it ended otherwise: {other:?}"),
     }
+}
+
+#[test]
+fn one_sandbox_runs_what_another_compiled() {
+    let mut order = order(
+        b"(module (memory (export \"memory\") 1) (func (export \"_start\")))",
+        Bounds::default(),
+        Vec::new(),
+    );
+    let mut compiler = Sandbox::start();
+    let Answer::Compiled(code) = compiler.ask(&order) else { panic!("an order without runs compiles") };
+    (order.program, order.runs) = (None, vec![input(&[], "")]);
+    let expected = compiler.ask(&order);
+    assert!(matches!(expected, Answer::Done(_)));
+    assert_eq!(Sandbox::start().ask(&Order { program: Some(Module::Compiled(code)), ..order }), expected);
 }

@@ -110,6 +110,7 @@ impl Executor {
             engine: sums.engine(),
             elapsed,
             audited: Some(audited),
+            stderr: Vec::new(),
         })
     }
 }

@@ -49,11 +49,11 @@ impl Crews {
         Arc::clone(&self.lock())
     }
 
-    /// Has a fresh crew take over from one that is held up; whether it did.
-    pub(super) fn relieve(&self, crew: &Arc<Crew>) -> bool {
+    /// Has a fresh crew take over from one that is held up.
+    pub(super) fn relieve(&self, crew: &Arc<Crew>) {
         let mut current = self.lock();
         if !Arc::ptr_eq(&current, crew) {
-            return false;
+            return;
         }
         match Crew::new(self.threads) {
             Ok(fresh) => {
@@ -61,11 +61,9 @@ impl Crews {
                 *current = Arc::new(fresh);
                 crew.is_relieved.store(true, Ordering::Release);
                 crew.rest();
-                true
             }
             Err(error) => {
                 warn!(%error, "a cancelled computation holds its threads up, and no others can be started");
-                false
             }
         }
     }

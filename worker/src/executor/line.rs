@@ -1,5 +1,4 @@
-//! The line of light tasks: threads of the pool take from its front until it is empty, and hand on what they found
-//! together.
+//! A queue of light tasks with a thread pool of its own, so that no heavy task holds it up. Results are handed on in bundles.
 //!
 //! What is found is held back only as long as it takes nobody's time: while tasks of the same job follow that take
 //! microseconds. Whoever finds the line empty hands on at once, so a lone task waits for nothing.
@@ -8,11 +7,12 @@ use std::{
     collections::VecDeque,
     num::NonZeroUsize,
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
 use job::task::Weight;
+use rayon::{ThreadPool, ThreadPoolBuildError, ThreadPoolBuilder};
 use wire::limits::FRAME_ITEMS_MAX;
 
 use super::{Completed, Executor, Work, panicked, read_task};
@@ -27,7 +27,9 @@ const QUICK: Duration = Duration::from_micros(100);
 /// Light tasks that wait, and how many threads take from them.
 #[derive(Debug)]
 pub(super) struct Line {
-    threads: usize,
+    pub(super) pool: ThreadPool,
+    /// How many threads take from it even if heavy tasks hold every slot.
+    reserved: usize,
     waiting: Mutex<Waiting>,
 }
 
@@ -35,50 +37,56 @@ pub(super) struct Line {
 struct Waiting {
     work: VecDeque<(Work, Vec<u8>)>,
     runners: usize,
-    /// Which crew they are of, counted: those of an earlier one take nothing more.
-    shift: u64,
-}
-
-/// Threads that should [`run`], and as which shift.
-pub(super) struct Runners {
-    pub(super) count: usize,
-    pub(super) shift: u64,
 }
 
 impl Line {
-    pub(super) fn new(threads: NonZeroUsize) -> Self {
-        Self { threads: threads.get(), waiting: Mutex::default() }
+    pub(super) fn new(
+        name: &'static str,
+        threads: NonZeroUsize,
+        reserved: usize,
+    ) -> Result<Arc<Self>, ThreadPoolBuildError> {
+        let pool = ThreadPoolBuilder::new()
+            .num_threads(threads.get().max(reserved))
+            .thread_name(move |number| format!("{name}-{number}"))
+            // A panic is printed where it happens, and its task fails.
+            .panic_handler(|_| {})
+            .build()?;
+        Ok(Arc::new(Self { pool, reserved, waiting: Mutex::default() }))
     }
 
     fn waiting(&self) -> MutexGuard<'_, Waiting> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Puts replicas at the end, each with its task's bytes; returns who else should [`run`].
-    pub(super) fn join(&self, more: Vec<(Work, Vec<u8>)>) -> Runners {
-        let mut waiting = self.waiting();
-        waiting.work.extend(more);
-        let runners = waiting.work.len().min(self.threads).max(waiting.runners);
-        let count = runners - waiting.runners;
-        waiting.runners = runners;
-        Runners { count, shift: waiting.shift }
+    fn runners_max(&self, executor: &Executor) -> usize {
+        let heavy = executor.slots_total - executor.slots.available_permits();
+        executor.threads.get().saturating_sub(heavy).max(self.reserved)
     }
 
-    /// Others take over from threads that are held up.
-    pub(super) fn relieve(&self) -> Runners {
-        let mut waiting = self.waiting();
-        waiting.shift += 1;
-        waiting.runners = waiting.work.len().min(self.threads);
-        Runners { count: waiting.runners, shift: waiting.shift }
-    }
-
-    /// The replica at the front; when there is none, whoever asks runs no more.
-    fn next(&self, shift: u64) -> Option<(Work, Vec<u8>)> {
-        let mut waiting = self.waiting();
-        if shift != waiting.shift {
-            return None;
+    /// Queues replicas, each with its task's bytes, and starts threads for them.
+    pub(super) fn join(self: &Arc<Self>, more: Vec<(Work, Vec<u8>)>, executor: &Executor) {
+        if more.is_empty() {
+            return;
         }
-        let work = waiting.work.pop_front();
+        let mut waiting = self.waiting();
+        let count = more.len().min(self.runners_max(executor).saturating_sub(waiting.runners));
+        waiting.work.extend(more);
+        waiting.runners += count;
+        drop(waiting);
+        for _ in 0..count {
+            self.spawn(executor.clone());
+        }
+    }
+
+    fn spawn(self: &Arc<Self>, executor: Executor) {
+        let line = Arc::clone(self);
+        self.pool.spawn_fifo(move || run(&line, executor));
+    }
+
+    /// The next replica. None ends the calling runner: the line is empty, or a heavy task has taken its thread.
+    fn next(&self, executor: &Executor) -> Option<(Work, Vec<u8>)> {
+        let mut waiting = self.waiting();
+        let work = if waiting.runners > self.runners_max(executor) { None } else { waiting.work.pop_front() };
         if work.is_none() {
             waiting.runners -= 1;
         }
@@ -87,11 +95,11 @@ impl Line {
 }
 
 /// Takes from the line until it is empty, or its turn is over and another one begins behind whatever waits for the pool.
-pub(super) fn run(executor: Executor, shift: u64) {
+fn run(line: &Arc<Line>, executor: Executor) {
     let began = Instant::now();
     let mut held: Vec<Completed> = Vec::new();
     let (mut told, mut last_took) = (began, Duration::ZERO);
-    while let Some((work, bytes)) = executor.line.next(shift) {
+    while let Some((work, bytes)) = line.next(&executor) {
         let is_alike = held.last().is_none_or(|last| last.replica.job == work.replica.job);
         let may_hold = is_alike && last_took < QUICK && told.elapsed() < HOLD;
         if held.len() >= FRAME_ITEMS_MAX || !may_hold {
@@ -103,8 +111,7 @@ pub(super) fn run(executor: Executor, shift: u64) {
         last_took = start.elapsed();
         if began.elapsed() > TURN {
             hand_on(&executor, &mut held);
-            let crew = executor.crews.current();
-            return crew.pool.spawn_fifo(move || run(executor, shift));
+            return line.spawn(executor);
         }
     }
     hand_on(&executor, &mut held);

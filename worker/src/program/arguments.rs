@@ -65,6 +65,9 @@ pub(crate) struct Join {
     /// often as there is something to keep
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub checkpoint_every: Duration,
+    /// How long the worker goes on with its tasks after SIGTERM, without taking new ones. Ctrl-C or a second SIGTERM stops it at once
+    #[arg(long, env = "QUORATE_DRAIN_FOR", default_value = "20s", value_name = "DURATION", value_parser = humantime::parse_duration)]
+    pub drain_for: Duration,
     /// The worker's name for people [default: the host's name]
     #[arg(long, env = "QUORATE_WORKER_NAME", value_parser = parse_name)]
     pub name: Option<String>,

@@ -1,14 +1,15 @@
 //! What the program does with its arguments, and the code that it ends with, of the table in `program::exit`.
 
-use std::{process::ExitCode, sync::Arc};
+use std::{process::ExitCode, sync::Arc, time::Duration};
 
 use gpu::{GpuAdapter, GpuChoice, GpuError, quiet_drivers};
-use job::drill::MachineFault;
+use job::drill::{MachineFault, Misbehaviour};
 use program::{
-    IncompleteCertificates, Program,
+    IncompleteCertificates, Program, Signal,
     exit::{BROKEN, FILES, NEITHER, REFUSED},
     folders, interrupted,
     known::KnownCoordinators,
+    next_signal,
     secret::{self, SecretError},
 };
 use tokio::task::JoinSet;
@@ -125,6 +126,20 @@ pub(crate) fn run(arguments: Arguments) -> Result<ExitCode, ProgramError> {
     }
 }
 
+/// Stops at Ctrl-C. At SIGTERM it drains first, until `patience` is over or another signal comes.
+async fn stop_at_signal(drain: CancellationToken, patience: Duration, stop: CancellationToken) {
+    if next_signal().await == Signal::Terminate {
+        let (again, time) = (interrupted(), humantime::format_duration(patience));
+        tracing::info!(
+            "draining: finishing the tasks under way for at most {time}; another SIGTERM stops at once"
+        );
+        drain.cancel();
+        // Either way the time is up.
+        let _ = tokio::time::timeout(patience, again).await;
+    }
+    stop.cancel();
+}
+
 /// Runs many workers, until the first of them cannot go on.
 async fn run_copies(
     config: &WorkerConfig,
@@ -136,7 +151,7 @@ async fn run_copies(
         let name = format!("{}-{number}", config.name);
         let state_dir = config.state_dir.join(&name);
         let copy = WorkerConfig { state_dir, name, ..config.clone() };
-        running.spawn(service::run(copy, stop.clone()));
+        running.spawn(service::run(copy, stop.child_token()));
     }
     while let Some(ended) = running.join_next().await {
         // A panic was printed when it happened.
@@ -158,6 +173,9 @@ fn adapters(arguments: &Join) -> Result<Vec<GpuAdapter>, GpuError> {
 }
 
 fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
+    if let Some(warning) = arguments.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
+        tracing::warn!("{warning}");
+    }
     let adapters = adapters(&arguments)?;
     let state_dir = arguments.state_dir.unwrap_or_else(|| folders::state("worker"));
     let coordinator = match arguments.join {
@@ -200,6 +218,7 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
         checkpoint_every: arguments.checkpoint_every,
         misbehaviour: arguments.misbehave,
         outlives: arguments.embedded.is_none(),
+        drain: CancellationToken::new(),
         connection: ConnectionConfig {
             certificates: certificates.map(CertificateFiles::from),
             ..ConnectionConfig::default()
@@ -209,11 +228,7 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
     let runtime = runtime.map_err(ProgramError::Runtime)?;
     let result = runtime.block_on(async {
         let stop = CancellationToken::new();
-        let on_signal = stop.clone();
-        task::spawn(async move {
-            interrupted().await;
-            on_signal.cancel();
-        });
+        task::spawn(stop_at_signal(config.drain.clone(), arguments.drain_for, stop.clone()));
         if arguments.embedded.is_some() {
             let on_end = stop.clone();
             std::thread::spawn(move || {

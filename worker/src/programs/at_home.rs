@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, PoisonError},
+    time::{Duration, Instant},
 };
 
 use compute::programs::{NotRun, Programs};
@@ -37,11 +38,12 @@ impl AtHome {
         Ok(Some(Arc::new(Self { sandboxes: Sandboxes::beside()?, files, folds, outcomes: Mutex::default() })))
     }
 
-    /// Runs the first task of its job twice, to see whether the program can be used at all.
+    /// Runs the first task of its job twice, to see whether the program can be used at all. Also returns the time of the
+    /// second try, which compiles nothing.
     ///
     /// # Errors
     /// Why it cannot.
-    pub fn try_out(&self, plan: &Plan) -> Result<[Vec<Told>; 2], String> {
+    pub fn try_out(&self, plan: &Plan) -> Result<([Vec<Told>; 2], Duration), String> {
         let Some(Task::Program(task)) = plan.task(0) else {
             return Err("the job brings no program".to_owned());
         };
@@ -52,7 +54,8 @@ impl AtHome {
             let run = self.run(self.files.program(), task.bounds, inputs().collect(), &|| true);
             run.map_err(|error| error.to_string())
         };
-        Ok([run()?, run()?])
+        let (first, began) = (run()?, Instant::now());
+        Ok(([first, run()?], began.elapsed()))
     }
 
     /// A task has this outcome.

@@ -20,7 +20,10 @@ use tokio::runtime::Handle;
 use transport::{Connection, blob};
 use wire::{
     digest::Digest,
-    limits::{CERTIFICATE_BYTES_MAX, EXPRESSION_FILE_BYTES_MAX, OUTCOME_BYTES_MAX},
+    limits::{
+        CERTIFICATE_BYTES_MAX, EXPRESSION_FILE_BYTES_MAX, OUTCOME_BYTES_MAX, REFUSED_RUNS_NAMED_MAX,
+        TEXT_BYTES_MAX,
+    },
     message::BlobName,
     names::JobId,
 };
@@ -65,6 +68,18 @@ pub(crate) struct OfJob {
     pub(crate) library: Arc<Library>,
     pub(crate) job: JobId,
     pub(crate) quorum: u32,
+    /// The end of the standard error of the task's first failed runs, by position.
+    pub(crate) stderr: Mutex<Vec<(u32, String)>>,
+}
+
+fn stderr_of_failed(runs: &[Told]) -> Vec<(u32, String)> {
+    let failed = (0..).zip(runs).filter(|(_, told)| told.run.result().is_none()).take(REFUSED_RUNS_NAMED_MAX);
+    let end = |(position, told): (u32, &Told)| {
+        let text = String::from_utf8_lossy(&told.errors);
+        let text = text[text.ceil_char_boundary(text.len().saturating_sub(TEXT_BYTES_MAX))..].trim_end();
+        (!text.is_empty()).then(|| (position, text.to_owned()))
+    };
+    failed.filter_map(end).collect()
 }
 
 impl Programs for OfJob {
@@ -102,6 +117,8 @@ impl Programs for OfJob {
         runs: Vec<Input>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<Told>, NotRun> {
-        self.library.sandboxes.run(code, bounds, runs, is_wanted)
+        let told = self.library.sandboxes.run(code, bounds, runs, is_wanted)?;
+        *self.stderr.lock().unwrap_or_else(PoisonError::into_inner) = stderr_of_failed(&told);
+        Ok(told)
     }
 }

@@ -1,12 +1,12 @@
 //! The processes in which programs of users run. Each runs one thing at a time, and is ended where nobody waits for that any more.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, VecDeque},
     io::{self, Read, Write},
     path::{Path, PathBuf},
     process::{Child, ChildStdin, ChildStdout, Command, Stdio},
     sync::{
-        Mutex, PoisonError,
+        Arc, Condvar, Mutex, PoisonError,
         mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
     },
     thread,
@@ -14,7 +14,7 @@ use std::{
 };
 
 use compute::programs::NotRun;
-use job::programs::{Answer, Bounds, Code, Input, Order, Told};
+use job::programs::{Answer, Bounds, Code, Input, Module, Order, Told};
 use wire::{
     codec,
     digest::Digest,
@@ -27,6 +27,8 @@ const NAME: &str = "quorate-sandbox";
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// A process that has compiled so many programs is followed by a fresh one.
 const PROGRAMS_MAX: usize = 16;
+/// The machine code of this many programs is kept.
+const COMPILED_MAX: usize = 8;
 /// An answer has the outputs of a task, and little beside each.
 const ANSWER_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
 const _: () = assert!(ANSWER_BYTES_MAX <= OUTCOME_BYTES_MAX);
@@ -43,7 +45,33 @@ pub struct NoSandbox(PathBuf);
 #[derive(Debug)]
 pub struct Sandboxes {
     program: PathBuf,
-    idle: Mutex<Vec<Process>>,
+    idle: Arc<Mutex<Vec<Process>>>,
+    /// The programs that were asked for last, newest first.
+    compilations: Mutex<VecDeque<(Digest, Arc<Compilation>)>>,
+}
+
+/// One program's machine code, which all sandboxes of the worker load.
+#[derive(Debug, Default)]
+struct Compilation {
+    result: Mutex<Option<Result<Vec<u8>, NotRun>>>,
+    done: Condvar,
+}
+
+impl Compilation {
+    fn wait(&self, is_wanted: &dyn Fn() -> bool) -> Result<Vec<u8>, NotRun> {
+        let mut result = self.result.lock().unwrap_or_else(PoisonError::into_inner);
+        while is_wanted() {
+            if let Some(result) = &*result {
+                return result.clone();
+            }
+            result = self.done.wait_timeout(result, LOOK_EVERY).unwrap_or_else(PoisonError::into_inner).0;
+        }
+        Err(NotRun::Cancelled)
+    }
+
+    fn has_failed(&self) -> bool {
+        matches!(*self.result.lock().unwrap_or_else(PoisonError::into_inner), Some(Err(_)))
+    }
 }
 
 impl Sandboxes {
@@ -62,7 +90,11 @@ impl Sandboxes {
     /// # Errors
     /// [`NoSandbox`] where there is none.
     pub fn of(program: PathBuf) -> Result<Self, NoSandbox> {
-        if program.is_file() { Ok(Self { program, idle: Mutex::default() }) } else { Err(NoSandbox(program)) }
+        if program.is_file() {
+            Ok(Self { program, idle: Arc::default(), compilations: Mutex::default() })
+        } else {
+            Err(NoSandbox(program))
+        }
     }
 
     /// Runs a program on each input.
@@ -76,10 +108,18 @@ impl Sandboxes {
         runs: Vec<Input>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<Told>, NotRun> {
-        let mut process = self
-            .take(&code.digest)
-            .map_err(|error| NotRun::Failed(format!("{} does not start: {error}", self.program.display())))?;
-        let program = process.programs.insert(code.digest).then(|| code.bytes.to_vec());
+        if runs.is_empty() {
+            return Ok(Vec::new());
+        }
+        let has_it = |process: &Process| process.programs.contains(&code.digest);
+        let (mut process, program) = if let Some(process) = self.take_idle(has_it) {
+            (process, None)
+        } else {
+            let compiled = self.compilation(code, bounds)?.wait(is_wanted)?;
+            let mut process = self.take_idle(|_| true).map_or_else(|| Process::start(&self.program), Ok)?;
+            let program = process.programs.insert(code.digest).then_some(Module::Compiled(compiled));
+            (process, program)
+        };
         let count = runs.len();
         let order = Order { digest: code.digest, program, bounds, runs };
         let answer = process.ask(&order, is_wanted)?;
@@ -91,19 +131,51 @@ impl Sandboxes {
                 Ok(told)
             }
             // What it has compiled is not known then.
-            Answer::Done(_) => Err(NotRun::Failed(format!("{NAME} gave another number of answers"))),
+            Answer::Done(_) | Answer::Compiled(_) => {
+                Err(NotRun::Failed(format!("{NAME} gave another number of answers")))
+            }
             Answer::Failed(reason) => Err(NotRun::Failed(reason)),
         }
     }
 
-    /// A process that has this program compiled, or else another one, or a new one.
-    fn take(&self, program: &Digest) -> io::Result<Process> {
+    fn take_idle(&self, fits: impl Fn(&Process) -> bool) -> Option<Process> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = idle.iter().position(|process| process.programs.contains(program));
-        let place = known.or_else(|| idle.len().checked_sub(1));
-        let waiting = place.map(|place| idle.swap_remove(place));
-        drop(idle);
-        waiting.map_or_else(|| Process::start(&self.program), Ok)
+        idle.iter().rposition(fits).map(|at| idle.swap_remove(at))
+    }
+
+    /// Starts to compile a program, unless that is done or under way. It goes on if the task is cancelled: otherwise the
+    /// slowest worker of a cluster would start over with every task.
+    fn compilation(&self, code: &Code, bounds: Bounds) -> Result<Arc<Compilation>, NotRun> {
+        let mut compilations = self.compilations.lock().unwrap_or_else(PoisonError::into_inner);
+        compilations.retain(|(_, compilation)| !compilation.has_failed());
+        if let Some((_, compilation)) = compilations.iter().find(|(digest, _)| *digest == code.digest) {
+            return Ok(Arc::clone(compilation));
+        }
+        // Other sandboxes trust the machine code, so it comes from a process in which no program has run. That one replaces an idle one.
+        drop(self.take_idle(|_| true));
+        let mut process = Process::start(&self.program)?;
+        let order = Order {
+            digest: code.digest,
+            program: Some(Module::Source(code.bytes.to_vec())),
+            bounds,
+            runs: Vec::new(),
+        };
+        let (compilation, idle) = (Arc::<Compilation>::default(), Arc::clone(&self.idle));
+        let shared = Arc::clone(&compilation);
+        let compile = move || {
+            let result = process.compile(&order);
+            if result.is_ok() {
+                idle.lock().unwrap_or_else(PoisonError::into_inner).push(process);
+            }
+            *shared.result.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
+            shared.done.notify_all();
+        };
+        thread::Builder::new()
+            .spawn(compile)
+            .map_err(|error| NotRun::Failed(format!("no thread starts: {error}")))?;
+        compilations.push_front((code.digest, Arc::clone(&compilation)));
+        compilations.truncate(COMPILED_MAX);
+        Ok(compilation)
     }
 }
 
@@ -118,7 +190,21 @@ struct Process {
 }
 
 impl Process {
-    fn start(program: &Path) -> io::Result<Self> {
+    fn start(program: &Path) -> Result<Self, NotRun> {
+        Self::spawn(program)
+            .map_err(|error| NotRun::Failed(format!("{} does not start: {error}", program.display())))
+    }
+
+    fn compile(&mut self, order: &Order) -> Result<Vec<u8>, NotRun> {
+        self.programs.insert(order.digest);
+        match self.ask(order, &|| true)? {
+            Answer::Compiled(code) => Ok(code),
+            Answer::Done(_) => Err(NotRun::Failed(format!("{NAME} is of another version"))),
+            Answer::Failed(reason) => Err(NotRun::Failed(reason)),
+        }
+    }
+
+    fn spawn(program: &Path) -> io::Result<Self> {
         let mut child = Command::new(program).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (Some(orders), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(io::ErrorKind::BrokenPipe.into());

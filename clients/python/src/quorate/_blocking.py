@@ -7,10 +7,12 @@ from collections.abc import AsyncIterator, Coroutine, Iterable, Iterator, Mappin
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from http.client import HTTPException
+from ipaddress import ip_address
 from pathlib import Path
 from typing import Any, TypeVar
 from urllib.error import HTTPError
-from urllib.request import Request, urlopen
+from urllib.parse import urlsplit
+from urllib.request import ProxyHandler, Request, build_opener, urlopen
 
 from ._rules import SILENCE_S, Answer, Gateway, Outcome
 
@@ -18,11 +20,23 @@ T = TypeVar("T")
 PIECE_BYTES = 1 << 16
 
 
+def _is_local(host: str) -> bool:
+    """Whether a host is this machine, which a proxy would take for itself."""
+    try:
+        address = ip_address(host.removeprefix("::ffff:"))
+    except ValueError:
+        return host.rstrip(".").rpartition(".")[2] == "localhost"
+    return address.is_loopback or address.is_unspecified
+
+
 class _Blocking:
     @asynccontextmanager
     async def open(self, request: Request) -> AsyncIterator[Answer]:
         try:
-            answer = urlopen(request, timeout=SILENCE_S)
+            if _is_local(urlsplit(request.full_url).hostname or ""):
+                answer = build_opener(ProxyHandler({})).open(request, timeout=SILENCE_S)
+            else:
+                answer = urlopen(request, timeout=SILENCE_S)
         except HTTPError as error:
             answer = error
         with answer:
@@ -38,6 +52,9 @@ async def _pieces(answer: Any) -> AsyncIterator[bytes]:
             yield piece
     except HTTPException as error:
         raise ConnectionResetError(f"the answer broke off: {error!r}") from None
+    # `read1` ends in silence if the connection closes before Content-Length is reached.
+    if answer.length:
+        raise ConnectionResetError(f"the answer broke off: {answer.length} bytes are missing")
 
 
 def _run(rule: Coroutine[Any, Any, T]) -> T:

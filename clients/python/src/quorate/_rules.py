@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import base64
 import json
+import secrets
 import time
+import warnings
 from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from dataclasses import dataclass
@@ -84,12 +86,14 @@ class Gateway:
         self._connection = connection
         self._address = base.rstrip("/")
         self._key = key or fragment
+        # The users of one gateway take turns.
+        self._user = secrets.token_hex(8)
 
     @asynccontextmanager
     async def open(self, path: str, body: object | None = None) -> AsyncIterator[AsyncIterator[bytes]]:
         """The body of an answer; with one of its own the request is a POST."""
         data = None if body is None else json.dumps(body).encode()
-        headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json"}
+        headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json", "Quorate-User": self._user}
         async with self._connection.open(Request(self._address + path, data, headers)) as answer:
             if answer.status >= 300:
                 content = b"".join([piece async for piece in answer.body])
@@ -156,6 +160,9 @@ class Gateway:
         report = json.loads(await self.file(job, "report.json"))
         if state != "reconciled":
             raise QuorateError(f"the job {job} is {state}: {report.get('worth', 'nothing was accepted')}")
+        if refused := report.get("first_refused"):
+            first = f"{refused[0]['run']}: {refused[0]['reason']}"
+            warnings.warn(f"refused runs in job {job}: {report['refused_runs']}; {first}", RuntimeWarning, stacklevel=4)
         return Outcome((await self.file(job, "value.txt")).decode(), report)
 
     async def file(self, job: str, name: str) -> bytes:
@@ -166,15 +173,19 @@ class Gateway:
         target = Path(folder)
         target.mkdir(parents=True, exist_ok=True)
         for name in FILES:
+            partial = target / f".{name}.partial"
             try:
                 async with self.open(f"{path_of(job)}/files/{name}") as pieces:
-                    with (target / name).open("wb") as file:
+                    with partial.open("wb") as file:
                         async for piece in pieces:
                             file.write(piece)
+                partial.replace(target / name)
             except QuorateError as error:
                 # Of very many tasks there are no ballots beside the certificate.
                 if error.status != 404:
                     raise
+            finally:
+                partial.unlink(missing_ok=True)
         return target
 
     async def stop(self, job: str) -> None:

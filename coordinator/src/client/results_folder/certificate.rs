@@ -56,7 +56,8 @@ impl<'c> CertificateFile<'c> {
         }
         let mut piece = vec![0; FILE_BUFFER_BYTES];
         loop {
-            let unread = |source| CommandError::File { action: "read", path: std::env::temp_dir(), source };
+            let unread =
+                |source| CommandError::File { action: "read", path: tempfile::env::temp_dir(), source };
             let read = stream.entries().read(&mut piece).map_err(unread)?;
             if read == 0 {
                 break;

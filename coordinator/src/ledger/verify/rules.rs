@@ -127,7 +127,7 @@ impl Rules {
             faults.push(format!("the id of job {} is not that of its text, file and nonce", submitted.job));
         }
         // The text needs its expression file for a plan, and none for its policy.
-        if JobSpec::parse_recorded(&submitted.text).is_ok_and(|spec| spec.policy != submitted.policy) {
+        if JobSpec::parse_recorded(&submitted.text).is_ok_and(|spec| !spec.policy.allows(&submitted.policy)) {
             faults.push("the policy is not the one that the job's text asks for".to_owned());
         }
         let so_far = JobSoFar {
@@ -205,6 +205,7 @@ impl Rules {
             | Record::Readmitted { .. }
             | Record::Forgotten { .. }
             | Record::Agreed(_)
+            | Record::Noted { .. }
             | Record::Tested(_)
             | Record::Located(_)
             | Record::SealBroken(_) => {}

@@ -3,16 +3,14 @@
 use record::{
     agreed::{Agreed, SETTINGS},
     ledger::{Entry, Record},
+    setting::{ON, Setting},
 };
 use tokio::sync::watch;
 use tracing::warn;
-use wire::{agreed::AgreedValue, identity::NodeId};
+use wire::{agreed::AgreedValue, identity::NodeId, limits::SHARE_MAX};
 
 use super::{Answer, Core};
 use crate::room::Room;
-
-/// How much room the results may take. It goes before what `coordinator serve --keep` says, unless it is empty.
-const KEEP: &str = "cluster/keep";
 
 impl Core {
     /// Agrees on a value, or says why not.
@@ -22,11 +20,14 @@ impl Core {
         if_version: Option<u64>,
         (by, is_owner): (NodeId, bool),
     ) -> Result<AgreedValue, String> {
-        check_setting(&proposed, is_owner)?;
+        let setting = self.check_setting(&proposed, (!is_owner).then_some(by))?;
         let agreed = self.agreed.propose(proposed, if_version, by).map_err(|error| error.to_string())?;
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));
         self.driver.when_durable_by_itself(Answer::Agreed);
+        if let Some(setting) = setting {
+            self.apply_setting(&setting);
+        }
         self.agreed.get(&key).cloned().ok_or_else(|| "the ledger has no room for it".to_owned())
     }
 
@@ -42,7 +43,7 @@ impl Core {
     /// What was agreed on is durable: those who follow it are told, and settings count.
     pub(super) fn heed_agreed(&mut self) {
         self.agreed_changes.send_replace(());
-        let keep = self.agreed.get(KEEP).and_then(|agreed| agreed.value.parse().ok());
+        let keep = self.setting(&Setting::Keep).parse().ok();
         self.shelf.agree_on_room(keep.map(|Room(bytes)| bytes));
         self.make_room();
     }
@@ -51,27 +52,53 @@ impl Core {
     pub fn agreed_changes(&self) -> watch::Receiver<()> {
         self.agreed_changes.subscribe()
     }
-}
 
-/// Whether this may be proposed: settings only by the operator, and only such as there are.
-fn check_setting((key, value): &(String, String), is_owner: bool) -> Result<(), String> {
-    if !key.starts_with(SETTINGS) {
-        return Ok(());
+    /// The value of a setting; empty if it is not set.
+    pub(super) fn setting(&self, setting: &Setting) -> &str {
+        self.agreed.get(&setting.key()).map_or("", |agreed| &agreed.value)
     }
-    if !is_owner {
-        return Err(format!(
-            "keys that begin with `{SETTINGS}` are settings of the cluster, which only its operator changes: run it where the \
-             coordinator's state directory is"
-        ));
+
+    /// The setting that a proposal changes, if it changes one. `client` is none for the operator.
+    fn check_setting(
+        &self,
+        (key, value): &(String, String),
+        client: Option<NodeId>,
+    ) -> Result<Option<Setting>, String> {
+        if !key.starts_with(SETTINGS) {
+            return Ok(None);
+        }
+        let setting = Setting::of(key);
+        if let Some(Setting::Paused(job)) = setting {
+            self.check_may(job, client, "pause and resume it")?;
+            if self.shelf.get(job).is_some() {
+                return Err(format!("job {job} is over"));
+            }
+        } else if client.is_some() {
+            return Err(format!(
+                "`{key}` is among the settings of the cluster, which only its operator changes: run it where the coordinator's \
+                 state directory is"
+            ));
+        }
+        let keep = Setting::Keep.key();
+        let expected = match &setting {
+            None => {
+                return Err(format!(
+                    "the cluster has no setting `{key}`; it has `{keep}`, and what `share`, `pause` and `drain` set"
+                ));
+            }
+            Some(_) if value.is_empty() => None,
+            Some(Setting::Keep) => value
+                .parse::<Room>()
+                .err()
+                .map(|error| format!("how much room the results may take: {error}")),
+            Some(Setting::Share(_)) => {
+                let is_share = value.parse::<u32>().is_ok_and(|share| (1..=SHARE_MAX).contains(&share));
+                (!is_share).then(|| format!("a whole number from 1 to {SHARE_MAX}"))
+            }
+            Some(Setting::Paused(_) | Setting::Drained(_)) => {
+                (value != ON).then(|| format!("`{ON}` or empty"))
+            }
+        };
+        expected.map_or(Ok(setting), |expected| Err(format!("`{key}` is {expected}")))
     }
-    if key != KEEP {
-        return Err(format!("the cluster has no setting `{key}`; it has `{KEEP}`"));
-    }
-    if value.is_empty() {
-        return Ok(());
-    }
-    value
-        .parse::<Room>()
-        .map(drop)
-        .map_err(|error| format!("`{KEEP}` is how much room the results may take: {error}"))
 }

@@ -5,7 +5,6 @@ use std::{collections::VecDeque, sync::Arc};
 use driver::Log;
 use record::{
     ledger::{Entry, Record},
-    standing::Quarantined,
     verdict::Verdict,
 };
 use tracing::warn;
@@ -92,6 +91,7 @@ impl Core {
     /// Writes something down; what is told from now on waits for it.
     pub(super) fn record(&mut self, record: Record) {
         if let Record::Decided(decided) = &record {
+            self.note_stderr(decided);
             match decided.verdict {
                 Verdict::Accepted(accepted) => self.keep_inline(decided.job, decided.index, accepted),
                 Verdict::Undecided | Verdict::Failed(_) => {
@@ -120,15 +120,6 @@ impl Core {
         }
         self.note_agreed(self.driver.size(), &entry);
         self.driver.write_down(entry);
-    }
-
-    /// A report says who was put in quarantine in its job.
-    pub(super) fn note_in_job(&mut self, record: &Record) {
-        if let Record::Quarantined(Quarantined { worker, engine, reason, job: Some(job) }) = record
-            && let Some(job) = self.jobs.get_mut(job)
-        {
-            job.notes.quarantines.entry(*worker).or_insert_with(|| format!("{engine}: {reason}"));
-        }
     }
 
     /// Hands what gathered to the ledger, if it is time.

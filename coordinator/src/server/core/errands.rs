@@ -7,7 +7,7 @@ use job::{outcome::Outcome, plan::Plan};
 use transport::{Connection, blob, task};
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, message::BlobName, names::JobId};
 
-use super::{Core, Event, report::PLACES_MAX};
+use super::{Core, Event, notes::NOTED_MAX};
 use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
@@ -46,7 +46,7 @@ impl Core {
         }
         let connection = self.peers.get(&worker).map(|peer| peer.connection.clone());
         let told = record.notes.places.range((worker, 0)..=(worker, u64::MAX)).count();
-        let known = told >= PLACES_MAX || record.notes.places.contains_key(&(worker, index));
+        let known = told >= NOTED_MAX || record.notes.places.contains_key(&(worker, index));
         // Whoever dissents when the job is over is told without that.
         let plan = record.work.as_ref().filter(|_| !known).map(|work| Arc::clone(&work.plan));
         let outcomes = Arc::clone(&self.outcomes);

@@ -12,7 +12,7 @@ use wire::{
     bundle::Said,
     digest::Digest,
     identity::NodeId,
-    message::{CoordinatorMessage, WorkerIntroduction},
+    message::{CoordinatorMessage, RunStderr, WorkerIntroduction},
     names::JobId,
     status::{ClientStatus, JobProgress, JobStatus, ResultsRoom, WorkerStatus},
 };
@@ -95,7 +95,7 @@ pub enum Word {
     /// It cannot run a replica.
     Failed { replica: ReplicaId, reason: String },
     /// It is alive, and these are under way.
-    Heartbeat(Vec<(ReplicaId, u16)>),
+    Heartbeat { under_way: Vec<(ReplicaId, u16)>, draining: bool, stderr: Vec<RunStderr> },
     /// It replaced its outcome.
     Corrected {
         replica: ReplicaId,
@@ -115,6 +115,8 @@ pub struct Submission {
     pub spec: JobSpec,
     /// Its tasks.
     pub plan: Arc<Plan>,
+    /// Which user of the client submitted it.
+    pub user: u64,
 }
 
 /// What became of a submission.
@@ -130,6 +132,7 @@ pub enum Received {
 #[derive(Debug)]
 pub struct Taken {
     pub job: JobId,
+    pub is_question: bool,
     /// Comes when it is durable that it was taken: nobody may hear of it before.
     pub is_durable: oneshot::Receiver<()>,
     /// Its progress from now on, as far as it is durable.

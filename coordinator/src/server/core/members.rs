@@ -68,6 +68,7 @@ impl Core {
         let connected: BTreeSet<NodeId> = self.clients.values().map(Connection::peer).collect();
         let status = |(client, known): (NodeId, Client)| ClientStatus {
             client,
+            share: self.share_of(&known.operator),
             operator: known.operator,
             since_ms: known.since_ms,
             connected: connected.contains(&client),

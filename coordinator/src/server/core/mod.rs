@@ -11,6 +11,7 @@ mod durable;
 mod errands;
 mod event;
 mod members;
+mod notes;
 mod noting;
 mod orders;
 mod past;
@@ -22,6 +23,7 @@ mod restore;
 mod result;
 mod shelf;
 mod submission;
+mod turns;
 mod undecided;
 mod work;
 
@@ -34,7 +36,8 @@ use std::{
 use driver::{Driver, Order, Step};
 use record::{
     agreed::AgreedValues,
-    ledger::{Enrolment, Record},
+    ledger::{Enrolment, Record, Topic},
+    setting::Setting,
     verdict::Verdict,
 };
 use serde::{Deserialize, Serialize};
@@ -126,6 +129,8 @@ struct Peer {
     bundles: u64,
     /// How much memory it has for tasks, as it says.
     memory_bytes: Option<u64>,
+    /// Whether it announced that it shuts down.
+    is_leaving: bool,
 }
 
 /// What reports say of a worker.
@@ -231,8 +236,9 @@ impl Core {
             Event::Fetched { job, index, worker, result } => self.fetched(job, index, worker, result),
             Event::Obtained(obtained) => self.obtained(obtained),
             Event::Compared { worker, replica, accepted, place } => {
-                if let (Some(record), Some(place)) = (self.jobs.get_mut(&replica.job), place) {
-                    record.notes.places.insert((worker, replica.index), place);
+                if let Some(text) = place {
+                    let (job, index) = (replica.job, replica.index);
+                    self.record(Record::Noted { job, index, worker, topic: Topic::Difference, text });
                 }
                 self.driver.order(worker, Order::Correct { replica, accepted });
             }
@@ -278,10 +284,12 @@ impl Core {
             Arc::make_mut(&mut self.known).insert(worker, known);
         }
         let memory_bytes = introduction.memory_bytes;
-        let peer = Peer { outbox, connection, session, rejected: 0, bundles: 0, memory_bytes };
+        let peer =
+            Peer { outbox, connection, session, rejected: 0, bundles: 0, memory_bytes, is_leaving: false };
         if let Some(before) = self.peers.insert(worker, peer) {
             before.connection.close(CloseCode::Finished, "the same worker has connected again");
         }
+        self.apply_setting(&Setting::Drained(worker));
         self.tell_or_log(Input::WorkerJoined {
             worker,
             operator,
@@ -308,7 +316,15 @@ impl Core {
                     warn!(%worker, index, %reason, "a worker cannot run a replica");
                 })
             }
-            Word::Heartbeat(under_way) => self.tell(Input::Heartbeat { worker, under_way }),
+            Word::Heartbeat { under_way, draining, stderr } => {
+                if draining {
+                    self.worker_is_leaving(worker);
+                }
+                for run in stderr {
+                    self.hold_stderr(worker, run);
+                }
+                self.tell(Input::Heartbeat { worker, under_way })
+            }
             Word::Corrected { replica, digest } => {
                 self.tell(Input::CorrectionAcknowledged { worker, replica, digest })
             }
@@ -361,7 +377,19 @@ impl Core {
         match output {
             Output::Record(record) => self.record(*record),
             Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness } => {
-                let lease = Lease { replica, engine, formula, lease_ms, quorum, audit, witness, task: None };
+                let question =
+                    self.driver.machine().job(replica.job).is_some_and(vote::Job::is_light_question);
+                let lease = Lease {
+                    replica,
+                    engine,
+                    formula,
+                    lease_ms,
+                    quorum,
+                    audit,
+                    witness,
+                    question,
+                    task: None,
+                };
                 self.lease(worker, lease);
             }
             Output::Cancel { worker, replica } => {
@@ -398,10 +426,11 @@ impl Core {
     /// What is told of a job is what is durable of it, also to whoever asks for it while the disk hangs.
     fn tell_watchers(&mut self) {
         let mut news = Vec::new();
-        let (jobs, machine) = (&mut self.jobs, self.driver.machine());
-        self.watched.retain(|job| {
-            let Some(record) = jobs.get_mut(job) else { return false };
-            if let Some(progress) = machine.progress(*job)
+        let mut watched = std::mem::take(&mut self.watched);
+        watched.retain(|job| {
+            let progress = self.progress(*job);
+            let Some(record) = self.jobs.get_mut(job) else { return false };
+            if let Some(progress) = progress
                 && record.progress_queued.as_ref() != Some(&progress)
             {
                 record.progress_queued = Some(progress.clone());
@@ -409,6 +438,7 @@ impl Core {
             }
             record.progress.receiver_count() > 0
         });
+        self.watched = watched;
         for (job, progress) in news {
             let is_over = progress.state.is_over();
             let answer = Answer::Progress(job, Box::new(progress));

@@ -3,12 +3,9 @@
 use record::standing::QuarantineReason;
 use tracing::{info, warn};
 use transport::CloseCode;
-use vote::tally::Issued;
-use wire::{
-    ballot::ReplicaId, domain::Engine, identity::NodeId, limits::REJECTED_WORDS_MAX, status::Liveness,
-};
+use wire::{domain::Engine, identity::NodeId, limits::REJECTED_WORDS_MAX, status::Liveness};
 
-use super::{Core, report::PLACES_MAX};
+use super::Core;
 
 impl Core {
     pub(super) fn note(&self, worker: NodeId, liveness: Liveness) {
@@ -38,22 +35,6 @@ impl Core {
         let name = self.known.get(&worker).map_or("", |known| known.name.as_str());
         let worker = worker.short();
         info!(%worker, %name, %engine, "an engine of a worker is let out of its quarantine");
-    }
-
-    /// A report says why a worker could not compute a task: where others could, nothing else tells it.
-    pub(super) fn note_failure(&mut self, worker: NodeId, replica: &ReplicaId, reason: &str) {
-        let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
-        let Some(tally) = tally else { return };
-        let its_own =
-            |(number, issued): &(u32, &Issued)| (*number, issued.worker) == (replica.number, worker);
-        let Some((_, issued)) = tally.outstanding().find(its_own) else { return };
-        let formula = issued.formula;
-        let name = self.known.get(&worker).map_or("", |known| known.name.as_str());
-        let Some(record) = self.jobs.get_mut(&replica.job) else { return };
-        let failures = &mut record.notes.failures;
-        if failures.len() < PLACES_MAX {
-            failures.entry(replica.index).or_insert_with(|| format!("{name} failed by {formula}: {reason}"));
-        }
     }
 
     /// A word was rejected. Some are late and nobody's fault; a worker of which many are loses its connection.

@@ -7,6 +7,7 @@ use super::{Core, Event};
 impl Core {
     /// Answers questions until `stop` is cancelled or nobody can ask any more. Whoever sends them asks for no change.
     pub async fn answer_questions(mut self, stop: CancellationToken) {
+        self.restore_settings();
         self.tell_watchers();
         loop {
             let event = tokio::select! {

@@ -17,7 +17,7 @@ use wire::{codec, digest::Digest, identity::NodeId, names::JobId};
 use super::{Core, Known, restore::RestoreError, shelf};
 use crate::{
     ledger::{JobRows, LedgerError, Reader},
-    server::{admission::Members, core::shelf::Notes},
+    server::{admission::Members, core::notes::Notes},
 };
 
 /// After so many entries it is remembered anew: a start reads no more than these.

@@ -5,16 +5,14 @@ use std::{
     fmt::Write as _,
 };
 
+use job::programs::RefusedRun;
 use record::{
     report::{AuditsReport, BallotReport, Dissent, DissenterReport, JobReport, TaskReport},
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId};
+use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId, limits::REFUSED_RUNS_NAMED_MAX};
 
-use super::{JobResult, past::PastTask};
-
-/// How many places of a dissenter's errors a report names.
-pub(super) const PLACES_MAX: usize = 16;
+use super::{JobResult, notes::NOTED_MAX, past::PastTask};
 
 /// What the audits of all tasks come to.
 #[derive(Debug, Default)]
@@ -38,6 +36,8 @@ pub(super) struct ReportSums {
     /// The axes on which the winners of some task were all alike.
     alike: BTreeSet<Axis>,
     dissenters: BTreeMap<NodeId, DissenterReport>,
+    refused_runs: u64,
+    first_refused: Vec<RefusedRun>,
 }
 
 impl AuditSums {
@@ -92,13 +92,21 @@ impl ReportSums {
         }
     }
 
+    /// Counts the runs of a task that failed, and keeps the first of the job.
+    pub(super) fn add_refused(&mut self, runs: Vec<RefusedRun>) {
+        self.refused_runs += runs.len() as u64;
+        self.first_refused.extend(runs);
+        self.first_refused.sort_by_key(|run| run.task_index);
+        self.first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
+    }
+
     fn add_dissent(&mut self, job: &JobResult, task: &PastTask, worker: NodeId, cast: &CountedBallot) {
         let index = task.decided.index;
         let acknowledged_ms = task.corrected.get(&worker);
         let report = self.dissenter(job, worker);
         report.dissents += 1;
         report.corrected += u64::from(acknowledged_ms.is_some());
-        if report.where_first.len() < PLACES_MAX {
+        if report.where_first.len() < NOTED_MAX {
             report.where_first.push(Dissent {
                 task_index: index,
                 domain: Some(cast.ballot.ballot.domain.clone()),
@@ -127,11 +135,14 @@ impl ReportSums {
     pub(super) fn into_report(mut self, job: &JobResult, tasks: u64) -> JobReport {
         for (worker, report) in &mut self.dissenters {
             for dissent in &mut report.where_first {
-                dissent.place = job.places.get(&(*worker, dissent.task_index)).cloned();
+                dissent.place = job.notes.places.get(&(*worker, dissent.task_index)).cloned();
             }
         }
-        for (worker, reason) in &job.quarantines {
+        for (worker, reason) in &job.notes.quarantines {
             self.dissenter(job, *worker).quarantined = Some(reason.clone());
+        }
+        for run in &mut self.first_refused {
+            run.stderr = job.notes.stderr.get(&(run.task_index, run.position)).cloned();
         }
         JobReport {
             job: job.name.clone(),
@@ -147,6 +158,8 @@ impl ReportSums {
             elapsed_s: seconds(job.over_ms.saturating_sub(job.submitted_ms)),
             compute_s: micro_to_seconds(self.compute_us),
             audits: self.audits.report(),
+            refused_runs: self.refused_runs,
+            first_refused: self.first_refused,
             verdicts: Vec::new(),
         }
     }

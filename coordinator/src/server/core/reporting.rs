@@ -27,7 +27,7 @@ impl Core {
                 }
             }
             Asked::Watch { job, reply } => {
-                if let Some(progress) = self.driver.machine().progress(job) {
+                if let Some(progress) = self.progress(job) {
                     self.driver.when_durable(Answer::Progress(job, Box::new(progress)));
                 }
                 let receiver = match self.jobs.get(&job) {
@@ -144,13 +144,14 @@ impl Core {
         let status = |(id, job): (JobId, &Job)| {
             let record = self.jobs.get(&id)?;
             let told = record.progress.borrow().clone();
-            let JobProgress { waiting, permille, .. } = self.driver.machine().progress(id)?;
+            let JobProgress { waiting, permille, paused, .. } = self.progress(id)?;
             // Else it is not durable yet that the job was taken.
             (told != JobProgress::starting()).then(|| JobStatus {
                 job: id,
                 name: record.name.clone(),
-                progress: JobProgress { waiting, permille, ..told },
+                progress: JobProgress { waiting, permille, paused, ..told },
                 age_ms: now_ms.saturating_sub(job.submitted_ms()),
+                outvoted: self.outvoted(&record.notes),
             })
         };
         let mut jobs = self.status_of_shelved(now_ms);
@@ -173,6 +174,7 @@ impl Core {
                 memory_bytes: peer.and_then(|peer| peer.memory_bytes),
                 connected: record.connected,
                 liveness: record.liveness,
+                draining: record.draining,
                 leases: record.leases,
                 ballots: record.ballots,
                 dissents: record.dissents,

@@ -129,8 +129,9 @@ impl Core {
                 }
                 Record::Decided(decided) => self.find_outcome(decided, &open, &left_behind),
                 Record::Forgotten { job, by } => self.note_forgotten(*job, *by, entry.at_ms),
-                record => self.note_in_job(record),
+                _ => {}
             }
+            self.note_in_job(&entry.record);
             if let Some(job) = entry.record.job().and_then(|job| self.jobs.get_mut(&job)) {
                 job.noted_ms = noted_ms;
             }
@@ -168,6 +169,8 @@ impl Core {
         }
         self.obey();
         self.heed_agreed();
+        self.restore_settings();
+        self.abandon_orphaned_questions();
         self.tell_watchers();
         self.write_down();
     }
@@ -184,7 +187,7 @@ impl Core {
         let is_read = is_open || submitted.file.is_none();
         let work = if is_read { Work::of(submitted, reader)? } else { None };
         let tasks: Option<Box<dyn Tasks>> = match &work {
-            Some(work) => Some(Box::new(PlannedTasks::new(&work.text, Arc::clone(&work.plan)))),
+            Some(work) => Some(Box::new(PlannedTasks::new(work, self.submitter(submitted.submitter, 0)))),
             None if is_open => return Ok(None),
             None => Some(Box::new(DecidedTasks)),
         };

@@ -9,7 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use job::{plan::Plan, policy::Policy};
+use job::{Priority, outcome::Outcome, plan::Plan, policy::Policy};
 use record::{
     ledger::Entry,
     report::{JobReport, TaskReport},
@@ -20,9 +20,9 @@ use wire::{ballot::SignedBallot, digest::Digest, identity::NodeId, names::JobId,
 
 use super::{
     Known,
+    notes::Notes,
     past::{PastTask, Source, Strays, Window},
     report::ReportSums,
-    shelf::Notes,
     undecided::Side,
     work::Work,
 };
@@ -74,7 +74,6 @@ impl PastJob {
     pub(super) fn with(self, work: Work) -> JobResult {
         let Work { text, file, plan, policy, .. } = work;
         let Self { job, name, state, submitted_ms, over_ms, known, notes, removed } = self;
-        let Notes { places, quarantines, failures } = notes;
         JobResult {
             text,
             file,
@@ -86,9 +85,7 @@ impl PastJob {
             submitted_ms,
             over_ms,
             known,
-            places,
-            quarantines,
-            failures,
+            notes,
             removed,
             past: None,
         }
@@ -111,12 +108,7 @@ pub struct JobResult {
     pub(super) over_ms: u64,
     /// Everybody who was ever here.
     pub(super) known: Arc<BTreeMap<NodeId, Known>>,
-    /// Where dissenters' outcomes part from the accepted ones, for the first few of each.
-    pub(super) places: BTreeMap<(NodeId, u64), String>,
-    /// Who was put in quarantine after a verdict of this job, with which engine, and why.
-    pub(super) quarantines: BTreeMap<NodeId, String>,
-    /// Why a worker could not compute a task, for the first few.
-    pub(super) failures: BTreeMap<u64, String>,
+    pub(super) notes: Notes,
     /// When and why its value was removed, where it was.
     pub(super) removed: Option<String>,
     /// What the ledger has of it, where that is at hand.
@@ -207,12 +199,14 @@ impl JobResult {
     /// Whether writing it takes less than waking another thread: few tasks, which the ledger has just written, all accepted, so that
     /// no worker is asked where answers part.
     pub fn is_short(&self) -> bool {
-        self.plan.tasks() <= SHORT_TASKS_MAX && self.state == JobState::Reconciled
+        self.plan.tasks() <= SHORT_TASKS_MAX
+            && self.state == JobState::Reconciled
+            && self.plan.files().is_none()
     }
 
     /// Whether it can be written without the ledger.
     pub fn is_at_hand(&self) -> bool {
-        self.past.is_some()
+        self.past.is_some() && self.plan.files().is_none()
     }
 
     /// Writes the result from the ledger. Blocks on the disk. `obtain` asks workers for two answers of at most so many bytes, to
@@ -347,6 +341,12 @@ impl JobResult {
         obtain: &dyn Fn([Side; 2], u64) -> Option<[Bytes; 2]>,
     ) -> Result<(), ResultError> {
         draft.sums.add(self, &task);
+        if self.plan.files().is_some()
+            && let Some(bytes) = task.accepted().and_then(|digest| accepted.get(self.job, &digest))
+            && let Ok(outcome) = Outcome::to_show(&bytes, bytes.len())
+        {
+            draft.sums.add_refused(self.plan.refused_runs(task.decided.index, &outcome));
+        }
         let reason = match &task.decided.verdict {
             Verdict::Accepted(_) => self.why_absent(&task, accepted),
             Verdict::Failed(reason) => Some(reason.clone()),
@@ -363,7 +363,7 @@ impl JobResult {
     #[must_use]
     pub fn renewed(self, past: PastJob) -> Self {
         let Self { text, file, name, plan, policy, .. } = self;
-        past.with(Work { name, text, file, plan, policy })
+        past.with(Work { name, text, file, plan, policy, priority: Priority::default() })
     }
 }
 

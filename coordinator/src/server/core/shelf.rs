@@ -16,28 +16,11 @@ use wire::{
     status::{JobProgress, JobState, JobStatus, ResultsRoom},
 };
 
-use super::{Answer, Core, result::PastJob};
+use super::{Answer, Core, notes::Notes, result::PastJob};
 use crate::ledger::time;
 
 /// Of so many jobs that are over the status tells, the newest, beside those that the machine knows.
 const TOLD_MAX: usize = 10_000;
-
-/// What a report says of a job that its ballots do not tell.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Notes {
-    /// Where dissenters' outcomes part from the accepted ones, for the first few tasks of each.
-    pub(super) places: BTreeMap<(NodeId, u64), String>,
-    /// Who was put in quarantine after a verdict of this job, with which engine, and why.
-    pub(super) quarantines: BTreeMap<NodeId, String>,
-    /// Why a worker could not compute a task, for the first few.
-    pub(super) failures: BTreeMap<u64, String>,
-}
-
-impl Notes {
-    fn is_empty(&self) -> bool {
-        self.places.is_empty() && self.quarantines.is_empty() && self.failures.is_empty()
-    }
-}
 
 /// A job that is over.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -228,7 +211,7 @@ impl Core {
                 self.witnesses.remove(outcome, prover);
             }
             if let Some(shelved) = self.shelf.jobs.get_mut(&job) {
-                shelved.notes = (!record.notes.is_empty()).then(|| Box::new(record.notes));
+                shelved.notes = (record.notes != Notes::default()).then(|| Box::new(record.notes));
                 if !shelved.is_question && shelved.removed.is_none() {
                     shelved.long.extend(self.outcomes.keep_long_of(job, record.kept));
                     continue;
@@ -314,6 +297,7 @@ impl Core {
             name: shelved.name.clone(),
             progress: shelved.progress.clone(),
             age_ms: now_ms.saturating_sub(shelved.submitted_ms),
+            outvoted: shelved.notes.as_deref().map(|notes| self.outvoted(notes)).unwrap_or_default(),
         };
         told[told.len().saturating_sub(TOLD_MAX)..].iter().map(status).collect()
     }

@@ -1,9 +1,6 @@
 //! Jobs as they are taken, and what is kept of each beside what the machine knows.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::ledger::{Entry, Record, Submitted};
 use tokio::sync::{oneshot, watch};
@@ -20,8 +17,8 @@ use wire::{
 use super::{
     Answer, Core, JobResult, Submission,
     event::{Received, Taken},
+    notes::Notes,
     result::SHORT_TASKS_MAX,
-    shelf::Notes,
     work::{PlannedTasks, Work},
 };
 
@@ -40,6 +37,8 @@ pub(super) struct JobRecord {
     pub(super) inline: BTreeMap<u64, BTreeMap<Digest, Vec<u8>>>,
     /// For its report.
     pub(super) notes: Notes,
+    /// The standard error of failed runs whose task is not decided yet: by task, worker and position.
+    pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
     /// The accepted digests that are kept, and those that are or were audited.
     pub(super) kept: BTreeSet<Digest>,
     /// The long ones among them.
@@ -75,12 +74,20 @@ impl Core {
                  {JOB_FILES_HELD_BYTES_MAX}; wait for one of these jobs to end, or abandon one"
             ));
         }
-        let Submission { submitted, file, spec, plan } = submission;
-        let tasks = Box::new(PlannedTasks::new(&submitted.text, Arc::clone(&plan)));
+        let Submission { submitted, file, spec, plan, user } = submission;
         let policy = spec.policy.clone();
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
+        let is_question = job::is_question(&submitted.text);
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
-        let work = Work { name: spec.name, text: submitted.text.clone(), file, plan, policy: spec.policy };
+        let work = Work {
+            name: spec.name,
+            text: submitted.text.clone(),
+            file,
+            plan,
+            policy: spec.policy,
+            priority: spec.priority,
+        };
+        let tasks = Box::new(PlannedTasks::new(&work, self.submitter(submitted.submitter, user)));
         let mut record = JobRecord::new(&submitted, work.name.clone(), Some(work));
         let progress = record.progress.subscribe();
         let (follower, result) = oneshot::channel();
@@ -99,7 +106,7 @@ impl Core {
         // Whoever submitted may be gone.
         self.driver
             .when_durable_by_itself(Answer::Reply(Box::new(move || durably.send(()).unwrap_or_default())));
-        Ok(Received::New(Taken { job, is_durable, progress, result }))
+        Ok(Received::New(Taken { job, is_question, is_durable, progress, result }))
     }
 
     /// Hands the result of a job that is over to whoever is to tell it as soon as its progress says so.
@@ -125,6 +132,7 @@ impl JobRecord {
             progress_queued: None,
             inline: BTreeMap::new(),
             notes: Notes::default(),
+            stderr: BTreeMap::new(),
             kept: BTreeSet::new(),
             long: BTreeSet::new(),
             short_bytes: 0,

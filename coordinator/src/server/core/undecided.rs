@@ -10,7 +10,7 @@ use bytes::Bytes;
 use job::{outcome::Outcome, policy::Ways};
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, status::JobState};
 
-use super::{JobResult, past::PastTask, report::PLACES_MAX};
+use super::{JobResult, notes::NOTED_MAX, past::PastTask};
 
 /// An answer, and the workers that gave it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +40,7 @@ impl JobResult {
             Some(Parted { axis, values: [one, other], sides }) => {
                 *told += 1;
                 let answers = || obtain(sides, self.plan.outcome_bytes_max(index));
-                let place = if *told <= PLACES_MAX { answers() } else { None };
+                let place = if *told <= NOTED_MAX { answers() } else { None };
                 let place = place.and_then(|answers| self.place_of_parting(index, &answers));
                 let place = place.map(|place| format!(", first at {place}")).unwrap_or_default();
                 // Formulas are for numbers.
@@ -52,7 +52,7 @@ impl JobResult {
             }
             None => self.shortfall(task),
         };
-        if let Some(failure) = self.failures.get(&index) {
+        if let Some(failure) = self.notes.failures.get(&index) {
             reason.push_str("; ");
             reason.push_str(failure);
         }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use job::{
+    Priority,
     answers::Version,
     is_question,
     plan::Plan,
@@ -11,7 +12,7 @@ use job::{
     task::{Audits, Weight},
 };
 use record::ledger::{Record, Submitted};
-use vote::{TaskTerms, Tasks, input::TASKS_UNKNOWN};
+use vote::{Submitter, TaskTerms, Tasks, input::TASKS_UNKNOWN};
 use wire::{
     domain::Engine,
     formula::Formula,
@@ -31,6 +32,7 @@ pub(super) struct Work {
     pub(super) file: Option<Arc<str>>,
     pub(super) plan: Arc<Plan>,
     pub(super) policy: Policy,
+    pub(super) priority: Priority,
 }
 
 impl Work {
@@ -51,7 +53,7 @@ impl Work {
         };
         let Ok((spec, plan)) = submitted.plan(file.clone()) else { return Ok(None) };
         let (name, text, policy) = (spec.name, submitted.text.clone(), submitted.policy.clone());
-        Ok(Some(Self { name, text, file, plan: Arc::new(plan), policy }))
+        Ok(Some(Self { name, text, file, plan: Arc::new(plan), policy, priority: spec.priority }))
     }
 
     /// As [`Work::of`], of a job that the ledger knows.
@@ -73,12 +75,18 @@ impl Work {
 pub(super) struct PlannedTasks {
     plan: Arc<Plan>,
     is_question: bool,
+    submitter: Submitter,
+    priority: Priority,
 }
 
 impl PlannedTasks {
-    /// The tasks of the job whose file has this text.
-    pub(super) fn new(text: &str, plan: Arc<Plan>) -> Self {
-        Self { plan, is_question: is_question(text) }
+    pub(super) fn new(work: &Work, submitter: Submitter) -> Self {
+        Self {
+            plan: Arc::clone(&work.plan),
+            is_question: is_question(&work.text),
+            submitter,
+            priority: work.priority,
+        }
     }
 }
 
@@ -98,6 +106,14 @@ impl Tasks for PlannedTasks {
 
     fn is_question(&self) -> bool {
         self.is_question
+    }
+
+    fn submitter(&self) -> Submitter {
+        self.submitter
+    }
+
+    fn priority(&self) -> Priority {
+        self.priority
     }
 }
 

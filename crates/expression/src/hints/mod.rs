@@ -21,6 +21,11 @@ const REMEDY_BYTES_MAX: usize = 200;
 /// Words that join others, and are no operands.
 const KEYWORDS: [&str; 5] = ["and", "or", "not", "in", "for"];
 
+const SUM: &str = "there is no sum over a range; write its closed form, as `100 * 101 / 2` for 1 to 100, or for an infinite series a job of kind `series`";
+const PRODUCT: &str = "there is no product over a range; write `10!` for 1 to 10, and `10! / 4!` for 5 to 10";
+const CALCULUS: &str =
+    "there are no limits, integrals or derivatives; expressions are numbers and comparisons";
+
 /// What stands in the text, and what to do about it.
 struct Hint {
     /// Where it stands.

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use super::{
-    super::{Function, NamedConstant},
-    Hint, KEYWORDS, is_after_operand, is_header,
+    super::{Function, NamedConstant, token::shortened},
+    CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, is_after_operand, is_header,
 };
 
 /// Names with blanks between them, in lowercase, and what to do about each.
@@ -50,8 +50,32 @@ const NAMES: &[(&str, &str)] = &[
     ("perm permut npr", "write `factorial(n) / factorial(n - k)`"),
     ("fibonacci", "write `fib(n)`"),
     ("primeq isprime ispseudoprime is_pseudoprime isprobableprime prime_test", "write `is_prime(n)`"),
-    ("sum add", "write `a + b`: there is no function for it"),
-    ("product mul", "write `a * b`: there is no function for it"),
+    ("sum nsum fsum summation total", SUM),
+    ("prod product nproduct", PRODUCT),
+    ("lim limit integral integrate diff derivative inf infinity", CALCULUS),
+    ("min minimum", "there is no `min`; write `(a + b - abs(a - b)) / 2`"),
+    ("max maximum", "there is no `max`; write `(a + b + abs(a - b)) / 2`"),
+    ("sign sgn signum", "write `x / abs(x)`"),
+    ("sinc", "write `sin(x) / x`"),
+    ("average avg mean", "write the sum over the count, as in `(1 + 2 + 3) / 3`"),
+    (
+        "factor factors factorint factorize factorise factorinteger ifactor divisors",
+        "numbers are not factored; `is_prime(n)` tests one, and `n % d == 0` tests a divisor",
+    ),
+    (
+        "nextprime next_prime prevprime prime primes nthprime",
+        "primes are tested with `is_prime(n)`; `for n in 101..=200: not is_prime(n)` finds the first one after 100",
+    ),
+    ("totient eulerphi", TOTIENT),
+    ("solve roots", "equations are not solved; put in a number, and compare with `==`"),
+    ("beta eta theta erf", "there is no such special function"),
+    ("isqrt", "write `floor(sqrt(n))`"),
+    ("exp2", "write `2^x`"),
+    ("coth", "write `1 / tanh(x)`"),
+    ("acot", "write `atan(1 / x)`"),
+    ("sind cosd tand", "angles are in radians; write `sin(x * pi / 180)` and the like"),
+    ("add", "write `a + b`: there is no function for it"),
+    ("mul", "write `a * b`: there is no function for it"),
     ("range", "a range is written `for n in 1..=10: …`"),
     ("tau", "write `2 * pi`"),
     ("goldenratio golden_ratio golden", "write `phi`"),
@@ -62,12 +86,18 @@ const NAMES: &[(&str, &str)] = &[
     ("false", "write `1 == 0`"),
 ];
 
+const TOTIENT: &str = "`phi` is the golden ratio, and Euler's totient function is not available";
+
 /// Words between two operands.
 const OPERATORS: &[(&str, &str)] = &[
     ("mod rem modulo", "write `%`"),
     ("div idiv quot", "write `//`"),
     ("x times", "write `*`"),
     ("plus", "write `+`"),
+    (
+        "km cm mm mi miles ft feet inch inches kg lb lbs oz mph hours minutes seconds",
+        "there are no units; write the numbers alone",
+    ),
     ("minus", "write `-`"),
     ("choose", "write `binomial(n, k)`"),
     ("is eq equals", "write `==`"),
@@ -147,6 +177,14 @@ pub(super) fn unknown(text: &str, variable: Option<&str>, span: &Range<usize>) -
     if text[..span.start].trim_end().ends_with("//") {
         return Some("`//` divides, and a comment needs a line of its own that begins with `#`".to_owned());
     }
+    let rest = &text[span.end..];
+    if let Some(member) = rest.strip_prefix('.').filter(|member| word_at(member, 0).is_some()) {
+        return Some(format!("leave out `{word}.`, and write `{}`", shortened(member)));
+    }
+    let subject = rest.trim_end_matches(['?', ' ']).trim_end_matches(" number").strip_suffix(" prime");
+    if let Some(subject) = subject.filter(|_| word.eq_ignore_ascii_case("is")) {
+        return Some(format!("write `is_prime({})`", shortened(subject.trim_end_matches(" a").trim())));
+    }
     if let Some(remedy) = entry(NAMES, word) {
         return Some(remedy.to_owned());
     }
@@ -170,11 +208,42 @@ pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<H
         if known(None).contains(&operand) && text[end..].trim_start().starts_with(')') {
             return Some(Hint { span: start..end, remedy: format!("write `{operand}` without parentheses") });
         }
+        // A name before a parenthesis is meant as a function. A product would give a wrong answer.
+        let function = match operand {
+            "phi" => Some(TOTIENT),
+            "pi" => Some("`pi` is 3.14…, and the prime-counting function is not available"),
+            "catalan" => {
+                Some("`catalan` is Catalan's constant; a Catalan number is `binomial(2*n, n) / (n + 1)`")
+            }
+            "ln2" => Some("`ln2` is a constant; write `log(x, 2)` for the logarithm to base 2"),
+            "e" => Some("`e` is a constant; write `exp(x)` for its power"),
+            _ => None,
+        };
+        if let Some(remedy) = function {
+            return Some(Hint { span: start..end, remedy: remedy.to_owned() });
+        }
         return Some(Hint { span: place..end, remedy: "write `*` before it for a product".to_owned() });
     }
     let word = word_at(text, place)?;
     let span = place..place + word.len();
-    if let Some(remedy) = entry(OPERATORS, word) {
+    if ["deg", "degree", "degrees"].contains(&word) {
+        let angle = &before[before
+            .trim_end_matches(|character: char| character.is_ascii_alphanumeric() || character == '.')
+            .len()..];
+        return Some(Hint { span, remedy: format!("write `{angle} * pi / 180`: angles are in radians") });
+    }
+    // `x` stands for a product only between two operands.
+    let is_between = text[span.end..]
+        .trim_start()
+        .starts_with(|first: char| first.is_ascii_digit() || first == '(' && before.len() < place);
+    let is_letter = word.len() == 1 && !(is_between && word.eq_ignore_ascii_case("x"));
+    if is_letter && variable.is_none() && !known(None).contains(&word) {
+        let remedy = format!(
+            "`{word}` has no value, and equations are not solved; put in a number, or give a range, as in `for {word} in 1..=10: …`"
+        );
+        return Some(Hint { span, remedy });
+    }
+    if let Some(remedy) = entry(OPERATORS, word).filter(|_| !is_letter) {
         return Some(Hint { span, remedy: remedy.to_owned() });
     }
     if operand == "0"

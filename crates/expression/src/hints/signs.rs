@@ -1,6 +1,6 @@
 //! Signs: those of other languages, of word processors, and of pages and books.
 
-use super::{Hint, is_after_operand};
+use super::{CALCULUS, Hint, PRODUCT, SUM, is_after_operand};
 
 /// Where a sign means what its entry says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,7 +26,7 @@ const SIGNS: &[(Place, &str, &str)] = &[
     (Place::Operator, "＜", "write `<`"),
     (Place::Operator, "＞", "write `>`"),
     (Place::Operator, "× · ⋅ ∙ • ∗ ＊ ✕ ✖", "write `*`"),
-    (Place::Operator, "÷ ∕ ⁄ ／", "write `/`"),
+    (Place::Operator, "÷ ∕ ⁄ ／ :", "write `/`"),
     (Place::Operator, "** ↑ ＾", "write `^`"),
     (Place::Operator, "＋", "write `+`"),
     (Place::Anywhere, "− – — ‐ ‑ ‒ ― ﹣ －", "write `-`"),
@@ -80,6 +80,9 @@ const SIGNS: &[(Place, &str, &str)] = &[
         ",",
         "a comma only parts the arguments of a function; of a table keep the column with the expressions",
     ),
+    (Place::Operand, "\\sum Σ ∑", SUM),
+    (Place::Operand, "\\prod Π ∏", PRODUCT),
+    (Place::Operand, "\\lim \\int ∫ ∞", CALCULUS),
     (Place::Anywhere, "#", "a comment needs a line of its own"),
     (Place::Anywhere, "\\", "write `sqrt(2)` for `\\sqrt{2}`, and `(a)/(b)` for `\\frac{a}{b}`"),
     (Place::Anywhere, "$ € £ ?", "remove it"),

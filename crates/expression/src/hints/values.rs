@@ -29,6 +29,7 @@ fn toml_value(value: &str) -> Option<String> {
     let say = |remedy: &str| Some(format!("write `{remedy}` for `{value}`"));
     match value.to_ascii_lowercase().as_str() {
         "" => Some("the value is missing".to_owned()),
+        "infinity" | "infinite" | "oo" | "∞" => Some("no key takes an infinite value".to_owned()),
         "true" | "yes" | "on" => say("true"),
         "false" | "no" | "off" => say("false"),
         _ => match whole_number(value) {

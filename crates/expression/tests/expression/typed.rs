@@ -217,3 +217,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn signs_with_one_meaning_are_respelled_and_doubtful_ones_stay() {
+    let respell = |text| expression::spelling::Respeller::default().respell(text).into_owned();
+    for (written, plain) in [
+        ("√2 * π * 3²", "sqrt(2) * pi * 3^2"),
+        ("6 × 7 − 2**3 ≥ 10⁻¹²", "6 * 7 - 2^3 >= 10^-12"),
+        ("5≠3", "5 !=3"),
+        ("# π\n√(2) ÷ 2\n", "# π\nsqrt(2) / 2\n"),
+    ] {
+        assert_eq!(respell(written), plain);
+    }
+    for doubtful in ["2²3", "3²!", "2² ^ 3", "2².5", "√4!", "√2e3", "√n", "2¹²3"] {
+        assert_eq!(respell(doubtful), doubtful);
+    }
+}

@@ -75,3 +75,12 @@ fn a_turned_bit_is_one_bit_and_the_known_answers_would_see_it() {
         assert!(!engine.in_service());
     }
 }
+
+#[test]
+fn opening_is_given_up_when_its_time_is_over() {
+    for adapter in GpuAdapter::all() {
+        let error = GpuEngine::open_within(&adapter, adapter.variants()[0], std::time::Duration::ZERO)
+            .expect_err("no time");
+        assert!(matches!(error, GpuError::SlowCompiler { .. }) && !error.may_pass(), "{error}");
+    }
+}

@@ -2,10 +2,7 @@
 
 use std::iter;
 
-use wire::{
-    limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, TEXT_BYTES_MAX},
-    v1::Retired,
-};
+use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
 use crate::strict_toml;
 
@@ -75,9 +72,6 @@ pub enum JobFileFault {
         /// Lines to show under the message.
         excerpt: Option<String>,
     },
-    /// Something that earlier versions had.
-    #[error(transparent)]
-    Retired(#[from] Retired),
     /// A table of the other kind.
     #[error("[{table}] does not belong to a job of kind `{kind}`; remove it, or write `kind = \"{table}\"`")]
     MisplacedTable {

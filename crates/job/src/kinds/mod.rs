@@ -216,6 +216,11 @@ pub(crate) trait Asked {
     fn typed(&self, _files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
         Ok(Typed { file: None, notes: Vec::new() })
     }
+    /// A mistake that leaves the job valid, but almost certainly spoils it.
+    fn flaw(&self) -> Option<String> {
+        None
+    }
+
     /// Writes the keys of its table.
     fn write(&self, table: &mut TableText);
     /// The version by which its tasks are answered when it is submitted today.
@@ -255,6 +260,11 @@ pub(crate) trait Tasks: fmt::Debug + Send + Sync {
     fn excerpts(&self, _one: &Outcome, _other: &Outcome) -> Option<[String; 2]> {
         None
     }
+    /// The runs of a program that failed in this outcome.
+    fn refused_runs(&self, _index: u64, _outcome: &Outcome) -> Vec<programs::RefusedRun> {
+        Vec::new()
+    }
+
     /// How many expressions the job has; none where it asks for something else.
     fn expressions(&self) -> Option<u64> {
         None
@@ -334,6 +344,8 @@ pub(crate) trait Piece {
 /// How long a task is expected to take, coarsely.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
+    /// A light task that is a whole question. The coordinator gives this weight; workers keep places free for it.
+    Question,
     /// Milliseconds: a worker holds many.
     Light,
     /// Longer: a worker holds as many as it computes at once.

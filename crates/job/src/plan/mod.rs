@@ -12,7 +12,7 @@ use crate::{
     file::JobFileErrors,
     kinds::{Assembly, Tasks},
     outcome::Outcome,
-    programs::Files,
+    programs::{Files, RefusedRun},
     spec::JobSpec,
     task::Task,
 };
@@ -104,6 +104,12 @@ impl Plan {
     #[must_use]
     pub fn files(&self) -> Option<&Arc<Files>> {
         self.tasks.files()
+    }
+
+    /// The runs of a program that failed in the outcome of task `index`.
+    #[must_use]
+    pub fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
+        self.tasks.refused_runs(index, outcome)
     }
 
     /// Whether a GPU kernel computes some of the tasks.

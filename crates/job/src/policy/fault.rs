@@ -103,6 +103,10 @@ pub enum PolicyFault {
         "`electorate` and audits do not go together: an auditor must see what it tests; remove one of them"
     )]
     AuditOfAll,
+    #[error("`adaptive` and `{key}` do not go together; remove one of them")]
+    AdaptiveWith { key: &'static str },
+    #[error("`{key}` is a number above 0 and below {bound}, beside `adaptive = true`")]
+    AdaptiveBound { key: &'static str, bound: &'static str },
 }
 
 impl OwnFault for PolicyFault {}
@@ -125,6 +129,7 @@ impl PolicyFault {
             Self::AuditOverMax { .. } => &["audit", "max_replicas"],
             Self::AuditedDistinct { .. } => &["distinct", "mode"],
             Self::AuditOfAll => &["electorate"],
+            Self::AdaptiveWith { .. } | Self::AdaptiveBound { .. } => &["adaptive"],
         }
     }
 }

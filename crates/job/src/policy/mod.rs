@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use wire::{
     domain::Axis,
     limits::REPLICAS_MAX,
-    v1::{Adaptive, RetiredPolicy},
+    v1::{Adaptive, RetiredPolicy, SEALED_WARNING},
 };
 
 pub use fault::PolicyFault;
@@ -153,6 +153,39 @@ impl Policy {
             auditing: Auditing::default(),
             retired,
         }
+    }
+
+    /// The ordinary vote that stands in for a policy with retired keys. Nothing is sealed. Under `adaptive`, every answer gets the
+    /// checks of a worker without a record, and disputes keep their lead.
+    #[must_use]
+    pub fn as_run_today(&self) -> Self {
+        let mut policy = self.clone();
+        policy.retired.sealed = false;
+        if let Some(adaptive) = self.retired.adaptive {
+            let workers = 1 + adaptive.checkers();
+            (policy.quorum, policy.replicas, policy.max_replicas) =
+                (workers, workers, self.max_replicas.max(workers));
+        }
+        policy
+    }
+
+    /// Whether a job whose file gives this policy may be recorded with `recorded`.
+    #[must_use]
+    pub fn allows(&self, recorded: &Self) -> bool {
+        self == recorded || self.as_run_today() == *recorded
+    }
+
+    /// Says what is done in place of its retired keys, if it has any.
+    #[must_use]
+    pub fn retirement_warning(&self) -> Option<String> {
+        let Some(lead) = self.retired.lead() else {
+            return self.retired.sealed.then(|| SEALED_WARNING.to_owned());
+        };
+        let workers = self.as_run_today().quorum;
+        Some(format!(
+            "adaptive replication is retired: {workers} workers must agree on every answer, and a dispute needs a lead of {lead}; \
+             `mode = \"audited\"` costs less"
+        ))
     }
 
     /// How audits decide; none where there are none.

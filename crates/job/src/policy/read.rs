@@ -1,12 +1,12 @@
 //! Reading the table `[policy]`: its values one by one, then whether they make sense together.
 
-use wire::v1::{RETIRED_KEYS, Retired, RetiredPolicy};
+use wire::v1::{RETIRED_KEYS, RetiredPolicy};
 
-use super::{KEYS, Policy, PolicyDraft, Ways};
+use super::{Electorate, KEYS, Mode, Policy, PolicyDraft, PolicyFault, Ways};
 use crate::file::{Faults, Section};
 
-/// Reads the policy of a job whose tasks can be computed in these ways. What is retired is taken only where the job `is_recorded`
-/// in a ledger or a certificate.
+/// Reads the policy of a job whose tasks can be computed in these ways. Retired keys keep their old meaning if the job
+/// `is_recorded` in a ledger or a certificate; in a new job they become [`Policy::as_run_today`].
 pub(crate) fn read(
     section: Option<&Section<'_>>,
     ways: Ways,
@@ -14,20 +14,25 @@ pub(crate) fn read(
     faults: &mut Faults,
 ) -> Option<Policy> {
     let Some(section) = section else { return PolicyDraft::default().resolve(ways).ok() };
-    for (name, offset, _) in section.unknown_keys().filter(|(name, _, _)| Retired::key(name).is_none()) {
+    for (name, offset, _) in section.unknown_keys().filter(|(name, _, _)| !RETIRED_KEYS.contains(name)) {
         faults.push(offset, section.unknown(name));
     }
     let mut draft = PolicyDraft::default();
     // Each is read, so that all of their mistakes are told.
     let bad = KEYS.iter().filter(|key| !(key.read)(key, section, &mut draft, faults)).count();
-    let retired = retired(section, is_recorded, faults)?;
+    let is_on = |key: &str| section.has(key) && !section.is_off(key);
+    let retired = RetiredPolicy::recorded(is_on, |key, whole| section.parts(key, whole));
+    if !is_recorded {
+        check_retired(section, &draft, retired, faults);
+    }
     // What does not fit together is told only of values that are as the user meant them.
     if bad > 0 || faults.is_broken() {
         return None;
     }
     let max_replicas = draft.max_replicas;
     match draft.resolve(ways) {
-        Ok(policy) => Some(policy.with_retired(retired, max_replicas)),
+        Ok(policy) if is_recorded => Some(policy.with_retired(retired, max_replicas)),
+        Ok(policy) => Some(policy.with_retired(retired, max_replicas).as_run_today()),
         Err(contradictions) => {
             for fault in contradictions {
                 let named = fault.keys().iter().copied().find(|key| section.has(key));
@@ -38,21 +43,29 @@ pub(crate) fn read(
     }
 }
 
-/// What an old job asks for; in a new one it is a fault, unless it is switched off.
-fn retired(section: &Section<'_>, is_recorded: bool, faults: &mut Faults) -> Option<RetiredPolicy> {
-    if !is_recorded {
-        let mut told = Vec::new();
-        for key in RETIRED_KEYS.into_iter().filter(|key| section.has(key) && !section.is_off(key)) {
-            if let Some(retired) = Retired::key(key).filter(|retired| !told.contains(retired)) {
-                faults.push(section.offset_of(key), retired);
-                told.push(retired);
-            }
+/// Notes retired keys whose values are out of bounds, and keys that `adaptive` would override in silence.
+fn check_retired(section: &Section<'_>, draft: &PolicyDraft, retired: RetiredPolicy, faults: &mut Faults) {
+    section.boolean("sealed", "`sealed = false`", faults);
+    section.boolean("adaptive", "`adaptive = false`", faults);
+    for (key, whole, end, bound) in [("faulty", 1e6, 500_000, "0.5"), ("error", 1e12, 1_000_000_000_000, "1")]
+    {
+        let is_valid = retired.adaptive.is_some()
+            && section.parts(key, whole).is_some_and(|parts| (1..end).contains(&parts));
+        if section.has(key) && !is_valid {
+            faults.push(section.offset_of(key), PolicyFault::AdaptiveBound { key, bound });
         }
-        if !told.is_empty() {
-            return None;
-        }
-        return Some(RetiredPolicy::default());
     }
-    let is_on = |key: &str| section.has(key) && !section.is_off(key);
-    Some(RetiredPolicy::recorded(is_on, |key, whole| section.parts(key, whole)))
+    let overridden = [
+        ("tolerate", draft.tolerate > Some(0)),
+        ("quorum", draft.quorum > Some(1)),
+        ("replicas", draft.replicas > Some(1)),
+        ("distinct", draft.distinct.as_ref().is_some_and(|axes| !axes.is_empty())),
+        ("electorate", draft.electorate == Some(Electorate::All)),
+        ("mode", draft.mode == Some(Mode::Audited)),
+        ("audit", draft.audit > Some(0)),
+        ("sealed", retired.sealed),
+    ];
+    for (key, _) in overridden.into_iter().filter(|(_, is_set)| *is_set && retired.adaptive.is_some()) {
+        faults.push(section.offset_of(key), PolicyFault::AdaptiveWith { key });
+    }
 }

@@ -4,6 +4,7 @@
 //! From here on nobody checks a job again.
 
 mod parse;
+mod priority;
 mod write;
 
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
     policy::Policy,
 };
 
+pub use priority::Priority;
 pub use write::{ask_job_text, is_question};
 
 /// A parsed, valid job file.
@@ -22,6 +24,7 @@ pub struct JobSpec {
     pub name: String,
     /// One line for people; may be empty.
     pub description: String,
+    pub priority: Priority,
     /// What is to be computed.
     pub work: Work,
     /// How it is voted on.
@@ -41,6 +44,12 @@ impl JobSpec {
     /// [`JobFileErrors`] where something in it is wrong, or can be read in two ways.
     pub fn typed(&self, files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
         self.work.kind().typed(files)
+    }
+
+    /// A mistake that leaves the job valid, but almost certainly spoils it.
+    #[must_use]
+    pub fn flaw(&self) -> Option<String> {
+        self.work.kind().flaw()
     }
 
     /// Whether the value of the job is the outcome of its one task, byte for byte: decimals are.

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use toml::de::DeTable;
 use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
-use super::JobSpec;
+use super::{JobSpec, Priority};
 use crate::{
     file::{Faults, Field, JobFileErrors, JobFileFault, Keys, Located, Section, did_you_mean, quoted},
     kinds::{KINDS, Kind},
@@ -15,14 +15,15 @@ use crate::{
 const TOP: Keys = Keys { table: "", known: &TOP_KEYS };
 
 /// The keys outside of all tables, and the tables.
-const TOP_KEYS: [&str; KINDS.len() + 4] = {
-    let mut keys = ["policy"; KINDS.len() + 4];
+const TOP_KEYS: [&str; KINDS.len() + 5] = {
+    let mut keys = ["policy"; KINDS.len() + 5];
     keys[0] = "name";
     keys[1] = "description";
     keys[2] = "kind";
+    keys[3] = Priority::KEY;
     let mut place = 0;
     while place < KINDS.len() {
-        keys[3 + place] = KINDS[place].name();
+        keys[4 + place] = KINDS[place].name();
         place += 1;
     }
     keys
@@ -74,6 +75,7 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) 
     top.check_keys(faults);
     let name = name(&top, faults);
     let description = description(&top, faults);
+    let priority = priority(&top, faults);
     let kind = kind(&top, faults);
     if let Some(kind) = &kind {
         tables_of_kind(&top, kind, faults);
@@ -103,7 +105,7 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) 
         let place = section.as_ref().map_or(top.offset_of(meant.name()), Section::offset);
         faults.push(place, lack);
     }
-    Some(JobSpec { name: name?, description: description?, work: work?, policy })
+    Some(JobSpec { name: name?, description: description?, priority: priority?, work: work?, policy })
 }
 
 /// Notes that the table of the job's kind is missing, or that another kind's is there.
@@ -151,4 +153,16 @@ fn kind(top: &Section<'_>, faults: &mut Faults) -> Option<Kind> {
         faults.push(offset, JobFileFault::UnknownWord { key: "kind", value: quoted(value), help });
     }
     known
+}
+
+fn priority(top: &Section<'_>, faults: &mut Faults) -> Option<Priority> {
+    let read = top.string(Priority::KEY, "`priority = \"high\"`", faults).and_then(|value, offset| {
+        let known = value.parse().ok();
+        if known.is_none() {
+            let help = did_you_mean(value, &Priority::ALL.map(Priority::name));
+            faults.push(offset, JobFileFault::UnknownWord { key: Priority::KEY, value: quoted(value), help });
+        }
+        known
+    });
+    read.or(Priority::Normal)
 }

@@ -1,6 +1,6 @@
 //! The way back: a job as the text of a job file, so that programs submit what people submit.
 
-use super::JobSpec;
+use super::{JobSpec, Priority};
 use crate::{
     file::{TableText, string},
     policy::KEYS,
@@ -14,6 +14,9 @@ impl JobSpec {
         table.text("name", &self.name);
         if !self.description.is_empty() {
             table.text("description", &self.description);
+        }
+        if self.priority != Priority::Normal {
+            table.text(Priority::KEY, self.priority.name());
         }
         let work = self.work.kind();
         table.text("kind", work.name());

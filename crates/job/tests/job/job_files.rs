@@ -35,6 +35,7 @@ fn expressions_with(keys: &str) -> String {
 #[test]
 fn a_job_of_digits_is_read_with_every_default() {
     let expected = JobSpec {
+        priority: job::Priority::Normal,
         name: "x".to_owned(),
         description: String::new(),
         work: Work::Digits(Digits { constant: Constant::Pi, decimals: 10 }),
@@ -51,6 +52,7 @@ fn every_key_of_a_job_of_expressions_is_read() {
                 distinct = [\"operator\", \"device\"]\nelectorate = \"all\"\nsealed = false\nadaptive = false\nlease = \"1m 30s\"\n";
     let check = vec!["1 == 1".to_owned(), "for n in 1..=3: n == n".to_owned()];
     let expected = JobSpec {
+        priority: job::Priority::Normal,
         name: "all-keys-9".to_owned(),
         description: "what it is".to_owned(),
         work: Work::Expressions(Expressions {
@@ -94,8 +96,7 @@ fn everything_wrong_is_reported_at_once_in_the_order_of_the_file() {
             "j:6:1: unknown key `decimls` in [digits]; did you mean `decimals`?",
             "j:7:12: `decimals` is 0; it must be from 1 to 1000000000",
             "j:9:10: `quorum` must be a whole number, not a string; write `quorum = 2`",
-            "j:10:1: adaptive replication is retired; use `mode = \"audited\"`, where one worker computes and others test what \
-             came out",
+            "j:10:12: `adaptive` must be true or false, not a whole number; write `adaptive = false`",
             "j:11:13: `distinct` is `formular`; did you mean `formula`?",
             "j:11:25: `distinct` must be a list of strings, not a list with a whole number in it; write `distinct = \
              [\"formula\"]`",
@@ -105,26 +106,23 @@ fn everything_wrong_is_reported_at_once_in_the_order_of_the_file() {
 }
 
 #[test]
-fn what_is_retired_says_what_serves_instead_and_is_taken_where_it_is_switched_off() {
+fn retired_keys_give_an_ordinary_vote() {
     let job = |policy: &str| {
         let digits = "name = \"x\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 5\n";
         format!("{digits}[policy]\n{policy}")
     };
-    let adaptive = "adaptive replication is retired; use `mode = \"audited\"`, where one worker computes and others test \
-                    what came out";
-    let sealed = "sealed ballots are retired, as no worker sees the ballots of others; use `distinct` or `audit` against \
-                  workers that are wrong together";
-    for (key, sentence) in [
-        ("sealed = true", sealed),
-        ("adaptive = true", adaptive),
-        ("error = 1e-6", adaptive),
-        ("faulty = 0.3", adaptive),
-    ] {
-        assert_eq!(messages(&job(key)), [format!("j:7:1: {sentence}")]);
-        let recorded = JobSpec::parse_recorded(&job(key)).expect("an old ledger may hold it");
-        assert_eq!(recorded.policy.retired.lead().is_some(), key == "adaptive = true");
+    assert_eq!(parsed(&job("sealed = true")), parsed(&job("")));
+    for (keys, workers, lead) in [("adaptive = true", 14, 27), ("adaptive = true\nfaulty = 0.01", 4, 4)] {
+        let (policy, recorded) =
+            (parsed(&job(keys)).policy, JobSpec::parse_recorded(&job(keys)).expect("an old job").policy);
+        assert_eq!((policy.quorum, policy.replicas, policy.retired.lead()), (workers, workers, Some(lead)));
+        assert!(recorded.quorum == 1 && recorded.allows(&policy) && !recorded.allows(&Policy::default()));
     }
-    assert_eq!(messages(&job("adaptive = true\nerror = 1e-6\n")), [format!("j:7:1: {adaptive}")], "once");
+    for keys in
+        ["error = 1e-6", "adaptive = true\nfaulty = 0.5", "adaptive = true\ntolerate = 3", "sealed = 1"]
+    {
+        assert_eq!(messages(&job(keys)).len(), 1, "{keys}");
+    }
     assert_eq!(parsed(&job("sealed = false\nadaptive = false\n")), parsed(&job("")));
 }
 
@@ -190,8 +188,7 @@ fn broken_toml_hides_no_other_mistake_and_invents_none() {
             "j:4:12: not valid TOML: write `\"pi\"` for `pi`",
             "j:5:12: `decimals` is 0; it must be from 1 to 1000000000",
             "j:7:9: not valid TOML: the value is missing",
-            "j:8:1: adaptive replication is retired; use `mode = \"audited\"`, where one worker computes and others test what \
-             came out",
+            "j:8:12: `adaptive` must be true or false, not a whole number; write `adaptive = false`",
         ]
     );
     assert_eq!(
@@ -261,4 +258,16 @@ fn ask_makes_a_valid_job_of_any_expression() {
     let errors = refused(&ask_job_text("\"]\nname = \"\\u{1}'''"));
     assert_eq!(errors.errors().len(), 1, "quotes and escapes stay inside the string: {errors}");
     assert!(errors.to_string().contains("not an expression"), "{errors}");
+}
+
+#[test]
+fn a_priority_is_read_and_can_be_set_in_the_text() {
+    let mut text =
+        "# mine\nname = \"x\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 5\n".to_owned();
+    for priority in [job::Priority::High, job::Priority::Low] {
+        priority.set_in(&mut text);
+        assert_eq!(parsed(&text).priority, priority);
+        assert_eq!(parsed(&parsed(&text).to_toml()).priority, priority);
+    }
+    assert!(messages(&text.replace("low", "hihg"))[0].contains("did you mean `high`?"));
 }

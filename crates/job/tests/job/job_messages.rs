@@ -73,7 +73,7 @@ const ABOVE_DIGITS: &[Case] = &[
     ),
     (
         "colour = 1\n",
-        "j:1:1: unknown key `colour`; known are `name`, `description`, `kind`, `digits`, `hex-digits`, `series`, `expressions`, `program` and `policy`",
+        "j:1:1: unknown key `colour`; known are `name`, `description`, `kind`, `priority`, `digits`, `hex-digits`, `series`, `expressions`, `program` and `policy`",
     ),
     ("name = \"y\"\n", "j:2:1: not valid TOML: `name` is already there; keep one of the two"),
 ];

@@ -156,7 +156,7 @@ proptest! {
         draft in draft(),
     ) {
         if let Ok(policy) = draft.resolve(ways(&work)) {
-            let spec = JobSpec { name, description, work, policy };
+            let spec = JobSpec { priority: job::Priority::Normal, name, description, work, policy };
             prop_assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec));
         }
     }

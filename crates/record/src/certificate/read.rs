@@ -302,7 +302,7 @@ fn planned(submitted: &Submitted, file: Option<Vec<u8>>) -> Result<(JobSpec, Pla
         None => None,
     };
     let (spec, plan) = submitted.plan(file.map(Arc::from))?;
-    if spec.policy != submitted.policy {
+    if !spec.policy.allows(&submitted.policy) {
         return Err(CertificateFault::Policy);
     }
     Ok((spec, plan))

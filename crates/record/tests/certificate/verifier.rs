@@ -251,7 +251,8 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         | Record::ClientEnrolled { .. }
         | Record::Removed { .. }
         | Record::Forgotten { .. }
-        | Record::Agreed(_) => return None,
+        | Record::Agreed(_)
+        | Record::Noted { .. } => return None,
     })
 }
 

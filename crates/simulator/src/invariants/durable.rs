@@ -53,7 +53,8 @@ pub(super) fn synced(record: &mut Record, entries: &[Entry]) -> Result<(), Viola
             | Written::SealBroken(_)
             | Written::Readmitted { .. }
             | Written::Forgotten { .. }
-            | Written::Agreed(_) => {}
+            | Written::Agreed(_)
+            | Written::Noted { .. } => {}
         }
     }
     Ok(())

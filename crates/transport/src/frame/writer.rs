@@ -27,6 +27,17 @@ impl FrameWriter {
         Self { stream, batch: BytesMut::new(), writing: Bytes::new() }
     }
 
+    /// Completes when the peer stops reading, or the connection is gone.
+    pub fn unwanted(&self) -> impl Future<Output = ()> + Send + use<> {
+        let stopped = self.stream.stopped();
+        async move {
+            if stopped.await == Ok(None) {
+                // The peer has read all of it.
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
     /// Adds a frame to the batch, after writing a batch that is full. Cancel-safe: a call that was dropped has added
     /// nothing.
     ///

@@ -51,9 +51,19 @@ fn a_peer_learns_of_a_restart_with_its_next_packet_and_not_by_a_timeout() {
 
 #[test]
 fn a_node_with_another_key_at_the_same_address_ends_no_connection() {
+    ends_no_connection(|address| listen_at(address, 3));
+}
+
+#[test]
+fn a_node_with_the_same_key_and_another_salt_ends_no_connection() {
+    let config = ListenerConfig { reset_salt: vec![1], ..ListenerConfig::default() };
+    ends_no_connection(|address| Listener::bind(&key(1), address, config).expect("loopback can be bound"));
+}
+
+fn ends_no_connection(listen: impl FnOnce(SocketAddr) -> Listener) {
     let (here, there) = (Runtime::new().expect("a runtime"), Runtime::new().expect("a runtime"));
     let (connection, address) = connection_to_one_that_crashes(&here);
-    let stranger = there.block_on(async { listen_at(address, 3) });
+    let stranger = there.block_on(async { listen(address) });
     // Several keep-alives' worth of packets that the stranger cannot answer.
     let told =
         here.block_on(async { tokio::time::timeout(Duration::from_millis(500), connection.closed()).await });

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use job::{
+    Priority,
     policy::{Electorate, Policy},
     task::Weight,
 };
@@ -16,7 +17,7 @@ use wire::{
 use super::{settled::Settled, vacancies::Vacancies};
 use crate::{
     dispatch,
-    input::{TASKS_UNKNOWN, TaskTerms, Tasks},
+    input::{Submitter, TASKS_UNKNOWN, TaskTerms, Tasks},
     lots::Lots,
     roster::Worker,
     tally::{Placement, Rules, Tally},
@@ -27,7 +28,20 @@ const CHOICE_MAX: u32 = 64;
 /// How many tasks of one job may wait for workers before no more are opened.
 pub(crate) const VACANCIES_MAX: usize = 4096;
 
+/// The terms on which a worker looks for a task.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Search {
+    /// How many workers can vote.
+    pub(crate) electors: u32,
+    /// No task is opened for the worker while this many wait for other workers.
+    pub(crate) ahead_max: usize,
+    /// Whether any task may be opened for it.
+    pub(crate) may_open: bool,
+    pub(crate) now_ms: u64,
+}
+
 /// A submitted job.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Job {
     pub(crate) policy: Policy,
     /// None once the job is over: they hold its plan, which nobody needs then.
@@ -46,8 +60,14 @@ pub struct Job {
     next_terms: Option<TaskTerms>,
     /// The tasks that have a vacant seat, and the decided ones whose outcome is computed again.
     pub(crate) vacancies: Vacancies,
-    /// How many jobs were submitted before it.
-    pub(crate) order: u64,
+    pub(crate) submitter: Submitter,
+    pub(crate) priority: Priority,
+    pub(crate) is_paused: bool,
+    is_light_question: bool,
+    /// The time that its last replica used.
+    pub(crate) last_used_us: Option<u64>,
+    /// When a worker was last known to compute for it.
+    pub(crate) served_ms: u64,
     pub(crate) accepted: u64,
     pub(crate) unaccepted: u64,
     pub(crate) disputes: u64,
@@ -76,8 +96,16 @@ pub struct Job {
 
 impl Job {
     pub(super) fn new(policy: Policy, tasks: Box<dyn Tasks>, now_ms: u64) -> Self {
+        let only_task = (tasks.is_question() && tasks.count() == 1).then(|| tasks.terms(0));
+        let light_question = only_task.filter(|terms| terms.weight == Weight::Light);
         Self {
             policy,
+            submitter: tasks.submitter(),
+            priority: if tasks.is_question() { Priority::High } else { tasks.priority() },
+            is_paused: false,
+            is_light_question: light_question.is_some(),
+            last_used_us: None,
+            served_ms: now_ms,
             task_count: tasks.count(),
             after: 0,
             is_question: tasks.is_question(),
@@ -85,9 +113,8 @@ impl Job {
             tallies: BTreeMap::new(),
             next_unopened: 0,
             settled: Settled::default(),
-            next_terms: None,
+            next_terms: light_question,
             vacancies: Vacancies::default(),
-            order: 0,
             accepted: 0,
             unaccepted: 0,
             disputes: 0,
@@ -121,6 +148,11 @@ impl Job {
     /// Whether it is a question, whose asker waits for the answer and does not come back for it.
     pub fn is_question(&self) -> bool {
         self.is_question
+    }
+
+    /// Whether it is a question of one light task, which takes one of the places that workers keep for questions.
+    pub fn is_light_question(&self) -> bool {
+        self.is_light_question
     }
 
     /// The rules of its vote.
@@ -178,7 +210,7 @@ impl Job {
     }
 
     pub(crate) fn wants_workers(&self) -> bool {
-        !self.vacancies.is_empty() || self.has_unopened()
+        !self.is_paused && (!self.vacancies.is_empty() || self.has_unopened())
     }
 
     /// Among how many open tasks a free worker's next one is drawn: as many as `workers_live` workers can vote on at
@@ -198,6 +230,9 @@ impl Job {
         }
         let (next, tasks) = (self.next_unopened, self.tasks.as_ref()?);
         let terms = self.next_terms.get_or_insert_with(|| tasks.terms(next));
+        if self.is_light_question {
+            terms.weight = Weight::Question;
+        }
         if !worker.has_room(terms.weight) {
             return None;
         }
@@ -215,13 +250,14 @@ impl Job {
     pub(crate) fn find(
         &mut self,
         (id, worker): (&NodeId, &Worker),
-        workers_live: u32,
+        search: Search,
         lots: &mut Lots,
-        now_ms: u64,
         opened: &mut Vec<u64>,
     ) -> Option<(u64, Placement)> {
+        let Search { electors: workers_live, may_open, now_ms, .. } = search;
         let choice = self.choice(workers_live);
-        while self.vacancies.len() < choice
+        while may_open
+            && self.vacancies.len() < choice
             && let Some(index) = self.open_for(worker, workers_live, now_ms)
         {
             opened.push(index);
@@ -230,11 +266,16 @@ impl Job {
             if let Some(found) = self.draw_fitting(id, worker, choice, lots) {
                 return Some(found);
             }
-            if self.vacancies.len() >= VACANCIES_MAX {
+            if !may_open || self.is_ahead(search) {
                 return None;
             }
             opened.push(self.open_for(worker, workers_live, now_ms)?);
         }
+    }
+
+    /// Whether so many tasks wait for workers that this search opens no further one.
+    pub(crate) fn is_ahead(&self, search: Search) -> bool {
+        self.vacancies.len() >= (self.choice(search.electors) + search.ahead_max).min(VACANCIES_MAX)
     }
 
     /// Draws among the first `choice` tasks at which the worker has not looked in vain; where the one drawn does not fit,
@@ -247,7 +288,8 @@ impl Job {
         lots: &mut Lots,
     ) -> Option<(u64, Placement)> {
         let mut first: Option<(u64, u64, Placement)> = None;
-        let weights = || [Weight::Light, Weight::Heavy].into_iter().filter(|weight| worker.has_room(*weight));
+        let is_question = self.is_light_question;
+        let weights = || worker.room().filter(move |weight| (*weight == Weight::Question) == is_question);
         for weight in weights() {
             let mut passed = None;
             for (stamp, index) in self.vacancies.ahead_of(id, weight) {
@@ -344,7 +386,11 @@ impl Job {
             }
             Electorate::Sample => {
                 // A job of an earlier version may ask for one answer alone: it is voted on like others.
-                let plain = if policy.retired.lead().is_some() { Policy::default() } else { policy.clone() };
+                let plain = if policy.quorum == 1 && policy.retired.lead().is_some() {
+                    Policy::default()
+                } else {
+                    policy.clone()
+                };
                 (plain.quorum, plain.replicas, policy.max_replicas)
             }
             Electorate::All => {
@@ -385,6 +431,7 @@ impl Job {
             corrections: self.corrections,
             permille: u16::try_from(permille.min(1000)).unwrap_or(1000),
             waiting,
+            paused: self.is_paused && !self.state.is_over(),
         }
     }
 }

@@ -17,7 +17,7 @@ use ::job::policy::Policy;
 use wire::{domain::Engine, identity::NodeId, names::JobId};
 
 pub use job::Job;
-pub(crate) use job::VACANCIES_MAX;
+pub(crate) use job::{Search, VACANCIES_MAX};
 pub(crate) use leases::{LeaseEnd, task_of};
 use parting::{CLOSING_MAX, Parting};
 pub(crate) use summary::JobsSummary;
@@ -50,8 +50,6 @@ pub(crate) struct Jobs {
     questions_over: VecDeque<JobId>,
     /// How many of either are kept.
     kept_max: usize,
-    /// How many there ever were.
-    submitted: u64,
     /// How many tasks were ever decided.
     decided: u64,
     /// The number of every task's first replica.
@@ -72,7 +70,6 @@ impl Jobs {
             over: VecDeque::new(),
             questions_over: VecDeque::new(),
             kept_max,
-            submitted: 0,
             decided: 0,
             first_number: 0,
             lease_ends: BTreeSet::new(),
@@ -81,7 +78,7 @@ impl Jobs {
         }
     }
 
-    /// Takes in a job that is not known; returns how many were submitted before it.
+    /// Adds a new job.
     pub(crate) fn add(
         &mut self,
         id: JobId,
@@ -89,14 +86,17 @@ impl Jobs {
         tasks: Box<dyn Tasks>,
         asks_everybody: bool,
         now_ms: u64,
-    ) -> u64 {
+    ) {
         let mut job = Job::new(policy, tasks, now_ms);
         job.number_from(self.first_number);
-        (job.order, job.asks_everybody) = (self.submitted, asks_everybody);
-        self.submitted += 1;
+        job.asks_everybody = asks_everybody;
         self.known.insert(id, job);
         self.queue.push(id);
-        self.submitted - 1
+    }
+
+    /// A worker has changed: tasks that did not fit it may fit now.
+    pub(crate) fn look_again(&mut self, worker: &NodeId) {
+        self.known.values_mut().for_each(|job| job.vacancies.look_again(worker));
     }
 
     /// From now on every task's first replica has this number, except for tasks that have one.

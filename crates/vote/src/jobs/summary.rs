@@ -15,6 +15,7 @@ pub(crate) struct JobsSummary {
     known: Vec<(JobId, JobSummary)>,
     over: VecDeque<JobId>,
     questions_over: VecDeque<JobId>,
+    /// Not read. It keeps its place in stored summaries.
     submitted: u64,
     decided: u64,
 }
@@ -76,7 +77,7 @@ impl Jobs {
             known: self.iter().map(|(id, job)| (id, JobSummary::of(job))).collect(),
             over: self.over.clone(),
             questions_over: self.questions_over.clone(),
-            submitted: self.submitted,
+            submitted: self.known.len() as u64,
             decided: self.decided,
         }
     }
@@ -103,11 +104,6 @@ impl Jobs {
             decisions.filter(is_owed).map(|decision| (id, decision.accepted)).collect::<Vec<_>>()
         };
         self.iter().flat_map(decisions)
-    }
-
-    /// Jobs that are added from now on are those that were known.
-    pub(crate) fn begin_recall(&mut self, summary: &JobsSummary) {
-        self.submitted = summary.submitted - summary.known.len() as u64;
     }
 
     /// Nothing more happens to the tasks of a job that were settled.

@@ -33,7 +33,7 @@ struct Place {
 
 fn line_of(weight: Weight) -> usize {
     match weight {
-        Weight::Light => 0,
+        Weight::Question | Weight::Light => 0,
         Weight::Heavy => 1,
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, memory::TooLarge, names::JobId};
 
-use super::Machine;
+use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     jobs::{LeaseEnd, task_of},
@@ -42,6 +42,7 @@ impl Machine {
         let leased = self.jobs.lease(task, (worker, operator), placement, now_ms, &mut self.outputs);
         let Some((replica, weight)) = leased else { return };
         self.roster.take_lease(&worker, replica, weight);
+        self.charge(&replica, Usage::Leased, now_ms);
         self.schedule.assigned(worker, task, looks_on, &mut self.jobs, &self.roster);
     }
 
@@ -57,6 +58,28 @@ impl Machine {
         self.end_lease(&replica, &worker);
         self.outputs.push_back(Output::Cancel { worker, replica });
         self.evaluate(task_of(&replica), now_ms);
+    }
+
+    /// Pauses or resumes a job. The leases that a pause cancels do not count as attempts.
+    pub(super) fn set_paused(&mut self, id: JobId, is_paused: bool, now_ms: u64) -> Result<(), Rejected> {
+        let job = self.jobs.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
+        job.is_paused = is_paused;
+        if !is_paused {
+            self.schedule.add(id, &self.jobs);
+            return Ok(());
+        }
+        let mut leases = Vec::new();
+        for (index, tally) in job.tallies.iter_mut().filter(|(_, tally)| tally.is_open()) {
+            let out: Vec<_> = tally.outstanding().map(|(number, issued)| (number, issued.worker)).collect();
+            for (number, worker) in out {
+                tally.interrupt(number);
+                leases.push((ReplicaId { job: id, index: *index, task: tally.terms().id, number }, worker));
+            }
+        }
+        for (replica, worker) in leases {
+            self.take_back(replica, worker, now_ms);
+        }
+        Ok(())
     }
 
     /// Nobody waits for some of the replicas that are still out.
@@ -119,10 +142,11 @@ impl Machine {
     ) -> Result<(), Rejected> {
         self.check_known(&worker)?;
         for (replica, permille) in under_way {
-            let tally = self.jobs.leased_tally(&worker, replica);
-            if tally.is_ok_and(|tally| tally.renew(replica.number, *permille, now_ms)) {
+            let Ok(tally) = self.jobs.leased_tally(&worker, replica) else { continue };
+            if tally.renew(replica.number, *permille, now_ms) {
                 self.evaluate(task_of(replica), now_ms);
             }
+            self.charge(replica, Usage::Running, now_ms);
         }
         self.heard(worker, now_ms);
         // One that was on standby says what it still computes: it keeps what nobody took over, and stops the rest.
@@ -139,12 +163,13 @@ impl Machine {
     pub(super) fn resume_leases(&mut self, worker: NodeId, resumes: &[ReplicaId], now_ms: u64) {
         let shut = self.roster.standings().shut(&worker);
         for replica in resumes {
+            let is_paused = self.jobs.get(&replica.job).is_some_and(|job| job.is_paused);
             let Ok(tally) = self.jobs.leased_tally(&worker, replica) else {
                 self.outputs.push_back(Output::Cancel { worker, replica: *replica });
                 continue;
             };
             let is_shut = tally.replica(replica.number).is_some_and(|issued| shut.has(issued.engine));
-            if is_shut || tally.vacant_seats() == 0 || !tally.may_ask(&worker) {
+            if is_shut || is_paused || tally.vacant_seats() == 0 || !tally.may_ask(&worker) {
                 if !tally.ballots().contains_key(&worker) {
                     tally.dismiss(replica.number);
                     self.outputs.push_back(Output::Cancel { worker, replica: *replica });

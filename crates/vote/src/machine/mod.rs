@@ -11,6 +11,7 @@
 //! `replay` makes the machine again from what it had recorded.
 
 mod auditing;
+mod charging;
 mod leasing;
 mod presence;
 mod replay;
@@ -31,7 +32,7 @@ use crate::{
     schedule::Schedule,
     settlement::{self, Settlement},
     standing::{Standing, Standings},
-    waiting::waiting_reason,
+    waiting::{Busy, busy_with, waiting_reason},
 };
 pub use replay::ReplayError;
 pub use summary::Summary;
@@ -106,7 +107,10 @@ fn speaker(input: &Input) -> Option<NodeId> {
         | Input::OutcomeWithheld { .. }
         | Input::EvidenceHeld { .. }
         | Input::EvidenceWithheld { .. }
-        | Input::Readmitted { .. } => None,
+        | Input::Readmitted { .. }
+        | Input::JobPaused { .. }
+        | Input::WorkerDraining { .. }
+        | Input::ShareSet { .. } => None,
     }
 }
 
@@ -182,8 +186,8 @@ impl Machine {
                 if tasks.count() == 0 {
                     return Err(Rejected::EmptyJob(job));
                 }
-                let order = self.jobs.add(job, policy, tasks, self.config.hears_everybody, now_ms);
-                self.schedule.add(order, job);
+                self.jobs.add(job, policy, tasks, self.config.hears_everybody, now_ms);
+                self.schedule.add(job, &self.jobs);
             }
             Input::JobAbandoned { job } => self.abandon(job, now_ms)?,
             Input::BallotCast { ballot, outcome_held, compute_us } => {
@@ -205,6 +209,13 @@ impl Machine {
                 self.correction_acknowledged(worker, replica, digest, now_ms)?;
             }
             Input::Readmitted { worker } => self.readmitted(worker)?,
+            Input::JobPaused { job, paused } => self.set_paused(job, paused, now_ms)?,
+            Input::WorkerDraining { worker, draining } => {
+                if self.roster.set_draining(worker, draining) {
+                    self.standing_changed(worker);
+                }
+            }
+            Input::ShareSet { account, share } => self.schedule.set_share(account, share),
         }
         Ok(())
     }
@@ -316,6 +327,11 @@ impl Machine {
     pub fn progress(&self, job: JobId) -> Option<JobProgress> {
         let job = self.jobs.get(&job)?;
         Some(job.progress(waiting_reason(job, &self.roster)))
+    }
+
+    /// What occupies the workers, if this job has waited a second or more for its turn.
+    pub fn busy_with(&self, job: JobId, now_ms: u64) -> Option<Busy> {
+        busy_with(job, &self.jobs, &self.roster, now_ms)
     }
 
     /// The record of every worker that ever joined.

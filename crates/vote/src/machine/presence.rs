@@ -80,7 +80,7 @@ impl Machine {
     }
 
     /// A worker may be asked for less than before, or for more.
-    fn standing_changed(&mut self, worker: NodeId) {
+    pub(super) fn standing_changed(&mut self, worker: NodeId) {
         self.schedule.look_anew(worker, &mut self.jobs, &self.roster);
         self.schedule.pardon_where_nobody_is_left();
     }

@@ -72,6 +72,7 @@ impl Machine {
             | Record::Removed { .. }
             | Record::Forgotten { .. }
             | Record::Agreed(_)
+            | Record::Noted { .. }
             | Record::Tested(_)
             | Record::Located(_)
             | Record::SealBroken(_) => Ok(()),
@@ -88,8 +89,8 @@ impl Machine {
                 let tasks = tasks(submitted).filter(|tasks| tasks.count() > 0);
                 let tasks = tasks.ok_or(ReplayError::Unplannable(job))?;
                 let policy = submitted.policy.clone();
-                let order = self.jobs.add(job, policy, tasks, self.config.hears_everybody, entry.at_ms);
-                self.schedule.add(order, job);
+                self.jobs.add(job, policy, tasks, self.config.hears_everybody, entry.at_ms);
+                self.schedule.add(job, &self.jobs);
                 Ok(())
             }
             Record::Decided(decided) => {

@@ -55,11 +55,10 @@ impl Machine {
         mut tasks: impl FnMut(JobId) -> Option<(Policy, Box<dyn Tasks>)>,
     ) -> Result<(), ReplayError> {
         self.roster.recall(&summary.roster);
-        self.jobs.begin_recall(&summary.jobs);
         for (job, known) in summary.jobs.iter() {
             let (policy, tasks) = tasks(job).ok_or(ReplayError::Unplannable(job))?;
-            let order = self.jobs.add(job, policy, tasks, self.config.hears_everybody, known.submitted_ms());
-            self.schedule.add(order, job);
+            self.jobs.add(job, policy, tasks, self.config.hears_everybody, known.submitted_ms());
+            self.schedule.add(job, &self.jobs);
             self.jobs.recall_settled(job, known);
         }
         Ok(())

@@ -14,10 +14,10 @@ use wire::{
     status::JobState,
 };
 
-use super::Machine;
+use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
-    jobs::task_of,
+    jobs::{Job, task_of},
     tally::{Correction, Count, Decision, Effect, State},
 };
 
@@ -52,6 +52,7 @@ impl Machine {
             );
             return Err(Rejected::Domain { worker, claim });
         }
+        self.charge(&replica, Usage::Finished { compute_us }, now_ms);
         self.end_lease(&replica, &worker);
         let Some(job) = self.jobs.get_mut(&task.0) else { return Ok(()) };
         let Some(tally) = job.tallies.get_mut(&task.1) else { return Ok(()) };
@@ -227,10 +228,10 @@ impl Machine {
 
     /// Ends a job when every task is decided, every outcome held, nothing under way and every correction settled.
     pub(super) fn end_if_done(&mut self, id: JobId, now_ms: u64) {
-        let Some(job) = self.jobs.get_mut(&id) else { return };
-        if job.begins_stage() {
-            self.schedule.add(job.order, id);
+        if self.jobs.get(&id).is_some_and(Job::begins_stage) {
+            self.schedule.add(id, &self.jobs);
         }
+        let Some(job) = self.jobs.get_mut(&id) else { return };
         if job.state.is_over() || !job.all_decided() {
             return;
         }
@@ -279,6 +280,7 @@ impl Machine {
 
     /// A job is over: it is kept for late ballots, and the oldest of its sort is forgotten where there are too many.
     pub(super) fn keep_for_a_while(&mut self, id: JobId) {
+        self.schedule.remove(id, &self.jobs);
         for gone in self.jobs.keep_for_a_while(id) {
             let late = self.jobs.get(&gone).map(|job| job.late.clone()).unwrap_or_default();
             for index in late {

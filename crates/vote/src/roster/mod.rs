@@ -165,6 +165,16 @@ impl Roster {
         self.set_timer(id, due_ms);
     }
 
+    /// Starts or ends the drain of a worker, which need not have joined yet. Returns whether that changed anything.
+    pub(crate) fn set_draining(&mut self, id: NodeId, is_draining: bool) -> bool {
+        let changes = self.workers.get(&id).is_some_and(|worker| worker.is_draining) != is_draining;
+        if changes {
+            self.workers.entry(id).or_insert_with(Worker::unknown);
+            self.change(&id, |worker| worker.is_draining = is_draining);
+        }
+        changes
+    }
+
     /// The connection of a worker is gone.
     pub(crate) fn lose(&mut self, id: &NodeId) -> Result<(), Rejected> {
         if !self.workers.contains_key(id) {

@@ -18,19 +18,14 @@ use crate::{
 const LIGHT_PER_HEAVY: u32 = 64;
 /// A worker is leased as many light tasks as it computes in so many microseconds, by its last ballots.
 const LIGHT_AHEAD_US: u64 = 2_000_000;
-/// And not fewer for each slot, so that it computes one while the next is on its way.
+/// The fewest light leases for a slot, so that one is computed while the next travels. A worker whose slots are all taken
+/// by heavy tasks still has room for this many.
 const LIGHT_MIN: u32 = 2;
+/// The fewest places for light questions. They come on top of the slots.
+const QUESTIONS_MIN: u32 = 8;
 
 /// For how many tasks it is known that a worker has too little memory; of one that is forgotten, it says so again.
 const TOO_LARGE_MAX: usize = 4096;
-
-/// The cost of a lease against a worker's capacity.
-fn cost(weight: Weight) -> u32 {
-    match weight {
-        Weight::Light => 1,
-        Weight::Heavy => LIGHT_PER_HEAVY,
-    }
-}
 
 fn devices(engines: Vec<EngineIntroduction>) -> Vec<(Engine, Arc<str>)> {
     engines.into_iter().map(|introduced| (introduced.engine, introduced.device.into())).collect()
@@ -60,10 +55,14 @@ pub(crate) struct Worker {
     pub(crate) too_large: BTreeSet<TaskId>,
     pub(crate) abilities: Abilities,
     slots: u32,
-    /// What its leases weigh, in light tasks.
-    used: u32,
-    /// How many of them are light.
+    /// Its leases, counted by weight.
+    heavy: u32,
     light: u32,
+    questions: u32,
+    /// How many light leases fill a slot at its pace.
+    light_per_slot: u32,
+    /// Whether it gets no new leases.
+    pub(crate) is_draining: bool,
     /// How long light tasks take it, in microseconds, once a ballot has told.
     pace_us: Option<u64>,
     /// Counted ballots, dissents among them, and equivocations.
@@ -79,6 +78,8 @@ pub struct WorkerRecord {
     pub connected: bool,
     /// Whether it is heard.
     pub liveness: Liveness,
+    /// Whether it gets no new leases.
+    pub draining: bool,
     /// Replicas under lease.
     pub leases: u64,
     /// Ballots counted.
@@ -101,7 +102,7 @@ impl Worker {
             operator: "".into(),
             engines: Vec::new(),
             connected: false,
-            liveness: Liveness::Alive,
+            liveness: Liveness::Standby,
             shut: Shut::default(),
             watch: None,
             watch_timer_ms: None,
@@ -111,7 +112,10 @@ impl Worker {
             too_large: BTreeSet::new(),
             abilities: Abilities { answers: 1, programs: 0 },
             slots: 1,
-            used: 0,
+            heavy: 0,
+            questions: 0,
+            light_per_slot: LIGHT_PER_HEAVY,
+            is_draining: false,
             light: 0,
             pace_us: None,
             ballots: 0,
@@ -156,9 +160,9 @@ impl Worker {
         self.engines.iter().filter(|(engine, _)| !self.shut.has(*engine))
     }
 
-    /// Whether it belongs to electorates: it is alive, and some engine of it is in no quarantine.
+    /// Whether it belongs to electorates: it is alive, does not drain, and has an engine outside quarantine.
     pub(crate) fn is_elector(&self) -> bool {
-        self.is_alive() && self.open_engines().next().is_some()
+        self.is_alive() && !self.is_draining && self.open_engines().next().is_some()
     }
 
     /// Whether it is asked at all: it is an elector, and knows every verdict that it missed.
@@ -166,32 +170,56 @@ impl Worker {
         self.is_elector() && self.catching_up.is_empty()
     }
 
-    /// Whether a task of this weight may be leased to it now. A heavy task needs a free slot; light ones share them, and
-    /// are no more than it computes soon: a slow worker holds few, which others would wait for.
+    /// Whether a task of this weight may be leased to it now.
     pub(crate) fn has_room(&self, weight: Weight) -> bool {
-        let is_soon_done = weight == Weight::Heavy || self.light < self.light_max();
-        self.takes_leases() && is_soon_done && self.used + cost(weight) <= self.slots * LIGHT_PER_HEAVY
+        self.fits(weight) && self.takes_leases()
     }
 
-    fn light_max(&self) -> u32 {
-        let at_once = u64::from(self.slots);
-        let ahead = at_once.saturating_mul(LIGHT_AHEAD_US) / self.pace_us.unwrap_or(0).max(1);
-        let (least, most) = (self.slots * LIGHT_MIN, self.slots * LIGHT_PER_HEAVY);
-        u32::try_from(ahead).unwrap_or(u32::MAX).clamp(least, most)
+    pub(crate) fn has_heavy_lease(&self) -> bool {
+        self.heavy > 0
+    }
+
+    pub(crate) fn has_any_room(&self) -> bool {
+        self.room().next().is_some()
+    }
+
+    /// The weights for which it has room.
+    pub(crate) fn room(&self) -> impl Iterator<Item = Weight> {
+        [Weight::Question, Weight::Light, Weight::Heavy].into_iter().filter(|weight| self.has_room(*weight))
+    }
+
+    /// A heavy task may take a slot as soon as one light task leaves it. If it waited for all of them, a job of light tasks
+    /// would never give the slot up.
+    fn fits(&self, weight: Weight) -> bool {
+        let light_max = self.slots.saturating_sub(self.heavy) * self.light_per_slot;
+        match weight {
+            Weight::Question => self.questions < QUESTIONS_MIN.max(self.slots * LIGHT_MIN),
+            Weight::Light => self.light < light_max.max(LIGHT_MIN),
+            Weight::Heavy => self.light < light_max,
+        }
+    }
+
+    fn count_of(&mut self, weight: Weight) -> &mut u32 {
+        match weight {
+            Weight::Question => &mut self.questions,
+            Weight::Light => &mut self.light,
+            Weight::Heavy => &mut self.heavy,
+        }
     }
 
     /// A light task took it so long.
     pub(super) fn note_pace(&mut self, compute_us: u64) {
-        let pace_us = self.pace_us.unwrap_or(compute_us);
-        self.pace_us = Some(smoothed(pace_us, compute_us));
+        let pace_us = smoothed(self.pace_us.unwrap_or(compute_us), compute_us);
+        self.pace_us = Some(pace_us);
+        let ahead = u32::try_from(LIGHT_AHEAD_US / pace_us.max(1)).unwrap_or(u32::MAX);
+        self.light_per_slot = ahead.clamp(LIGHT_MIN, LIGHT_PER_HEAVY);
     }
 
     /// It is leased a replica; whether it was not before.
     pub(super) fn take(&mut self, replica: ReplicaId, weight: Weight) -> bool {
         let is_new = self.leases.insert(replica);
         if is_new {
-            self.used += cost(weight);
-            self.light += u32::from(weight == Weight::Light);
+            *self.count_of(weight) += 1;
         }
         is_new
     }
@@ -200,8 +228,8 @@ impl Worker {
     pub(super) fn release(&mut self, replica: &ReplicaId, weight: Weight) -> bool {
         let was_leased = self.leases.remove(replica);
         if was_leased {
-            self.used = self.used.saturating_sub(cost(weight));
-            self.light = self.light.saturating_sub(u32::from(weight == Weight::Light));
+            let count = self.count_of(weight);
+            *count = count.saturating_sub(1);
         }
         was_leased
     }
@@ -210,6 +238,7 @@ impl Worker {
         WorkerRecord {
             connected: self.connected,
             liveness: self.liveness,
+            draining: self.is_draining,
             leases: self.leases.len() as u64,
             ballots: self.ballots,
             dissents: self.dissents,

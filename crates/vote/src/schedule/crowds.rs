@@ -14,17 +14,23 @@ use crate::{lots::Lots, roster::Worker};
 
 /// The crowd that looks for work.
 const LOOKING: usize = 0;
-/// How many kinds of idle workers there are: with a CPU, a GPU or both, and with room for a heavy task or not.
-const KINDS: usize = 8;
+/// A kind of idle worker has a bit for each of its engines, and for each weight that it has room for.
+const KINDS: usize = 32;
 
 /// Who has room.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Crowds {
     groups: [Crowd; 1 + KINDS],
     /// The crowd of each worker that is in one, and its place there.
     places: BTreeMap<NodeId, (usize, usize)>,
-    /// How many of them are idle.
-    idle: usize,
+    /// A bit for each crowd that has members.
+    occupied: u64,
+}
+
+impl Default for Crowds {
+    fn default() -> Self {
+        Self { groups: std::array::from_fn(|_| Crowd::default()), places: BTreeMap::new(), occupied: 0 }
+    }
 }
 
 /// Those who had their turn stand before the others.
@@ -36,7 +42,7 @@ struct Crowd {
 
 /// Whose turn may be next: a bit for each crowd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Turn(u32);
+pub(crate) struct Turn(u64);
 
 impl Turn {
     /// That of whoever looks for work.
@@ -51,9 +57,13 @@ impl Turn {
 
     /// That of everybody who may be able to compute a task of this weight by one of these engines.
     pub(crate) fn of_able(engines: &[Engine], weight: Weight) -> Self {
-        let wanted = engines.iter().fold(0, |mask, engine| mask | engine_bit(*engine));
-        let is_able = |kind: &usize| kind & wanted != 0 && (weight == Weight::Light || kind & HEAVY_BIT != 0);
-        Self((0..KINDS).filter(is_able).fold(1 << LOOKING, |crowds, kind| crowds | 1 << (1 + kind)))
+        let with_engine = engines.iter().fold(0, |crowds, engine| crowds | CROWDS_WITH[engine_bit(*engine)]);
+        Self(1 << LOOKING | with_engine & CROWDS_WITH[room_bit(weight)])
+    }
+
+    /// The crowds that may have room for a task of this weight.
+    pub(crate) fn with_room(weight: Weight) -> Self {
+        Self(1 << LOOKING | CROWDS_WITH[room_bit(weight)])
     }
 
     /// The crowds that take part, in their order.
@@ -67,18 +77,28 @@ impl Turn {
     }
 }
 
-const HEAVY_BIT: usize = 4;
+/// For each bit of a kind, the idle crowds whose kind has it. Kind `k` is crowd `1 + k`.
+const CROWDS_WITH: [u64; 5] =
+    [0xAAAA_AAAA << 1, 0xCCCC_CCCC << 1, 0xF0F0_F0F0 << 1, 0xFF00_FF00 << 1, 0xFFFF_0000 << 1];
 
 fn engine_bit(engine: Engine) -> usize {
     match engine {
-        Engine::Cpu => 1,
-        Engine::Gpu => 2,
+        Engine::Cpu => 0,
+        Engine::Gpu => 1,
+    }
+}
+
+fn room_bit(weight: Weight) -> usize {
+    match weight {
+        Weight::Question => 2,
+        Weight::Light => 3,
+        Weight::Heavy => 4,
     }
 }
 
 fn kind_of(worker: &Worker) -> usize {
-    let engines = worker.open_engines().fold(0, |mask, (engine, _)| mask | engine_bit(*engine));
-    engines | if worker.has_room(Weight::Heavy) { HEAVY_BIT } else { 0 }
+    let engines = worker.open_engines().map(|(engine, _)| engine_bit(*engine));
+    engines.chain(worker.room().map(room_bit)).fold(0, |kind, bit| kind | 1 << bit)
 }
 
 impl Crowds {
@@ -109,9 +129,9 @@ impl Crowds {
         }
     }
 
-    /// Whether anybody is idle.
-    pub(crate) fn any_idle(&self) -> bool {
-        self.idle > 0
+    /// Whether an idle worker has room for a task of this weight.
+    pub(crate) fn any_idle(&self, weight: Weight) -> bool {
+        self.occupied & CROWDS_WITH[room_bit(weight)] != 0
     }
 
     fn put(&mut self, id: NodeId, crowd: usize) {
@@ -120,7 +140,7 @@ impl Crowds {
             Some(_) => self.remove(&id),
             None => {}
         }
-        self.idle += usize::from(crowd != LOOKING);
+        self.occupied |= 1 << crowd;
         self.places.insert(id, (crowd, self.groups[crowd].members.len()));
         self.groups[crowd].members.push(id);
     }
@@ -128,7 +148,6 @@ impl Crowds {
     /// A worker has no room, or is not asked.
     pub(crate) fn remove(&mut self, id: &NodeId) {
         let Some((number, mut place)) = self.places.remove(id) else { return };
-        self.idle -= usize::from(number != LOOKING);
         let crowd = &mut self.groups[number];
         if place < crowd.had_turn {
             crowd.had_turn -= 1;
@@ -137,6 +156,9 @@ impl Crowds {
             place = crowd.had_turn;
         }
         crowd.members.swap_remove(place);
+        if crowd.members.is_empty() {
+            self.occupied &= !(1 << number);
+        }
         if let Some(moved) = crowd.members.get(place) {
             self.places.insert(*moved, (number, place));
         }
@@ -145,6 +167,7 @@ impl Crowds {
 
     /// Draws one of those whose turn it is and who did not have it; it has had its turn then.
     pub(crate) fn draw(&mut self, turn: Turn, lots: &mut Lots) -> Option<NodeId> {
+        let turn = Turn(turn.0 & self.occupied);
         let waiting_in = |number: usize| self.groups[number].members.len() - self.groups[number].had_turn;
         let waiting: usize = turn.crowds().map(waiting_in).sum();
         if waiting == 0 {
@@ -172,7 +195,7 @@ impl Crowds {
 
     /// Nobody had a turn.
     pub(crate) fn begin_round(&mut self, turn: Turn) {
-        for number in turn.crowds() {
+        for number in Turn(turn.0 & self.occupied).crowds() {
             self.groups[number].had_turn = 0;
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! Workers look for tasks, each at what changed since it looked last (the vacancies of a job); tasks to which something
 //! happens are offered to those that found nothing ([`crowds`]). So an input costs what follows from it, however many workers
-//! and open tasks there are. Who is next is drawn each time.
+//! and open tasks there are. The next worker is drawn by lot, and takes a task of the job whose turn it is ([`fair_queue`]).
 //!
 //! A worker that let its lease expire is asked after all others, and asked again when nobody else is left. An expired lease
 //! says that a worker was slow, cut off, or that the coordinator's clock jumped; it does not say that the worker is of no use.
@@ -10,10 +10,11 @@
 //! it is asked is bounded, so that silent workers are waited for in the end.
 
 mod crowds;
+mod fair_queue;
 mod walk;
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     mem,
 };
 
@@ -23,13 +24,22 @@ use wire::{identity::NodeId, names::JobId};
 use crate::{
     dispatch,
     input::TaskKey,
-    jobs::{Job, Jobs, VACANCIES_MAX},
+    jobs::{Job, Jobs, Search, VACANCIES_MAX},
     lots::Lots,
     roster::{Roster, Worker},
     tally::{Placement, Tally},
 };
 use crowds::{Crowds, Turn};
+use fair_queue::{FairQueue, Path};
 use walk::Walk;
+
+/// The room that a worker needs to take from each queue. Questions have places of their own, so they queue apart.
+const QUEUES: [Weight; 2] = [Weight::Question, Weight::Light];
+
+/// The number of a job's queue, and its path there.
+fn queued(id: JobId, job: &Job) -> (usize, Path) {
+    (usize::from(!job.is_light_question()), [job.submitter.account, job.submitter.user, id.0])
+}
 
 /// What idle workers are asked about.
 #[derive(Debug, Clone, Copy)]
@@ -64,8 +74,10 @@ pub(crate) enum Next {
 /// Who looks for work, and what is offered.
 #[derive(Debug)]
 pub(crate) struct Schedule {
-    /// Jobs that may have vacancies, in the order of their submission.
-    vacant: BTreeSet<(u64, JobId)>,
+    /// Light questions and all other jobs, as in [`QUEUES`].
+    queues: [FairQueue; 2],
+    /// The shares that the operator has set, by account.
+    shares: BTreeMap<[u8; 16], u32>,
     /// Jobs with so many vacancies that no more tasks of them are opened.
     full: BTreeSet<JobId>,
     /// The workers that have room.
@@ -87,7 +99,8 @@ impl Schedule {
     /// A schedule that draws from these lots; `is_closed` says that no further worker can join.
     pub(crate) fn new(lots: Lots, is_closed: bool) -> Self {
         Self {
-            vacant: BTreeSet::new(),
+            queues: Default::default(),
+            shares: BTreeMap::new(),
             full: BTreeSet::new(),
             crowds: Crowds::default(),
             offers: VecDeque::new(),
@@ -104,10 +117,32 @@ impl Schedule {
         self.lots.below(bound)
     }
 
-    /// A job has come, before which `order` others were submitted.
-    pub(crate) fn add(&mut self, order: u64, id: JobId) {
-        self.vacant.insert((order, id));
-        self.offer(Offer::Job(id));
+    /// A job is new, or has tasks to lease again.
+    pub(crate) fn add(&mut self, id: JobId, jobs: &Jobs) {
+        let Some(job) = jobs.get(&id) else { return };
+        let (queue, path) = queued(id, job);
+        self.queues[queue].enqueue(&path, job.priority);
+        self.offer(Offer::Job(id), QUEUES[queue]);
+    }
+
+    /// A job is over.
+    pub(crate) fn remove(&mut self, id: JobId, jobs: &Jobs) {
+        if let Some((queue, path)) = jobs.get(&id).map(|job| queued(id, job)) {
+            self.queues[queue].dequeue(&path, true);
+        }
+    }
+
+    pub(crate) fn set_share(&mut self, account: [u8; 16], share: u32) {
+        self.shares.insert(account, share);
+    }
+
+    /// Charges a job and its submitter for workers' time; a negative amount is a refund.
+    pub(crate) fn charge(&mut self, id: JobId, job: &Job, used_us: i64) {
+        let (queue, path) = queued(id, job);
+        // A job whose last task has begun keeps its place among its user's jobs, so jobs of one task finish in order.
+        let path = if job.has_unopened() { &path[..] } else { &path[..2] };
+        let share = self.shares.get(&job.submitter.account).copied().unwrap_or(1);
+        self.queues[queue].charge(path, used_us, share);
     }
 
     /// A task has a vacancy, perhaps another than before.
@@ -115,14 +150,15 @@ impl Schedule {
         let Some(job) = jobs.get_mut(&id) else { return };
         let Some(weight) = job.tally(index).map(|tally| tally.terms().weight) else { return };
         job.vacancies.insert(index, weight);
-        self.vacant.insert((job.order, id));
+        let (queue, path) = queued(id, job);
+        self.queues[queue].enqueue(&path, job.priority);
         self.suspect((id, index));
-        self.offer(Offer::Task((id, index)));
+        self.offer(Offer::Task((id, index)), weight);
     }
 
-    /// Asks those who found nothing before, if there are any.
-    fn offer(&mut self, offer: Offer) {
-        if self.crowds.any_idle() {
+    /// Queues an offer if an idle worker has room for this weight.
+    fn offer(&mut self, offer: Offer, weight: Weight) {
+        if self.crowds.any_idle(weight) {
             self.offers.push_back(offer);
         }
     }
@@ -143,7 +179,7 @@ impl Schedule {
     pub(crate) fn heed(&mut self, roster: &mut Roster) {
         for id in roster.take_stirred() {
             match roster.get(&id) {
-                Some(worker) if worker.has_room(Weight::Light) => self.crowds.wake(id, worker),
+                Some(worker) if worker.has_any_room() => self.crowds.wake(id, worker),
                 _ => self.crowds.remove(&id),
             }
         }
@@ -151,13 +187,9 @@ impl Schedule {
 
     /// A worker is not what it was: whatever did not fit it may fit now, and the other way round.
     pub(crate) fn look_anew(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster) {
-        for (_, job) in &self.vacant {
-            if let Some(job) = jobs.get_mut(job) {
-                job.vacancies.look_again(&id);
-            }
-        }
+        jobs.look_again(&id);
         self.crowds.remove(&id);
-        if roster.get(&id).is_some_and(|worker| worker.has_room(Weight::Light)) {
+        if roster.get(&id).is_some_and(Worker::has_any_room) {
             self.crowds.look(id);
         }
         if self.is_closed {
@@ -177,7 +209,7 @@ impl Schedule {
             mem::take(&mut self.full).into_iter().partition(is_full);
         self.full = full;
         for id in others {
-            self.offer(Offer::Job(id));
+            self.offer(Offer::Job(id), Weight::Light);
         }
     }
 
@@ -206,18 +238,22 @@ impl Schedule {
 
     /// Whether some task may want a worker.
     fn is_anybody_wanted(&mut self, jobs: &Jobs) -> bool {
-        while let Some((_, job)) = self.vacant.first() {
-            if jobs.get(job).is_some_and(Job::wants_workers) {
-                return true;
+        for queue in &mut self.queues {
+            let first = |queue: &FairQueue| queue.waiting().next();
+            while let Some(path) = first(queue) {
+                let job = jobs.get(&JobId(path[2]));
+                if job.is_some_and(Job::wants_workers) {
+                    return true;
+                }
+                queue.dequeue(&path, job.is_none_or(|job| job.state().is_over()));
             }
-            self.vacant.pop_first();
         }
         false
     }
 
     /// A replica for a worker if it finds one; else it is idle from now on.
     fn look(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Option<Assignment> {
-        let worker = roster.get(&id).filter(|worker| worker.has_room(Weight::Light));
+        let worker = roster.get(&id).filter(|worker| worker.has_any_room());
         let found = worker.and_then(|worker| self.find((&id, worker), jobs, roster.electors(), now_ms));
         if let Some((task, placement)) = found {
             return Some(Assignment { worker: id, task, placement, looks_on: false });
@@ -229,7 +265,7 @@ impl Schedule {
         None
     }
 
-    /// A replica for a worker, of the oldest job that has one for it.
+    /// A replica for a worker, of the first job in turn that has one for it.
     fn find(
         &mut self,
         worker: (&NodeId, &Worker),
@@ -237,31 +273,65 @@ impl Schedule {
         electors: u32,
         now_ms: u64,
     ) -> Option<(TaskKey, Placement)> {
+        for (queue, weight) in QUEUES.into_iter().enumerate() {
+            let waiting = self.queues[queue].waiting().take(2).count();
+            if waiting == 0 || !worker.1.has_room(weight) {
+                continue;
+            }
+            // Workers that finish in lockstep could each stay with one job, and no task would reach its quorum. So a worker
+            // that is well ahead in the job whose turn it is first joins the open tasks of later jobs.
+            let modest = (waiting > 1).then(|| 4 * (worker.1.leases.len() + 1));
+            for ahead_max in modest.into_iter().chain([VACANCIES_MAX]) {
+                let found =
+                    self.find_in(queue, worker, jobs, Search { electors, ahead_max, may_open: true, now_ms });
+                if found.is_some() {
+                    return found;
+                }
+            }
+        }
+        None
+    }
+
+    fn find_in(
+        &mut self,
+        queue: usize,
+        worker: (&NodeId, &Worker),
+        jobs: &mut Jobs,
+        mut search: Search,
+    ) -> Option<(TaskKey, Placement)> {
         let (mut found, mut opened, mut filled) = (None, Vec::new(), Vec::new());
-        for (order, id) in &self.vacant {
-            let Some(job) = jobs.get_mut(id).filter(|job| job.wants_workers()) else {
-                filled.push((*order, *id));
+        for path in self.queues[queue].waiting() {
+            let id = JobId(path[2]);
+            let Some(job) = jobs.get_mut(&id).filter(|job| job.wants_workers()) else {
+                filled.push((path, jobs.get(&id).is_none_or(|job| job.state().is_over())));
                 continue;
             };
             let mut news = Vec::new();
-            let fit = job.find(worker, electors, &mut self.lots, now_ms, &mut news);
-            opened.extend(news.into_iter().map(|index| (*id, index)));
+            let fit = job.find(worker, search, &mut self.lots, &mut news);
+            opened.extend(news.into_iter().map(|index| (id, index)));
             if let Some((index, placement)) = fit {
-                found = Some(((*id, index), placement));
+                found = Some((path, (id, index), placement));
                 break;
             }
+            if search.ahead_max < VACANCIES_MAX && job.is_ahead(search) {
+                search.may_open = false;
+            }
             if job.vacancies.len() >= VACANCIES_MAX && job.has_unopened() {
-                self.full.insert(*id);
+                self.full.insert(id);
             }
         }
-        for entry in filled {
-            self.vacant.remove(&entry);
+        for (path, is_over) in filled {
+            self.queues[queue].dequeue(&path, is_over);
         }
         for task in opened {
             self.suspect(task);
-            self.offer(Offer::Task(task));
+            self.offer(Offer::Task(task), QUEUES[queue]);
         }
-        found
+        let (path, task, placement) = found?;
+        if search.may_open {
+            self.queues[queue].serve(&path);
+        }
+        Some((task, placement))
     }
 
     /// Asks one worker about the first offer, which is void once everybody was asked.
@@ -275,9 +345,12 @@ impl Schedule {
         let turn = match offer {
             Offer::Task(task) => jobs
                 .tally(task)
-                .filter(|_| jobs.has_vacancy(task))
+                .filter(|_| jobs.has_vacancy(task) && jobs.get(&task.0).is_some_and(Job::wants_workers))
                 .map(|tally| Turn::of_able(tally.engines_wanted(), tally.terms().weight)),
-            Offer::Job(id) => jobs.get(&id).is_some_and(Job::wants_workers).then(Turn::of_all),
+            Offer::Job(id) => jobs
+                .get(&id)
+                .filter(|job| job.wants_workers())
+                .map(|job| Turn::with_room(QUEUES[queued(id, job).0])),
         };
         let Some(id) = turn.and_then(|turn| self.crowds.draw(turn, &mut self.lots)) else {
             self.offers.pop_front();
@@ -311,7 +384,7 @@ impl Schedule {
     /// A worker has less room than before.
     fn keep(&mut self, id: NodeId, roster: &Roster) {
         match roster.get(&id) {
-            Some(worker) if worker.has_room(Weight::Light) => self.crowds.stay(id, worker),
+            Some(worker) if worker.has_any_room() => self.crowds.stay(id, worker),
             _ => self.crowds.remove(&id),
         }
     }
@@ -332,7 +405,7 @@ impl Schedule {
         roster: &Roster,
     ) {
         self.seated(id, task, roster);
-        if looks_on && roster.get(&id).is_some_and(|worker| worker.has_room(Weight::Light)) {
+        if looks_on && roster.get(&id).is_some_and(Worker::has_any_room) {
             self.crowds.look(id);
         }
         if !self.lapsed.is_empty() || jobs.tally(task).is_some_and(Tally::may_pardon) {
@@ -425,7 +498,7 @@ mod tests {
 
     fn schedule(is_closed: bool) -> Schedule {
         let mut schedule = Schedule::new(Lots::new([3; 32]), is_closed);
-        schedule.add(0, JOB);
+        schedule.add(JOB, &samples::jobs(1));
         schedule
     }
 

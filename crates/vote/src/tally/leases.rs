@@ -29,7 +29,7 @@ impl Tally {
         self.issued.get(self.place(number)?)
     }
 
-    pub(super) fn replica_mut(&mut self, number: u32) -> Option<&mut Issued> {
+    pub(crate) fn replica_mut(&mut self, number: u32) -> Option<&mut Issued> {
         let place = self.place(number)?;
         self.issued.get_mut(place)
     }
@@ -86,7 +86,7 @@ impl Tally {
         });
         if let Some((issued, number)) = again {
             issued.lease = lease;
-            issued.leased_ms = now_ms;
+            (issued.leased_ms, issued.charged_us) = (now_ms, 0);
             (issued.interrupted, issued.declined) = (false, false);
             return (number, expires_ms);
         }
@@ -100,6 +100,7 @@ impl Tally {
             audit,
             lease,
             leased_ms: now_ms,
+            charged_us: 0,
             interrupted: false,
             declined: false,
         });
@@ -130,7 +131,7 @@ impl Tally {
         let expires_ms = now_ms + self.rules.lease_ms;
         let issued = self.replica_mut(number)?;
         issued.interrupted = false;
-        issued.leased_ms = now_ms;
+        (issued.leased_ms, issued.charged_us) = (now_ms, 0);
         issued.lease = Some(Lease::until(expires_ms));
         Some(expires_ms)
     }

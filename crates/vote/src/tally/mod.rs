@@ -72,6 +72,8 @@ pub struct Issued {
     lease: Option<Lease>,
     /// When it was leased, in milliseconds.
     leased_ms: u64,
+    /// The workers' time that its submitter was charged for this lease so far.
+    pub(crate) charged_us: u64,
     /// The lease ended with the worker's connection, and nobody told the worker, or for want of memory: it may have the
     /// replica again.
     interrupted: bool,

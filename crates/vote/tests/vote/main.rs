@@ -5,6 +5,7 @@ mod behaviour;
 mod cluster;
 mod corrections;
 mod counting;
+mod fairness;
 mod finishing;
 mod inputs;
 mod kept;

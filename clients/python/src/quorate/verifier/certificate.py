@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from .digests import derive, in_bundle, root_of
 from .encoding import decode, demand, encode
-from .policy import lead_of, policy_of
+from .policy import as_run_today, lead_of, policy_of
 from .signatures import signed
 from .tasks import KNOWN_FORMULAS, tasks_of, ways_of
 
@@ -83,7 +83,7 @@ class Job:
         self.name = spec["name"]
         self.has_outcomes = spec["kind"] not in ("digits", "series")
         own_policy = policy_of(spec.get("policy", {}))
-        demand(own_policy == self.policy, "the policy is not that of the text")
+        demand(self.policy in (own_policy, as_run_today(own_policy)), "the policy is not that of the text")
         self.tasks = tasks_of(spec, file, answers)
         self.decided: dict[int, Verdict] = {}
         self.wrong: set[tuple[int, bytes]] = set()

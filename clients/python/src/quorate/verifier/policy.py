@@ -41,6 +41,27 @@ def policy_of(table: dict[str, Any]) -> list[Any]:
     ]
 
 
+def as_run_today(policy: list[Any]) -> list[Any]:
+    """Give the ordinary vote that stands in for `sealed` and `adaptive`."""
+    today = [*policy[:6], False, *policy[7:]]
+    match policy[8:]:
+        case [[_, _, [faulty, error]]]:
+            workers = 1 + _checkers_of(faulty, error)
+            today[1:4] = [workers, workers, max(policy[3], workers)]
+    return today
+
+
+def _checkers_of(faulty: int, error: int) -> int:
+    """Work out how many workers check an answer. Every division rounds up."""
+    caught = -(-faulty * 10**19 // (faulty * 10**7 + 9 * error)) * 10**6
+    all_faulty = 10**18
+    for checkers in range(1, 64):
+        all_faulty = -(-all_faulty * faulty // 10**6)
+        if 10**18 - all_faulty >= caught:
+            return checkers
+    return 64
+
+
 def lead_of(faulty: int, error: int) -> int:
     """Work out by how many ballots one side of a dispute had to lead.
 

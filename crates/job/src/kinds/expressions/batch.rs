@@ -115,6 +115,10 @@ impl Piece for RangePiece {
     fn outcome_bytes_max(&self) -> u64 {
         2 * OUTCOME_OVERHEAD_BYTES_MAX
     }
+
+    fn weight(&self) -> Weight {
+        if self.last.abs_diff(self.first) > 10_000 { Weight::Heavy } else { Weight::Light }
+    }
 }
 
 /// The most bytes that correct answers to so many expressions can have.

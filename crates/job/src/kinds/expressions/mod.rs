@@ -24,6 +24,7 @@ pub use body::RangeBody;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use source::Checks;
 pub use texts::Texts;
+pub use typed::{is_list, job_of_list, respelled_job};
 
 use super::{Asked, Beside, Contents, Table, Tasks, Typed};
 use crate::{

@@ -2,10 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use expression::typed::{self, Note};
+use expression::{
+    spelling::Respeller,
+    typed::{self, Note},
+};
+use toml::de::DeTable;
+use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX};
 
 use super::{ExpressionSource, Typed, fault::ExpressionsFault, reading::excerpt};
-use crate::file::{Faults, JobFileErrors};
+use crate::file::{Faults, JobFileErrors, string};
 
 /// The question that an expression leaves open, and at which byte of it.
 pub(super) fn question(text: &str) -> Option<(usize, ExpressionsFault)> {
@@ -25,7 +30,8 @@ pub(super) fn read(source: &ExpressionSource, file: Option<String>) -> Result<Ty
         }
         return Ok(Typed { file: None, notes: notes.tell("expression ") });
     };
-    let text = typed::plain(&text).into_owned();
+    let mut respeller = Respeller::default();
+    let text = respeller.respell(&typed::plain(&text)).into_owned();
     let (mut faults, mut start) = (Faults::default(), 0);
     for (number, line) in (1..).zip(text.split_inclusive('\n')) {
         let expression = line.trim();
@@ -40,7 +46,56 @@ pub(super) fn read(source: &ExpressionSource, file: Option<String>) -> Result<Ty
     if !faults.is_empty() {
         return Err(faults.into_errors(&text, Some(name)));
     }
-    Ok(Typed { file: Some(text.into()), notes: notes.tell(&format!("{name}:")) })
+    let mut notes = notes.tell(&format!("{name}:"));
+    notes.extend(respeller.note().map(|note| format!("{name}: {note}")));
+    Ok(Typed { file: Some(text.into()), notes })
+}
+
+/// A job file with the signs in its `check` list respelled, and a note that says so. None if there is nothing to respell.
+#[must_use]
+pub fn respelled_job(text: &str) -> Option<(String, String)> {
+    let table = (text.len() <= JOB_FILE_BYTES_MAX).then(|| DeTable::parse(text))?.ok()?;
+    let checks = table.get_ref().get("expressions")?.get_ref().get("check")?.get_ref().as_array()?;
+    let (mut respeller, mut job, mut copied) = (Respeller::default(), String::new(), 0);
+    for check in checks {
+        let written = check.get_ref().as_str()?;
+        let plain = respeller.respell(written);
+        if plain != written {
+            job.extend([text.get(copied..check.span().start)?, &string(&plain)]);
+            copied = check.span().end;
+        }
+    }
+    Some((job + &text[copied..], respeller.note()?))
+}
+
+/// Whether a text is a plain list of expressions: among its first lines is an expression, and no line of a job file.
+#[must_use]
+pub fn is_list(text: &str) -> bool {
+    const LINES: usize = 20;
+    let mut lines =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).take(LINES);
+    let is_of_job = |line: &str| {
+        line.starts_with('[')
+            || line.split_once('=').is_some_and(|(_, value)| value.trim_start().starts_with(['"', '\'']))
+    };
+    !lines.clone().any(is_of_job)
+        && lines.any(|line| expression::is_expression(&Respeller::default().respell(&typed::plain(line))))
+}
+
+/// The job file that checks the list in the file of this name.
+#[must_use]
+pub fn job_of_list(file_name: &str) -> String {
+    let stem = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem).to_ascii_lowercase();
+    let words: Vec<&str> = stem
+        .split(|character: char| !character.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect();
+    let mut name = if words.is_empty() { "expressions".to_owned() } else { words.join("-") };
+    name.truncate(NAME_BYTES_MAX);
+    let file = string(
+        &file_name.replace(|character: char| character.is_control() || "\\:".contains(character), "-"),
+    );
+    format!("name = \"{name}\"\nkind = \"expressions\"\n[expressions]\nfile = {file}\n")
 }
 
 /// What is worth to be told, each once: where it is first, and how often it comes again.

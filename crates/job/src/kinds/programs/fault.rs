@@ -1,8 +1,8 @@
 //! What can be wrong with a program of a job, each as one sentence that names the value, the limit and the remedy.
 
 use wire::limits::{
-    PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BYTES_MAX, PROGRAM_INPUT_BYTES_MAX,
-    PROGRAM_TASK_OUTPUT_KIB_MAX, TASKS_MAX,
+    EXPRESSION_FILE_BYTES_MAX, PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BYTES_MAX,
+    PROGRAM_INPUT_BYTES_MAX, PROGRAM_TASK_OUTPUT_KIB_MAX, TASKS_MAX,
 };
 
 use super::files::NoFiles;
@@ -42,6 +42,11 @@ pub(super) enum ProgramFault {
     NoInputs,
     #[error("input {number} has {bytes} bytes and the limit is {PROGRAM_INPUT_BYTES_MAX}; split it")]
     InputTooLong { number: usize, bytes: usize },
+    #[error(
+        "the program and its inputs have {bytes} bytes, which are {encoded} in base64, and the limit for that is \
+         {EXPRESSION_FILE_BYTES_MAX}; split the inputs among several jobs"
+    )]
+    FilesTooLong { bytes: u64, encoded: u64 },
 }
 
 impl OwnFault for ProgramFault {}

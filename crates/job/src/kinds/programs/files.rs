@@ -89,6 +89,12 @@ impl Files {
         self.check.as_ref()
     }
 
+    /// About the first `bytes` of an input.
+    pub(super) fn beginning(&self, number: u64, bytes: usize) -> Option<Vec<u8>> {
+        let line = encoded(&self.text, &self.starts, PROGRAMS.checked_add(usize::try_from(number).ok()?)?)?;
+        BASE64.decode(&line[..line.len().min(BASE64.encode_len(bytes))]).ok()
+    }
+
     /// The input with this number, from 0; none where its line is no base64, or not there.
     #[must_use]
     pub fn input(&self, number: u64) -> Option<Vec<u8>> {
@@ -97,8 +103,12 @@ impl Files {
 }
 
 fn line(text: &str, starts: &[u32], number: usize) -> Option<Vec<u8>> {
+    BASE64.decode(encoded(text, starts, number)?).ok()
+}
+
+fn encoded<'t>(text: &'t str, starts: &[u32], number: usize) -> Option<&'t [u8]> {
     let (start, end) = (*starts.get(number)?, *starts.get(number.checked_add(1)?)?);
-    BASE64.decode(text.as_bytes().get(start as usize..end as usize - 1)?).ok()
+    text.as_bytes().get(start as usize..end as usize - 1)
 }
 
 #[cfg(test)]

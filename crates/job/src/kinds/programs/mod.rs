@@ -16,17 +16,17 @@ use wire::{
     domain::Engine,
     formula::Formula,
     limits::{
-        PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BATCH_MAX, PROGRAM_BYTES_MAX,
-        PROGRAM_INPUT_BYTES_MAX, PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX, PROGRAM_OUTPUT_KIB_MAX,
-        PROGRAM_TASK_OUTPUT_KIB_MAX,
+        EXPRESSION_FILE_BYTES_MAX, PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BATCH_MAX,
+        PROGRAM_BYTES_MAX, PROGRAM_INPUT_BYTES_MAX, PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX,
+        PROGRAM_OUTPUT_KIB_MAX, PROGRAM_TASK_OUTPUT_KIB_MAX,
     },
 };
 
 pub use cut::{Cut, Part};
 pub use files::{Code, Files, NoFiles};
-pub use order::{Answer, Input, Order, RULES, Told};
+pub use order::{Answer, Input, Module, Order, RULES, Told};
 pub use piece::ProgramPiece;
-pub use run::{Run, Stop, Trap};
+pub use run::{RefusedRun, Run, Stop, Trap};
 
 use super::{Asked, Beside, Contents, Table, Tasks, Typed};
 use crate::{
@@ -319,6 +319,14 @@ impl Asked for Program {
             if let Some((number, input)) = inputs.find(|(_, input)| input.len() > PROGRAM_INPUT_BYTES_MAX) {
                 return Err(wrong(ProgramFault::InputTooLong { number, bytes: input.len() }, path));
             }
+        }
+        let programs = [&program].into_iter().chain(&check);
+        let sizes = programs.chain(&inputs).map(|bytes| bytes.len() as u64);
+        // Without a checking program its line is still there, empty.
+        let encoded =
+            sizes.clone().map(|bytes| bytes.div_ceil(3) * 4 + 1).sum::<u64>() + u64::from(check.is_none());
+        if encoded > EXPRESSION_FILE_BYTES_MAX {
+            return Err(wrong(ProgramFault::FilesTooLong { bytes: sizes.sum(), encoded }, &self.file));
         }
         let text = Files::text_of(&program, check.as_deref(), &inputs);
         Ok(Typed { file: Some(text.into()), notes: Vec::new() })

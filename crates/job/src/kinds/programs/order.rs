@@ -14,11 +14,20 @@ pub const RULES: u32 = 1;
 pub struct Order {
     /// The digest of the program.
     pub digest: Digest,
-    /// The program, where the sandbox has not had it yet.
-    #[serde(with = "serde_bytes")]
-    pub program: Option<Vec<u8>>,
+    /// The program, unless the sandbox has it already.
+    pub program: Option<Module>,
     pub bounds: Bounds,
+    /// An order without runs is answered with [`Answer::Compiled`].
     pub runs: Vec<Input>,
+}
+
+/// A program as a sandbox receives it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Module {
+    /// WebAssembly, binary or text.
+    Source(#[serde(with = "serde_bytes")] Vec<u8>),
+    /// The bytes of [`Answer::Compiled`]. They are machine code and run unchecked, so they must never come from a job or a peer.
+    Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
 /// What one run is given.
@@ -39,6 +48,8 @@ pub enum Answer {
     Done(Vec<Told>),
     /// This machine cannot run them, or the program is none; and why, in a sentence.
     Failed(String),
+    /// The compiled program, for the worker's other sandboxes.
+    Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
 /// A run, and what is told of it beside what counts.
@@ -47,7 +58,7 @@ pub struct Told {
     pub run: Run,
     /// How many instructions it took.
     pub instructions: u64,
-    /// The beginning of what it wrote to its standard error.
+    /// The end of what it wrote to its standard error.
     #[serde(with = "serde_bytes")]
     pub errors: Vec<u8>,
 }

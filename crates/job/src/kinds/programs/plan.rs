@@ -6,7 +6,7 @@ use wire::digest::{Digest, Domain};
 
 use super::{
     super::{Assembly, Outcome, Task, Tasks},
-    Files, Inputs, Part, Program, ProgramPiece, RULES, Run,
+    Files, Inputs, Part, Program, ProgramPiece, RULES, RefusedRun, Run, Stop,
     fault::ProgramFault,
     files::NoFiles,
 };
@@ -25,6 +25,7 @@ pub(super) struct ProgramTasks {
     /// The program's name.
     name: String,
     files: Arc<Files>,
+    inputs: Inputs,
 }
 
 impl ProgramTasks {
@@ -53,7 +54,23 @@ impl ProgramTasks {
             cut: asked.cut(runs)?,
             index: 0,
         };
-        Ok(Self { first, name: quoted(&asked.file), files: Arc::new(files) })
+        Ok(Self { first, name: quoted(&asked.file), files: Arc::new(files), inputs: asked.inputs.clone() })
+    }
+
+    /// A run, with the beginning of its input.
+    fn run_with_input(&self, number: u64) -> String {
+        let run = self.run(number);
+        let beginning = self.files.beginning(number, QUOTED_BYTES).unwrap_or_default();
+        let beginning = quoted(String::from_utf8_lossy(&beginning).lines().next().unwrap_or_default());
+        match &self.inputs {
+            Inputs::None | Inputs::Numbers(_) => run,
+            Inputs::Lines(_) => format!("{run} (`{beginning}`)"),
+            Inputs::Folder(folder) => format!(
+                "{run} (file {} of {} by name, which begins `{beginning}`)",
+                number + 1,
+                quoted(folder)
+            ),
+        }
     }
 
     /// A run, as people know it.
@@ -121,6 +138,26 @@ impl Tasks for ProgramTasks {
         Some([excerpt(one)?, excerpt(other)?])
     }
 
+    fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
+        let (Outcome::Runs(runs), Some(part)) = (outcome, self.first.cut.part(index)) else {
+            return Vec::new();
+        };
+        let refused = |(position, run): (u32, &Run)| {
+            let reason = run.refusal()?;
+            let run = match &part {
+                Part::Runs(runs) => self.run_with_input(runs.start + u64::from(position)),
+                Part::Fold(tasks) => format!("the fold of tasks {} to {}", tasks.start, tasks.end - 1),
+            };
+            Some(RefusedRun { task_index: index, position, run, reason, stderr: None })
+        };
+        // A fold that lacks an input never ran: the run that failed before it is the cause.
+        (0..)
+            .zip(runs)
+            .filter(|(_, run)| **run != Run::Stopped(Stop::Unfounded))
+            .filter_map(refused)
+            .collect()
+    }
+
     fn assembly(&self) -> Box<dyn Assembly + Send + '_> {
         let skipped = if self.first.cut.after(self.count() - 1) > 0 { self.count() - 1 } else { 0 };
         Box::new(Outputs { skipped })
@@ -142,13 +179,9 @@ impl Assembly for Outputs {
         }
         let Some(Outcome::Runs(runs)) = outcome else { return value.undecided(None) };
         for run in runs {
-            match run {
-                Run::Ended { code: 0, output } => value.bytes(Class::Value, output)?,
-                Run::Ended { code, output } => {
-                    value.out.write_all(output)?;
-                    value.refused(&format_args!("it ended with the code {code}"))?;
-                }
-                Run::Stopped(stop) => value.refused(stop)?,
+            match run.refusal() {
+                None => value.bytes(Class::Value, run.result().unwrap_or_default())?,
+                Some(reason) => value.refused(&reason)?,
             }
         }
         Ok(())

@@ -52,7 +52,36 @@ pub enum Trap {
     Overflow,
 }
 
+/// A run that gave no output.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusedRun {
+    pub task_index: u64,
+    /// Its position in the task, from 0.
+    pub position: u32,
+    /// The run and its input, as in `run 3 (21 to 30)`.
+    pub run: String,
+    pub reason: String,
+    /// The end of its standard error, as one worker of the majority reported it.
+    pub stderr: Option<String>,
+}
+
+impl fmt::Display for RefusedRun {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.run, self.reason)
+    }
+}
+
 impl Run {
+    /// Why its output does not count; none if it does.
+    #[must_use]
+    pub fn refusal(&self) -> Option<String> {
+        match self {
+            Self::Ended { code: 0, .. } => None,
+            Self::Ended { code, .. } => Some(format!("it ended with the code {code}")),
+            Self::Stopped(stop) => Some(stop.to_string()),
+        }
+    }
+
     /// What counts of its output: nothing, where it ended in another way than by itself with the code 0.
     #[must_use]
     pub fn result(&self) -> Option<&[u8]> {

@@ -95,6 +95,18 @@ impl Asked for SeriesDigits {
         true
     }
 
+    fn flaw(&self) -> Option<String> {
+        ["first", "second"].into_iter().zip(&*self.formulas).find_map(|(name, formula)| {
+            let mut sums = (1..).zip(&formula.summands);
+            let (number, zero) = sums.find(|(_, sum)| !sum.series.p.is_not_zero_at(sum.series.first))?;
+            let sum = if formula.summands.len() > 1 { format!("sum {number} of ") } else { String::new() };
+            Some(format!(
+                "every term of {sum}the {name} series is 0, because p({}) is; correct `p` or `first`",
+                zero.series.first
+            ))
+        })
+    }
+
     fn write(&self, table: &mut TableText) {
         table.plain("decimals", self.decimals);
         for (name, formula) in ["first", "second"].into_iter().zip(&*self.formulas) {

@@ -1,0 +1,25 @@
+//! `coordinator pause` and `resume`.
+
+use std::process::ExitCode;
+
+use record::setting::{ON, Setting};
+
+use super::session;
+use crate::{
+    arguments::OneJob,
+    client::job_name::{self, Purpose, short},
+    exit::{CommandError, DONE},
+};
+
+pub(super) async fn run(arguments: OneJob, pauses: bool) -> Result<ExitCode, CommandError> {
+    let client = session::client(&arguments.reach).await?;
+    let job = job_name::find(&client, &arguments.job, Purpose::Abandon).await?;
+    client.set(&Setting::Paused(job), if pauses { ON } else { "" }).await?;
+    client.close().await;
+    if pauses {
+        println!("job {job} is paused; `coordinator resume {}` lets it go on", short(job));
+    } else {
+        println!("job {job} goes on");
+    }
+    Ok(ExitCode::from(DONE))
+}

@@ -1,0 +1,94 @@
+//! Tells the schedule who submitted a job, which shares apply, and what is paused or drained; explains why a job waits.
+
+use record::setting::{ON, Setting, account_name};
+use vote::{Busy, Input, Submitter};
+use wire::{
+    identity::NodeId,
+    names::JobId,
+    status::{JobProgress, roughly},
+};
+
+use super::Core;
+use crate::server::admission::OWNER;
+
+fn id_of(name: &[u8]) -> [u8; 16] {
+    let hash = blake3::hash(name);
+    std::array::from_fn(|at| hash.as_bytes()[at])
+}
+
+impl Core {
+    /// All clients of one operator share an account: a token admits any number of keys, and more keys must gain nothing.
+    pub(super) fn submitter(&self, client: NodeId, user: u64) -> Submitter {
+        let known = self.admission.client(&client);
+        let account = account_name(known.as_ref().map_or(OWNER, |known| &known.operator));
+        Submitter {
+            account: id_of(account.as_bytes()),
+            user: id_of(&[&client.0[..], &user.to_be_bytes()].concat()),
+        }
+    }
+
+    pub(super) fn share_of(&self, operator: &str) -> u32 {
+        self.setting(&Setting::Share(account_name(operator))).parse().unwrap_or(1)
+    }
+
+    /// Hands the current value of a setting to the schedule.
+    pub(super) fn apply_setting(&mut self, setting: &Setting) {
+        let is_on = self.setting(setting) == ON;
+        let input = match *setting {
+            Setting::Keep => return,
+            Setting::Share(ref name) => {
+                Input::ShareSet { account: id_of(name.as_bytes()), share: self.share_of(name) }
+            }
+            Setting::Paused(job) => {
+                self.watched.insert(job);
+                Input::JobPaused { job, paused: is_on }
+            }
+            Setting::Drained(worker) => {
+                let is_leaving = self.peers.get(&worker).is_some_and(|peer| peer.is_leaving);
+                Input::WorkerDraining { worker, draining: is_on || is_leaving }
+            }
+        };
+        self.tell_or_log(input);
+    }
+
+    /// Applies the settings that the ledger holds.
+    pub(super) fn restore_settings(&mut self) {
+        let settings: Vec<Setting> = self.agreed.settings().filter_map(Setting::of).collect();
+        for setting in &settings {
+            self.apply_setting(setting);
+        }
+    }
+
+    /// A worker announced that it shuts down.
+    pub(super) fn worker_is_leaving(&mut self, worker: NodeId) {
+        if let Some(peer) = self.peers.get_mut(&worker) {
+            peer.is_leaving = true;
+        }
+        self.apply_setting(&Setting::Drained(worker));
+    }
+
+    /// Abandons long questions after a restart. Their askers lost the connection, and ask again if they still care.
+    pub(super) fn abandon_orphaned_questions(&mut self) {
+        let jobs = self.driver.machine().jobs();
+        let orphans =
+            jobs.filter(|(_, job)| job.is_question() && !job.is_light_question() && !job.has_result());
+        for job in orphans.map(|(id, _)| id).collect::<Vec<_>>() {
+            self.tell_or_log(Input::JobAbandoned { job });
+        }
+    }
+
+    /// The progress of a job, with the name of the job behind which it waits.
+    pub(super) fn progress(&self, id: JobId) -> Option<JobProgress> {
+        let machine = self.driver.machine();
+        let mut progress = machine.progress(id)?;
+        if progress.waiting.is_none()
+            && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.now_ms())
+            && let Some(busy) = self.jobs.get(&job)
+        {
+            let who = if workers == 1 { "worker is" } else { "workers are" };
+            let left = left_ms.map(|ms| format!(", {} left", roughly(ms))).unwrap_or_default();
+            progress.waiting = Some(format!("{workers} {who} busy with `{}`{left}", busy.name));
+        }
+        Some(progress)
+    }
+}

@@ -1,0 +1,37 @@
+//! Bounds the wait for a driver, whose shader compiler can run for many minutes and cannot be interrupted.
+
+use std::{sync::mpsc, thread, time::Duration};
+
+use crate::fault::GpuError;
+
+/// How long opening an adapter may take, and compiling a further kernel.
+pub const COMPILING_MAX: Duration = Duration::from_mins(2);
+/// After this long the user hears what takes the time.
+const NOTICE_AFTER: Duration = Duration::from_secs(10);
+/// Compilers recurse deeply; this is the usual stack of a main thread.
+const STACK_BYTES: usize = 8 * 1024 * 1024;
+
+/// Runs `compile` on a thread of its own, and leaves that thread behind after `limit`.
+pub(crate) fn within<T: Send + 'static>(
+    limit: Duration,
+    device: &str,
+    what: &str,
+    compile: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, GpuError> {
+    let unusable = |reason: String| GpuError::Unusable { device: device.to_owned(), reason };
+    let (done, result) = mpsc::sync_channel(1);
+    thread::Builder::new()
+        .stack_size(STACK_BYTES)
+        .spawn(move || drop(done.send(compile())))
+        .map_err(|error| unusable(error.to_string()))?;
+    let waited_s = limit.as_secs();
+    let mut compiled = result.recv_timeout(NOTICE_AFTER.min(limit));
+    if matches!(compiled, Err(mpsc::RecvTimeoutError::Timeout)) {
+        tracing::warn!("the driver of {device} is still compiling {what}; giving up after {waited_s} s");
+        compiled = result.recv_timeout(limit.saturating_sub(NOTICE_AFTER));
+    }
+    compiled.map_err(|error| match error {
+        mpsc::RecvTimeoutError::Timeout => GpuError::SlowCompiler { device: device.to_owned(), waited_s },
+        mpsc::RecvTimeoutError::Disconnected => unusable("compiling panicked".to_owned()),
+    })
+}

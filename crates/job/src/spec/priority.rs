@@ -1,0 +1,49 @@
+//! The priority of a job among the other jobs of its submitter.
+
+use std::str::FromStr;
+
+use toml::de::DeTable;
+
+/// A job gets workers before its submitter's jobs of a lower priority. It gains nothing against other clients.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Priority {
+    Low,
+    #[default]
+    Normal,
+    High,
+}
+
+impl Priority {
+    pub(super) const KEY: &str = "priority";
+    pub(super) const ALL: [Self; 3] = [Self::Low, Self::Normal, Self::High];
+
+    /// Its name in job files and on the command line.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Low => "low",
+            Self::Normal => "normal",
+            Self::High => "high",
+        }
+    }
+
+    /// Sets this priority in the text of a valid job file, and leaves the rest as it is written.
+    pub fn set_in(self, text: &mut String) {
+        let value = format!("\"{}\"", self.name());
+        match DeTable::parse(text).ok().and_then(|table| Some(table.get_ref().get(Self::KEY)?.span())) {
+            Some(written) => text.replace_range(written, &value),
+            None => text.insert_str(0, &format!("{} = {value}\n", Self::KEY)),
+        }
+    }
+}
+
+impl FromStr for Priority {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Self::ALL
+            .into_iter()
+            .find(|priority| priority.name() == text)
+            .ok_or("a priority is low, normal or high")
+    }
+}

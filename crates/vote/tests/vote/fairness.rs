@@ -1,0 +1,289 @@
+//! How the workers' time is shared, under a virtual clock.
+
+use std::collections::BTreeMap;
+
+use job::{Priority, policy::Policy, task::Weight};
+use vote::{Abilities, Config, Input, Machine, Output, Submitter, TaskTerms, Tasks};
+use wire::{
+    ballot::{Ballot, ReplicaId},
+    domain::{Engine, FailureDomain},
+    formula::Formula,
+    identity::{NodeId, SecretKey},
+    message::EngineIntroduction,
+    names::JobId,
+};
+
+use super::cluster::truth;
+
+#[derive(Clone, Copy)]
+struct Load {
+    account: u8,
+    user: u8,
+    priority: Priority,
+    weight: Weight,
+    task_ms: u64,
+    tasks: u64,
+}
+
+/// An endless job of heavy tasks.
+fn of(account: u8) -> Load {
+    Load { account, user: 0, priority: Priority::Normal, weight: Weight::Heavy, task_ms: 500, tasks: 1 << 20 }
+}
+
+impl Tasks for Load {
+    fn count(&self) -> u64 {
+        self.tasks
+    }
+    fn terms(&self, _: u64) -> TaskTerms {
+        TaskTerms {
+            weight: if self.is_question() { Weight::Light } else { self.weight },
+            ..TaskTerms::impossible()
+        }
+    }
+    fn is_question(&self) -> bool {
+        self.weight == Weight::Question
+    }
+    fn submitter(&self) -> Submitter {
+        Submitter { account: [self.account; 16], user: [self.user; 16] }
+    }
+    fn priority(&self) -> Priority {
+        self.priority
+    }
+}
+
+/// Three workers. Each computes its heavy tasks at once, and beside them its light tasks in a row.
+struct Farm {
+    machine: Machine,
+    now_ms: u64,
+    loads: Vec<Load>,
+    /// The leases, with their workers and ends.
+    running: BTreeMap<ReplicaId, (NodeId, u64)>,
+    keys: [SecretKey; 3],
+}
+
+fn worker(number: u8) -> NodeId {
+    key(number).node_id()
+}
+
+fn key(number: u8) -> SecretKey {
+    SecretKey::from_seed(&[number; 32])
+}
+
+impl Farm {
+    fn new(slots: u32) -> Self {
+        let mut farm = Self {
+            machine: Machine::new(Config::default(), [5; 32]),
+            now_ms: 0,
+            loads: Vec::new(),
+            running: BTreeMap::new(),
+            keys: [0, 1, 2].map(key),
+        };
+        for number in 0..3 {
+            let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: "d".to_owned() }];
+            farm.tell(Input::WorkerJoined {
+                worker: worker(number),
+                operator: "o".to_owned(),
+                engines,
+                slots,
+                abilities: Abilities::default(),
+                resumes: Vec::new(),
+            });
+        }
+        farm
+    }
+
+    fn load(&self, job: JobId) -> Load {
+        self.loads[usize::from(job.0[0])]
+    }
+
+    fn submit(&mut self, load: Load) -> JobId {
+        let job = JobId([u8::try_from(self.loads.len()).unwrap(); 16]);
+        self.loads.push(load);
+        // Every task needs all three, so accepted tasks measure the time used.
+        let policy = Policy { quorum: 3, ..Policy::default() };
+        self.tell(Input::JobSubmitted { job, policy, tasks: Box::new(load) });
+        job
+    }
+
+    fn tell(&mut self, input: Input) {
+        self.machine.handle(input, self.now_ms).expect("a valid input");
+        while let Some(output) = self.machine.poll_output() {
+            match output {
+                Output::Lease { worker, replica, .. } => {
+                    let Load { weight, task_ms, .. } = self.load(replica.job);
+                    let ahead = self.running.iter().filter(|(other, (by, _))| {
+                        *by == worker && weight != Weight::Heavy && self.load(other.job).weight == weight
+                    });
+                    let start_ms = ahead.map(|(_, (_, end_ms))| *end_ms).fold(self.now_ms, u64::max);
+                    self.running.insert(replica, (worker, start_ms + task_ms));
+                }
+                Output::Cancel { replica, .. } => drop(self.running.remove(&replica)),
+                _ => {}
+            }
+        }
+    }
+
+    fn run_for(&mut self, seconds: u64) {
+        for _ in 0..seconds {
+            let until_ms = self.now_ms + 1000;
+            while let Some((&replica, &(worker, end_ms))) =
+                self.running.iter().min_by_key(|(_, (_, end_ms))| *end_ms)
+                && end_ms <= until_ms
+            {
+                self.running.remove(&replica);
+                self.now_ms = end_ms;
+                self.cast(worker, replica);
+            }
+            self.now_ms = until_ms;
+            for (replica, (worker, _)) in self.running.clone() {
+                self.tell(Input::Heartbeat { worker, under_way: vec![(replica, 100)] });
+            }
+        }
+    }
+
+    fn cast(&mut self, worker: NodeId, replica: ReplicaId) {
+        let domain = FailureDomain {
+            operator: "o".to_owned(),
+            engine: Engine::Cpu,
+            formula: Formula::Direct,
+            device: "d".to_owned(),
+            build: String::new(),
+        };
+        let ballot = Ballot { replica, worker, digest: truth(0), domain, audit: None, trace: None };
+        let key = self.keys.iter().find(|key| key.node_id() == worker).expect("one of the three");
+        let ballot = ballot.sign(key).authenticate().expect("its own signature");
+        self.tell(Input::BallotCast {
+            ballot,
+            outcome_held: true,
+            compute_us: 1000 * self.load(replica.job).task_ms,
+        });
+    }
+
+    fn accepted(&self, job: JobId) -> u64 {
+        self.machine.progress(job).expect("it is known").accepted
+    }
+
+    /// Runs ten minutes, and compares the percentage of each job, in the order of submission.
+    #[track_caller]
+    fn assert_shares(&mut self, expected: &[u64]) {
+        let used = |farm: &Self| -> Vec<u64> {
+            farm.machine.jobs().map(|(job, _)| farm.accepted(job) * farm.load(job).task_ms).collect()
+        };
+        let earlier = used(self);
+        self.run_for(600);
+        let used: Vec<u64> = used(self).iter().zip(earlier).map(|(now, earlier)| now - earlier).collect();
+        let total: u64 = used.iter().sum();
+        let shares: Vec<u64> = used.iter().map(|used| 100 * used / total).collect();
+        assert!(total > 540_000, "workers were idle, or tasks got no quorum: {used:?}");
+        assert!(
+            shares.iter().zip(expected).all(|(got, expected)| got.abs_diff(*expected) <= 4),
+            "{shares:?}"
+        );
+    }
+}
+
+#[test]
+fn clients_get_equal_time_whatever_their_tasks_take_and_whenever_they_come() {
+    for (slots, weight, task_ms) in
+        [(1, Weight::Heavy, 5000), (4, Weight::Heavy, 20_000), (1, Weight::Light, 1500)]
+    {
+        let mut farm = Farm::new(slots);
+        farm.submit(Load { weight, task_ms, ..of(1) });
+        farm.run_for(300);
+        farm.submit(Load { weight, ..of(2) });
+        farm.assert_shares(&[50, 50]);
+    }
+}
+
+#[test]
+fn light_and_heavy_jobs_do_not_starve_each_other() {
+    let mut farm = Farm::new(1);
+    farm.submit(Load { weight: Weight::Light, task_ms: 100, ..of(1) });
+    farm.run_for(10);
+    farm.submit(of(2));
+    farm.assert_shares(&[50, 50]);
+}
+
+#[test]
+fn workers_in_lockstep_reach_verdicts_on_every_job() {
+    let mut farm = Farm::new(1);
+    for account in 1..=3 {
+        farm.submit(of(account));
+    }
+    farm.assert_shares(&[33, 33, 33]);
+}
+
+#[test]
+fn more_users_more_jobs_and_a_high_priority_gain_nothing_against_another_client() {
+    let mut farm = Farm::new(1);
+    for user in [1, 1, 2] {
+        farm.submit(Load { user, priority: Priority::High, ..of(1) });
+    }
+    farm.submit(of(2));
+    farm.assert_shares(&[12, 12, 25, 50]);
+}
+
+#[test]
+fn a_share_weighs_a_client_and_a_priority_orders_its_jobs() {
+    let mut farm = Farm::new(1);
+    farm.tell(Input::ShareSet { account: [1; 16], share: 3 });
+    farm.submit(Load { priority: Priority::Low, ..of(1) });
+    farm.submit(of(1));
+    farm.submit(of(2));
+    farm.assert_shares(&[0, 75, 25]);
+}
+
+#[test]
+fn jobs_of_one_task_finish_in_order() {
+    let mut farm = Farm::new(1);
+    let jobs = [(); 6].map(|()| farm.submit(Load { tasks: 1, task_ms: 1000, ..of(1) }));
+    farm.run_for(3);
+    assert_eq!(jobs.map(|job| farm.accepted(job)), [1, 1, 1, 0, 0, 0]);
+}
+
+#[test]
+fn a_question_passes_full_workers_and_a_heavy_job_learns_what_it_waits_for() {
+    let mut farm = Farm::new(1);
+    let big = farm.submit(Load { task_ms: 3_600_000, ..of(1) });
+    let waiting = farm.submit(of(2));
+    farm.run_for(10);
+    let busy = farm.machine.busy_with(waiting, farm.now_ms).expect("it waits");
+    assert_eq!((busy.job, busy.workers, busy.left_ms), (big, 3, Some(90_000)));
+    assert_eq!(farm.machine.busy_with(big, farm.now_ms), None);
+
+    farm.submit(Load { weight: Weight::Light, task_ms: 50_000, ..of(1) });
+    let question = farm.submit(Load { weight: Weight::Question, tasks: 1, task_ms: 1, ..of(1) });
+    farm.run_for(1);
+    assert_eq!(farm.accepted(question), 1);
+}
+
+#[test]
+fn a_paused_job_frees_its_workers_earns_no_credit_and_loses_no_attempts() {
+    let mut farm = Farm::new(1);
+    let job = farm.submit(of(1));
+    for paused in [true, false].repeat(100) {
+        farm.tell(Input::JobPaused { job, paused });
+    }
+    farm.tell(Input::JobPaused { job, paused: true });
+    assert!(farm.running.is_empty());
+    farm.submit(of(2));
+    farm.assert_shares(&[0, 100]);
+    farm.tell(Input::JobPaused { job, paused: false });
+    farm.assert_shares(&[50, 50]);
+    assert_eq!(farm.machine.progress(job).unwrap().unaccepted, 0);
+}
+
+#[test]
+fn a_drained_worker_finishes_its_lease_and_gets_no_other() {
+    let mut farm = Farm::new(1);
+    let job = farm.submit(Load { tasks: 3, ..of(1) });
+    farm.tell(Input::WorkerDraining { worker: worker(0), draining: true });
+    farm.run_for(5);
+    assert_eq!(farm.accepted(job), 1);
+    assert!(
+        farm.machine.progress(job).unwrap().waiting.unwrap().contains("1 of the 3 workers here is drained")
+    );
+    farm.tell(Input::WorkerDraining { worker: worker(0), draining: false });
+    farm.run_for(5);
+    assert_eq!(farm.accepted(job), 3);
+}

@@ -1,0 +1,91 @@
+//! Estimates what a job costs one worker like this machine, from a measurement of a few seconds.
+
+use std::{
+    sync::mpsc,
+    thread,
+    time::{Duration, Instant},
+};
+
+use compute::{control::Control, engine};
+use job::{outcome::Outcome, plan::Plan, policy::Policy, task::Task};
+use wire::{domain::Axis, formula::Formula};
+
+use crate::config::threads_available;
+
+/// Decimals are computed in growing numbers until that takes this long.
+const SAMPLE_MIN: Duration = Duration::from_millis(250);
+/// Other tasks are cancelled after this long, and judged by their progress.
+const SAMPLE_MAX: Duration = Duration::from_secs(1);
+/// How many tasks are measured, spread evenly over the job.
+const SAMPLES: u64 = 3;
+
+/// The formulas by which workers will compute a task.
+fn formulas(task: &Task, policy: &Policy) -> impl Iterator<Item = Formula> {
+    let used = if policy.distinct.contains(&Axis::Formula) { policy.quorum as usize } else { 1 };
+    task.formulas().iter().copied().take(used)
+}
+
+/// The most memory that a worker sets aside for one task.
+pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
+    let Some(task) = plan.task(0) else { return 0 };
+    let bytes =
+        |formula| engine::memory_bytes(&task, formula, policy.audit_rule().is_some(), threads_available());
+    formulas(&task, policy).map(bytes).max().filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
+}
+
+/// The seconds that this machine's processor needs for every task of a job without a program. None if a sample shows no progress.
+#[expect(clippy::cast_precision_loss, reason = "an estimate")]
+pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
+    let samples = plan.tasks().min(SAMPLES);
+    let mut total_s = 0.0;
+    for sample in 0..samples {
+        let task = plan.task((2 * sample + 1) * plan.tasks() / (2 * samples))?;
+        let time = |formula| match task.decimals() {
+            Some(decimals) => seconds_of_decimals(&task, formula, decimals),
+            None => seconds_by_progress(task.clone(), formula),
+        };
+        total_s +=
+            formulas(&task, policy).try_fold(0.0, |slowest, formula| Some(time(formula)?.max(slowest)))?;
+    }
+    Some(total_s * plan.tasks() as f64 / samples as f64)
+}
+
+/// Extrapolates by n log³ n, the cost of binary splitting.
+#[expect(clippy::cast_precision_loss, reason = "an estimate")]
+fn seconds_of_decimals(task: &Task, formula: Formula, decimals: u64) -> Option<f64> {
+    let cost = |decimals: u64| decimals as f64 * (decimals as f64).ln_1p().powi(3);
+    let mut sample = decimals.min(1000);
+    loop {
+        let began = Instant::now();
+        engine::run_on_cpu(&task.beginning(sample)?, formula, &Control::default()).ok()?;
+        let elapsed = began.elapsed();
+        if sample == decimals || elapsed >= SAMPLE_MIN {
+            return Some(elapsed.as_secs_f64() * cost(decimals) / cost(sample));
+        }
+        sample = decimals.min(3 * sample);
+    }
+}
+
+fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
+    let (control, began) = (Control::default(), Instant::now());
+    let ((done, ended), running) = (mpsc::sync_channel(1), control.clone());
+    thread::spawn(move || done.send(engine::run_on_cpu(&task, formula, &running).is_ok()));
+    let permille = match ended.recv_timeout(SAMPLE_MAX) {
+        Ok(true) => 1000,
+        Ok(false) => 0,
+        Err(_) => control.permille(),
+    };
+    control.cancel();
+    (permille > 0).then(|| began.elapsed().as_secs_f64() * 1000.0 / f64::from(permille))
+}
+
+/// Where the first decimals by a job's two formulas differ, if they do.
+pub fn disagreement(plan: &Plan) -> Option<String> {
+    const DECIMALS: u64 = 200;
+    let task = plan.task(0)?;
+    let task = task.beginning(task.decimals()?.min(DECIMALS))?;
+    let compute =
+        |formula| -> Option<Outcome> { engine::run_on_cpu(&task, formula, &Control::default()).ok() };
+    let [one, other] = *task.formulas().first_chunk()?;
+    plan.describe_parting(0, [&compute(one)?, &compute(other)?])
+}
