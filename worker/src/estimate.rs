@@ -16,8 +16,10 @@ use crate::config::threads_available;
 const SAMPLE_MIN: Duration = Duration::from_millis(250);
 /// Other tasks are cancelled after this long, and judged by their progress.
 const SAMPLE_MAX: Duration = Duration::from_secs(1);
-/// How many tasks are measured, spread evenly over the job.
-const SAMPLES: u64 = 3;
+/// The most tasks that are measured, spread evenly over the job.
+const SAMPLES: u8 = 64;
+/// No further task is measured after this long.
+const SAMPLING_MAX: Duration = Duration::from_secs(3);
 
 /// The formulas by which workers will compute a task.
 fn formulas(task: &Task, policy: &Policy) -> impl Iterator<Item = Formula> {
@@ -36,10 +38,13 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
 /// The seconds that this machine's processor needs for every task of a job without a program. None if a sample shows no progress.
 #[expect(clippy::cast_precision_loss, reason = "an estimate")]
 pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
-    let samples = plan.tasks().min(SAMPLES);
-    let mut total_s = 0.0;
-    for sample in 0..samples {
-        let task = plan.task((2 * sample + 1) * plan.tasks() / (2 * samples))?;
+    let (places, began) = (plan.tasks().min(SAMPLES.into()), Instant::now());
+    let (mut total_s, mut samples) = (0.0, 0_u64);
+    // In bit-reversed order, so that the first few are spread as well.
+    let order = (0..SAMPLES).map(|number| u64::from(number.reverse_bits() >> (8 - SAMPLES.ilog2())));
+    for place in order.filter(|place| *place < places).take_while(|_| began.elapsed() < SAMPLING_MAX) {
+        let task = plan.task(place * plan.tasks() / places)?;
+        samples += 1;
         let time = |formula| match task.decimals() {
             Some(decimals) => seconds_of_decimals(&task, formula, decimals),
             None => seconds_by_progress(task.clone(), formula),

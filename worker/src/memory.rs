@@ -191,25 +191,27 @@ pub fn check_room(threads: NonZeroUsize) -> Result<(), NoRoom> {
 pub fn start_again_in_little_room() {
     #[cfg(target_os = "linux")]
     {
-        use std::os::unix::process::CommandExt;
         /// KiB that the one claims at a time, and how often the other claims its 64 MB.
         const CLAIMS: [(&str, &str); 2] = [("MIMALLOC_ARENA_RESERVE", "32768"), ("MALLOC_ARENA_MAX", "1")];
         let is_limited = address_space().is_some() || is_commit_limited();
         if !is_limited || CLAIMS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
             return;
         }
-        let Ok(program) = std::env::current_exe() else { return };
-        let mut again = std::process::Command::new(program);
-        for (name, value) in CLAIMS {
-            if std::env::var_os(name).is_none() {
-                again.env(name, value);
-            }
-        }
-        let mut arguments = std::env::args_os();
-        again.arg0(arguments.next().unwrap_or_default()).args(arguments);
-        // It does not come back; where it does, the program goes on in what room there is.
-        let _ = again.exec();
+        start_again(CLAIMS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
     }
+}
+
+/// Replaces this process by the same command with further variables. Returns only if that fails.
+pub fn start_again<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
+    use std::os::unix::process::CommandExt;
+
+    let Ok(program) = std::env::current_exe() else { return };
+    let mut arguments = std::env::args_os();
+    let _ = std::process::Command::new(program)
+        .arg0(arguments.next().unwrap_or_default())
+        .args(arguments)
+        .envs(variables)
+        .exec();
 }
 
 /// The number of KiB that a line of a file of `/proc` names.

@@ -4,8 +4,10 @@ use std::{sync::mpsc, thread, time::Duration};
 
 use crate::fault::GpuError;
 
-/// How long opening an adapter may take, and compiling a further kernel.
-pub const COMPILING_MAX: Duration = Duration::from_mins(2);
+/// How long compiling one kernel may take. A compiler that runs away takes about 70 MB more each second.
+pub(crate) const COMPILING_MAX: Duration = Duration::from_secs(45);
+/// How long compiling and testing all kernels may take.
+pub(crate) const OPENING_MAX: Duration = Duration::from_mins(3);
 /// After this long the user hears what takes the time.
 const NOTICE_AFTER: Duration = Duration::from_secs(10);
 /// Compilers recurse deeply; this is the usual stack of a main thread.

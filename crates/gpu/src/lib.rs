@@ -70,7 +70,6 @@ use residues::ResiduePaces;
 use word_arithmetic::{Operands, Results};
 
 pub use adapter::{GpuAdapter, GpuChoice};
-pub use deadline::COMPILING_MAX;
 pub use device::SENTINEL;
 pub use digit_extraction::sum_in_one_dispatch;
 pub use environment::quiet_drivers;
@@ -114,7 +113,7 @@ impl GpuEngine {
     /// # Errors
     /// [`GpuError`] where the adapter lacks what the variant needs, or fails a known answer.
     pub fn open_variant(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
-        Self::open_within(adapter, variant, COMPILING_MAX)
+        Self::open_within(adapter, variant, deadline::OPENING_MAX)
     }
 
     /// As [`GpuEngine::open_variant`], with another limit on the time.

@@ -42,6 +42,8 @@ const ALWAYS_FROM_WORDS: usize = 1 << 12;
 /// The GPUs that a worker opened.
 #[derive(Debug, Default)]
 pub(crate) struct Gpus {
+    /// The devices that were given up while their driver compiled. It goes on with that until the process ends.
+    pub(crate) still_compiling: Vec<String>,
     seats: Vec<Arc<Seat>>,
     opening: Opening,
     /// Whether the drill has taken a GPU away.
@@ -124,7 +126,7 @@ impl Gpus {
     /// Opens adapters, with a drill or without. One that cannot be used is left out with a warning;
     /// the worker then computes on the others, or on the CPU alone.
     pub(crate) fn open(adapters: &[GpuAdapter], opening: Opening) -> Self {
-        let mut seats = Vec::new();
+        let (mut seats, mut still_compiling) = (Vec::new(), Vec::new());
         for adapter in adapters {
             match open(adapter, opening) {
                 Ok(opened) => {
@@ -137,10 +139,13 @@ impl Gpus {
                 }
                 Err(error) => {
                     warn!(%error, "a GPU is not taken into service; its tasks are computed on the CPU");
+                    if let GpuError::SlowCompiler { device, .. } = error {
+                        still_compiling.push(device);
+                    }
                 }
             }
         }
-        Self { seats, opening, ..Self::default() }
+        Self { still_compiling, seats, opening, ..Self::default() }
     }
 
     /// Does something on the GPU in service that has the least to do, and says which it was; none where no GPU can.

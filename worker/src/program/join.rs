@@ -172,15 +172,31 @@ fn adapters(arguments: &Join) -> Result<Vec<GpuAdapter>, GpuError> {
     }
 }
 
+/// Variables for [`start_again_without`]: the devices to skip, one a line, and the token, which may have come from standard input.
+const GIVEN_UP: &str = "QUORATE_INTERNAL_GPUS_GIVEN_UP";
+const TOKEN_READ: &str = "QUORATE_INTERNAL_TOKEN";
+
+/// Replaces this process, which is the only way to stop a driver's compiler and free its memory.
+fn start_again_without(devices: &str, token: Option<&str>) {
+    memory::start_again([(GIVEN_UP, devices)].into_iter().chain(token.map(|token| (TOKEN_READ, token))));
+}
+
 fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
     if let Some(warning) = arguments.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
         tracing::warn!("{warning}");
     }
-    let adapters = adapters(&arguments)?;
+    let mut adapters = adapters(&arguments)?;
+    let given_up = std::env::var(GIVEN_UP).unwrap_or_default();
+    adapters.retain(|adapter| given_up.lines().all(|device| device != adapter.device_name()));
+    let token = arguments
+        .join
+        .as_deref()
+        .map(|given| std::env::var(TOKEN_READ).or_else(|_| secret::read(given)))
+        .transpose()?;
     let state_dir = arguments.state_dir.unwrap_or_else(|| folders::state("worker"));
-    let coordinator = match arguments.join {
-        Some(given) => {
-            let token = Token::from_text(&secret::read(&given)?)?;
+    let coordinator = match &token {
+        Some(text) => {
+            let token = Token::from_text(text)?;
             if token.grant.role != Role::Worker {
                 return Err(TokenError::Role(token.grant.role.name()).into());
             }
@@ -196,6 +212,9 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
             always_multiplies: arguments.gpu_always || arguments.embedded == Some(EmbeddedGpus::Any),
         },
     );
+    if !gpus.still_compiling.is_empty() {
+        start_again_without(&format!("{given_up}\n{}", gpus.still_compiling.join("\n")), token.as_deref());
+    }
     let needs_gpu = matches!(fault, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
     if needs_gpu && gpus.introductions().is_empty() {
         return Err(ProgramError::NoGpuToFlip);
