@@ -72,8 +72,10 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     {
         return Err(Unfit::Quarantined);
     }
-    // A light task would wait at the GPU for the heavy task that runs there.
-    let avoids_gpu = tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
+    // A light task would wait at the GPU for the heavy task that runs there. It must wait if the policy needs the GPU's ballot,
+    // because a worker votes only once.
+    let may_need_gpu = named(Axis::Engine) || named(Axis::Device);
+    let avoids_gpu = !may_need_gpu && tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
     let engine = worker
         .open_engines()
         .filter(|(engine, _)| is_able(engine))

@@ -1,17 +1,21 @@
 //! Winners that differ: who is asked and who wins where a policy names axes of the failure domain.
 
-use job::policy::Policy;
+use job::{policy::Policy, task::Weight};
 use record::{
     ledger::{Record, WaysThen},
     verdict::Verdict,
 };
+use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     domain::{Axis, Engine},
     formula::Formula,
+    identity::SecretKey,
+    message::EngineIntroduction,
+    names::JobId,
     status::JobState,
 };
 
-use crate::cluster::{Behaviour, Cluster, truth};
+use crate::cluster::{Behaviour, Cluster, task, truth};
 
 fn two_formulas() -> Policy {
     Policy { distinct: vec![Axis::Formula], ..Policy::default() }
@@ -155,5 +159,48 @@ fn where_the_rule_rests_on_the_ways_to_compute_a_task_the_verdict_has_them() {
             _ => None,
         });
         assert_eq!(recorded, Some(ways));
+    }
+}
+
+/// One task that both engines can compute.
+struct WithKernel(Weight);
+
+impl Tasks for WithKernel {
+    fn count(&self) -> u64 {
+        1
+    }
+    fn terms(&self, index: u64) -> TaskTerms {
+        TaskTerms { engines: &[Engine::Cpu, Engine::Gpu], weight: self.0, ..TaskTerms::of(&task(index)) }
+    }
+}
+
+#[test]
+fn a_light_task_avoids_a_busy_gpu_unless_the_policy_needs_its_ballot() {
+    for (distinct, expected) in
+        [(vec![], Engine::Cpu), (vec![Axis::Engine], Engine::Gpu), (vec![Axis::Device], Engine::Gpu)]
+    {
+        let mut machine = Machine::new(Config::default(), [1; 32]);
+        let engines = [Engine::Cpu, Engine::Gpu]
+            .map(|engine| EngineIntroduction { engine, device: engine.to_string() });
+        let joined = Input::WorkerJoined {
+            worker: SecretKey::from_seed(&[1; 32]).node_id(),
+            operator: "alice".to_owned(),
+            engines: engines.into(),
+            slots: 1,
+            abilities: Abilities::default(),
+            resumes: Vec::new(),
+        };
+        machine.handle(joined, 0).expect("a new worker");
+        for (number, weight) in [(1, Weight::Heavy), (2, Weight::Light)] {
+            let policy = Policy { distinct: distinct.clone(), ..Policy::default() };
+            let submitted =
+                Input::JobSubmitted { job: JobId([number; 16]), policy, tasks: Box::new(WithKernel(weight)) };
+            machine.handle(submitted, 0).expect("a new job");
+        }
+        let leased = std::iter::from_fn(|| machine.poll_output()).filter_map(|output| match output {
+            Output::Lease { engine, .. } => Some(engine),
+            _ => None,
+        });
+        assert_eq!(leased.collect::<Vec<_>>(), [Engine::Gpu, expected], "{distinct:?}");
     }
 }
