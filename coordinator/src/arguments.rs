@@ -8,8 +8,10 @@ use std::{
 };
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use client::reach::WHICH;
+pub use client::reach::{Reach, StateDir};
 use job::Priority;
-use program::{Address, Certificates, parse_address, parse_name};
+use program::{Address, parse_address, parse_name};
 use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
 
 use crate::room::Room;
@@ -91,32 +93,6 @@ pub enum Command {
         /// Which shell
         shell: clap_complete::Shell,
     },
-}
-
-/// Above what many commands share, in their help: each begins with what is its own.
-const WHICH: &str = "Which coordinator";
-
-/// Where a coordinator keeps its state.
-#[derive(Debug, Clone, Args)]
-pub struct StateDir {
-    /// Where the coordinator keeps its key and its state [default: quorate/coordinator in the user's state folder]
-    #[arg(long, env = "QUORATE_COORDINATOR_STATE_DIR", value_name = "DIR", help_heading = WHICH)]
-    pub state_dir: Option<PathBuf>,
-    /// What it shows beside its key, and what a client of it does.
-    #[command(flatten)]
-    pub certificates: Certificates,
-}
-
-/// Which coordinator a client talks to.
-#[derive(Debug, Clone, Args)]
-pub struct Reach {
-    /// The coordinator: HOST:PORT where its state directory is on this machine, else a client token. @FILE reads it from a
-    /// file, and - from standard input, which keeps a token out of the list of processes
-    #[arg(long, env = "QUORATE_COORDINATOR", value_name = "HOST:PORT|@FILE|-|TOKEN", hide_env_values = true, help_heading = WHICH)]
-    pub coordinator: Option<String>,
-    /// Where it keeps its state.
-    #[command(flatten)]
-    pub state: StateDir,
 }
 
 /// `serve`.

@@ -11,12 +11,11 @@
 extern crate program as _;
 
 pub mod arguments;
-pub mod client;
 pub mod commands;
 pub mod embedded;
-pub mod exit;
 pub mod group;
 pub mod ledger;
-pub mod nonce;
 pub mod room;
 pub mod server;
+
+use client::{self, exit, nonce};

@@ -18,11 +18,7 @@ use axum::{
     },
     routing::{get, post},
 };
-use coordinator::{
-    client::{question, ready_made},
-    exit::CommandError,
-    nonce::nonce,
-};
+use client::{exit::CommandError, nonce::nonce, question, ready_made};
 use data_encoding::{BASE64, HEXLOWER};
 use futures_util::stream;
 use job::{Beside, Contents};

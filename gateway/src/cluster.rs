@@ -6,10 +6,7 @@ use std::{
 };
 
 use axum::http::StatusCode;
-use coordinator::{
-    client::{Client, Target},
-    exit::CommandError,
-};
+use client::{Client, Target, exit::CommandError};
 use tokio::sync::Mutex;
 use wire::status::{JobStatus, MemberStatus, WorkerStatus};
 

@@ -7,7 +7,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use coordinator::exit::CommandError;
+use client::exit::CommandError;
 use serde_json::json;
 
 /// Why there is no answer.

@@ -18,7 +18,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse, Response},
 };
-use coordinator::{exit::CommandError, nonce::nonce};
+use client::{exit::CommandError, nonce::nonce};
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use transport::identity;
 

@@ -25,10 +25,9 @@ mod votes;
 use std::{fs, io, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc, thread, time::Duration};
 
 use clap::{Parser, Subcommand};
-use coordinator::{
-    arguments::Reach,
-    commands::{self, gateway::ADDRESS_FILE},
+use client::{
     exit::CommandError,
+    reach::{self, GATEWAY_ADDRESS_FILE, Reach},
 };
 use futures_util::FutureExt;
 use program::{folders, interrupted};
@@ -99,13 +98,13 @@ fn main() -> ExitCode {
 async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     let Arguments { what, listen, host, notify, attached, reach } = arguments;
     if let Some(What::Top { reach }) = what {
-        return top::run(Arc::new(Cluster::new(commands::target(&reach)?)));
+        return top::run(Arc::new(Cluster::new(reach::target(&reach)?)));
     }
     let certificates = reach.state.certificates.files()?.map(CertificateFiles::from);
     if let Some(files) = &certificates {
         files.web_config().map_err(|error| CommandError::Input(error.to_string()))?;
     }
-    let cluster = Arc::new(Cluster::new(commands::target(&reach)?));
+    let cluster = Arc::new(Cluster::new(reach::target(&reach)?));
     doors::open_wide();
     let listener = doors::listen(listen, if attached { 5 * FAREWELL } else { FAREWELL }).await;
     let listener =
@@ -123,7 +122,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     let gate = Gate::open(&folder, host, address.port())?;
     let page = format!("{scheme}://{shown}/#{}", gate.key());
     // `coordinator open` finds it there; the folder is its owner's alone.
-    let path = folder.join(ADDRESS_FILE);
+    let path = folder.join(GATEWAY_ADDRESS_FILE);
     if let Err(source) = fs::write(&path, &page) {
         return Err(CommandError::File { action: "write", path, source });
     }

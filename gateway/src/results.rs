@@ -7,7 +7,7 @@ use std::{
 };
 
 use axum::http::StatusCode;
-use coordinator::{client::Client, exit::CommandError};
+use client::{Client, exit::CommandError};
 use futures_util::{
     FutureExt,
     future::{BoxFuture, Shared},

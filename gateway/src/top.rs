@@ -3,9 +3,9 @@
 use std::{io, sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
-use coordinator::{
-    commands::query::{JOB_COLUMNS, is_listed, job_cells},
+use client::{
     exit::CommandError,
+    job_table::{JOB_COLUMNS, is_listed, job_cells},
 };
 use ratatui::{
     Frame,

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use coordinator::exit::CommandError;
+use client::exit::CommandError;
 use opentelemetry::{
     KeyValue,
     trace::{Span as _, Status, Tracer as _, TracerProvider as _},

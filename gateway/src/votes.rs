@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use coordinator::{client::Client, exit::CommandError};
+use client::{Client, exit::CommandError};
 use record::{
     ledger::{Decided, Record},
     verdict::Verdict,

@@ -8,9 +8,10 @@ use std::{
 };
 
 use program::interrupted;
+use rug::{Integer, Rational};
 use tokio::sync::watch;
 use transport::Backoff;
-use wire::status::JobProgress;
+use wire::{limits::VALUE_DIGITS_MAX, status::JobProgress};
 
 use super::session::{self, Place};
 use crate::{
@@ -125,6 +126,41 @@ async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8
     Ok(code)
 }
 
+/// A line for people beside a value that is hard to read: a fraction, a long number, or nearly zero.
+fn explanation(answer: &str) -> Option<String> {
+    if answer == "0…" {
+        return Some(
+            "`0…` is zero in every digit computed; digits alone cannot prove that a value is exactly 0"
+                .to_owned(),
+        );
+    }
+    let exponent = answer.split_once("…e").and_then(|(_, exponent)| exponent.parse::<u64>().ok());
+    if let Some(exponent) = exponent.filter(|exponent| *exponent >= u64::from(VALUE_DIGITS_MAX)) {
+        let (digits, most) = (exponent + 1, VALUE_DIGITS_MAX);
+        return Some(format!(
+            "it has {digits} digits before the point, and an answer holds {most}; for all digits of a whole number x, ask \
+                 `(x) % 10^{most}`, `(x) // 10^{most} % 10^{most}` and so on, and pad each part with leading zeros"
+        ));
+    }
+    let fraction: Rational = answer.parse().ok().filter(|_| answer.contains('/'))?;
+    Some(format!("{answer} = {}", decimals(&fraction)))
+}
+
+/// A fraction truncated to twelve significant digits, and to no fewer than two decimals.
+fn decimals(fraction: &Rational) -> String {
+    const SIGNIFICANT: u32 = 12;
+    let least = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();
+    let (mut scaled, mut places) = (fraction.numer().clone().abs() * 100_u32, 2);
+    while scaled != 0 && scaled < least {
+        scaled *= 10;
+        places += 1;
+    }
+    let (digits, rest) = scaled.div_rem(fraction.denom().clone());
+    let mut text = format!("{digits:0>width$}", width = places + 1);
+    text.insert(text.len() - places, '.');
+    format!("{}{text}{}", if *fraction < 0 { "-" } else { "" }, if rest == 0 { "" } else { "…" })
+}
+
 fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
     let elapsed_ms = elapsed.as_secs_f64() * 1e3;
     if arguments.json {
@@ -132,7 +168,7 @@ fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
         return;
     }
     println!("{}", answered.answer);
-    match answered.explanation() {
+    match explanation(&answered.answer) {
         Some(line) if std::io::stdout().is_terminal() => println!("  {line}"),
         // Scripts read standard output.
         Some(line) => eprintln!("note: {line}"),

@@ -38,16 +38,27 @@ struct Figures {
     sweep: Vec<Point>,
 }
 
-impl Cluster for Client {
-    type Error = CommandError;
+/// A client whose cluster is measured.
+struct Measured<'c>(&'c Client);
 
-    async fn decide(&self, job: &str, checks: Bytes) -> Result<JobProgress, CommandError> {
-        let job = self.submit(job, Some(checks), nonce().map_err(CommandError::Runtime)?).await?;
-        self.watch(job, |_| {}).await
+#[derive(Debug, thiserror::Error)]
+enum BenchError {
+    #[error(transparent)]
+    Command(#[from] CommandError),
+    #[error(transparent)]
+    Unexpected(#[from] Unexpected),
+}
+
+impl Cluster for Measured<'_> {
+    type Error = BenchError;
+
+    async fn decide(&self, job: &str, checks: Bytes) -> Result<JobProgress, BenchError> {
+        let job = self.0.submit(job, Some(checks), nonce().map_err(CommandError::Runtime)?).await?;
+        Ok(self.0.watch(job, |_| {}).await?)
     }
 
-    async fn ask(&self, job: &str, checks: Option<Bytes>) -> Result<(), CommandError> {
-        let (_, _, mut result) = self.run(job, checks, |_| {}).await?;
+    async fn ask(&self, job: &str, checks: Option<Bytes>) -> Result<(), BenchError> {
+        let (_, _, mut result) = self.0.run(job, checks, |_| {}).await?;
         for _ in 0..result.tasks {
             let outcome = result.next_outcome(1 << 16).await?;
             outcome.ok_or_else(|| CommandError::Broken("a verdict came without its outcome".to_owned()))?;
@@ -55,14 +66,17 @@ impl Cluster for Client {
         Ok(())
     }
 
-    async fn workers(&self) -> Result<Vec<WorkerStatus>, CommandError> {
-        Client::workers(self).await
+    async fn workers(&self) -> Result<Vec<WorkerStatus>, BenchError> {
+        Ok(self.0.workers().await?)
     }
 }
 
-impl From<Unexpected> for CommandError {
-    fn from(error: Unexpected) -> Self {
-        Self::Broken(error.to_string())
+impl From<BenchError> for CommandError {
+    fn from(error: BenchError) -> Self {
+        match error {
+            BenchError::Command(error) => error,
+            BenchError::Unexpected(error) => Self::Broken(error.to_string()),
+        }
     }
 }
 
@@ -95,7 +109,7 @@ async fn measure(target: Target, arguments: &BenchAgreement) -> Result<agreement
     let load = arguments.load.clone();
     let measured = tokio::spawn(async move {
         let client = Client::connect(&target).await?;
-        let figures = agreement::measure(&client, &load).await?;
+        let figures = agreement::measure(&Measured(&client), &load).await?;
         client.close().await;
         Ok(figures)
     });
@@ -120,7 +134,7 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<Figures, CommandError
         None => Ok(None),
     };
     cluster.stop().await;
-    let (measured, stages) = (measured?, stages?);
+    let (measured, stages) = (measured?, stages.map_err(BenchError::from)?);
     let mut sweep = Vec::new();
     if let Some(path) = &arguments.plot {
         for place in agreement::sweep() {
@@ -141,7 +155,7 @@ async fn point(
     place: (u32, u32),
 ) -> Result<Point, CommandError> {
     let client = Client::connect(target).await?;
-    let point = agreement::point(&client, &arguments.load, place).await?;
+    let point = agreement::point(&Measured(&client), &arguments.load, place).await?;
     client.close().await;
     Ok(point)
 }

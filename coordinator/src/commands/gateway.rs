@@ -19,8 +19,6 @@ use crate::{
 };
 
 const PROGRAM: &str = "quorate-gateway";
-/// Where the gateway writes its address, with the key.
-pub const ADDRESS_FILE: &str = "address";
 /// What opens an address, by system, unless `BROWSER` names something.
 const OPENERS: [&str; 2] = ["xdg-open", "open"];
 
@@ -82,7 +80,7 @@ fn certificates(state: &StateDir) -> impl Iterator<Item = &OsStr> {
 
 /// Opens the page of the gateway that was started last on this machine.
 pub(super) async fn open() -> Result<ExitCode, CommandError> {
-    let path = folders::state("gateway").join(ADDRESS_FILE);
+    let path = folders::state("gateway").join(client::reach::GATEWAY_ADDRESS_FILE);
     let Ok(address) = fs::read_to_string(&path) else {
         let reason = "no gateway was started here; `coordinator serve --http 127.0.0.1:7680` starts one";
         return Err(CommandError::Input(reason.to_owned()));

@@ -32,8 +32,7 @@ use program::{Program, folders};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::{
-    arguments::{Arguments, BenchWhat, Command, Reach},
-    client::Target,
+    arguments::{Arguments, BenchWhat, Command},
     exit::{CommandError, DONE},
 };
 
@@ -43,14 +42,6 @@ pub const PROGRAM: Program = Program {
     log: "warn",
     computed: |key| (key == "state_dir").then(|| folders::state("coordinator").display().to_string()),
 };
-
-/// The coordinator that the user named, or the usual one.
-///
-/// # Errors
-/// [`CommandError`] where none is known, or what was given names none.
-pub fn target(reach: &Reach) -> Result<Target, CommandError> {
-    session::target(reach)
-}
 
 /// Runs one command from its beginning to its end.
 ///

@@ -6,9 +6,11 @@ use transport::lookout;
 
 use crate::{
     arguments::Reach,
-    client::{self, Client, Target},
+    client::{
+        Client, Target,
+        reach::{named, target, usual},
+    },
     exit::CommandError,
-    server::state,
 };
 
 /// How long the usual coordinator may take to say that it has workers, before a cluster of one's own is quicker.
@@ -80,41 +82,6 @@ pub(super) fn say_embedded(reason: Option<&str>, workers: &str) {
 /// So many workers, in words.
 pub(super) fn number_of_workers(count: usize) -> String {
     format!("{count} worker{}", if count == 1 { "" } else { "s" })
-}
-
-/// The coordinator that the user named, if any.
-fn named(reach: &Reach) -> Result<Option<Target>, CommandError> {
-    let coordinator_dir = state::coordinator_dir(reach.state.state_dir.as_deref());
-    reach
-        .coordinator
-        .as_deref()
-        .map(|text| Target::resolve(text, &coordinator_dir, &client::state_dir()))
-        .map(|target| target?.showing(&reach.state.certificates))
-        .transpose()
-}
-
-/// The coordinator whose state is here, if any has run, else the one that let this client in last.
-fn usual(reach: &Reach) -> Result<Option<Target>, CommandError> {
-    let coordinator_dir = state::coordinator_dir(reach.state.state_dir.as_deref());
-    let target = match state::read_address(&coordinator_dir) {
-        Some(address) => Target::resolve(&address, &coordinator_dir, &client::state_dir()).map(Some),
-        None => Target::last_used(&client::state_dir()),
-    };
-    target?.map(|target| target.showing(&reach.state.certificates)).transpose()
-}
-
-/// The coordinator that the user named, or the usual one.
-pub(super) fn target(reach: &Reach) -> Result<Target, CommandError> {
-    if let Some(target) = named(reach)? {
-        return Ok(target);
-    }
-    usual(reach)?.ok_or_else(|| {
-        CommandError::Input(
-            "no coordinator is configured: name one with --coordinator or QUORATE_COORDINATOR, or start one with \
-             `coordinator serve`"
-                .to_owned(),
-        )
-    })
 }
 
 /// As [`client`], for a command that changes nothing: where no coordinator leads, one that is there answers.

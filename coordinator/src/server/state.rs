@@ -3,38 +3,16 @@
 use std::{
     fs,
     io::{self, Write},
-    path::{Path, PathBuf},
+    path::Path,
 };
 
-use program::folders;
+pub use client::reach::{coordinator_dir, read_address, write_address};
 use wire::token::Grant;
 
 use crate::exit::CommandError;
 
-/// Name of the file with the address under which a coordinator is reached.
-const ADDRESS_FILE: &str = "address";
 /// Name of the file with what was granted by tokens, one in JSON a line, without their secrets.
 const GRANTS_FILE: &str = "tokens";
-
-/// The default state directory of the coordinator.
-pub fn coordinator_dir(given: Option<&Path>) -> PathBuf {
-    given.map_or_else(|| folders::state("coordinator"), Path::to_owned)
-}
-
-/// Writes down under which address a coordinator is reached.
-///
-/// # Errors
-/// When the file cannot be written.
-pub fn write_address(state_dir: &Path, address: &str) -> io::Result<()> {
-    fs::write(state_dir.join(ADDRESS_FILE), format!("{address}\n"))
-}
-
-/// Under which address the coordinator said that it is reached, when it last started.
-pub fn read_address(state_dir: &Path) -> Option<String> {
-    let text = fs::read_to_string(state_dir.join(ADDRESS_FILE)).ok()?;
-    let address = text.trim();
-    (!address.is_empty()).then(|| address.to_owned())
-}
 
 /// Notes what a token grants, for those who want to know which tokens are about.
 ///

@@ -11,9 +11,8 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
+use client::{Client, Target, exit::CommandError};
 use coordinator::{
-    client::{Client, Target},
-    exit::CommandError,
     ledger::{Batch, Durability, FILES_FOLDER, Ledger, Reader, verify},
     server::{self, Behaviour, Server},
 };

@@ -9,6 +9,7 @@ mod disk;
 mod figures;
 mod keeping;
 mod log;
+mod results;
 mod retired;
 mod store;
 mod verify;

@@ -7,9 +7,8 @@ use job::{
     plan::{AnswerCounts, Plan, ResultAssembler},
 };
 use record::report::{BallotReport, JobReport};
-use rug::{Integer, Rational};
 use serde_json::{Value, json};
-use wire::{limits::VALUE_DIGITS_MAX, status::JobProgress};
+use wire::status::JobProgress;
 
 use super::Client;
 use crate::exit::CommandError;
@@ -34,28 +33,6 @@ impl Answered {
         self.report.verdicts.iter().flat_map(|verdict| &verdict.ballots)
     }
 
-    /// A line for people beside a value that is hard to read: a fraction, a long number, or nearly zero.
-    #[must_use]
-    pub fn explanation(&self) -> Option<String> {
-        let answer = &self.answer;
-        if answer == "0…" {
-            return Some(
-                "`0…` is zero in every digit computed; digits alone cannot prove that a value is exactly 0"
-                    .to_owned(),
-            );
-        }
-        let exponent = answer.split_once("…e").and_then(|(_, exponent)| exponent.parse::<u64>().ok());
-        if let Some(exponent) = exponent.filter(|exponent| *exponent >= u64::from(VALUE_DIGITS_MAX)) {
-            let (digits, most) = (exponent + 1, VALUE_DIGITS_MAX);
-            return Some(format!(
-                "it has {digits} digits before the point, and an answer holds {most}; for all digits of a whole number x, ask \
-                 `(x) % 10^{most}`, `(x) // 10^{most} % 10^{most}` and so on, and pad each part with leading zeros"
-            ));
-        }
-        let fraction: Rational = answer.parse().ok().filter(|_| answer.contains('/'))?;
-        Some(format!("{answer} = {}", decimals(&fraction)))
-    }
-
     /// What `coordinator ask --json` prints.
     #[must_use]
     pub fn to_json(&self, expression: &str, elapsed_ms: f64) -> Value {
@@ -68,21 +45,6 @@ impl Answered {
             "elapsed_ms": elapsed_ms,
         })
     }
-}
-
-/// A fraction truncated to twelve significant digits, and to no fewer than two decimals.
-fn decimals(fraction: &Rational) -> String {
-    const SIGNIFICANT: u32 = 12;
-    let least = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();
-    let (mut scaled, mut places) = (fraction.numer().clone().abs() * 100_u32, 2);
-    while scaled != 0 && scaled < least {
-        scaled *= 10;
-        places += 1;
-    }
-    let (digits, rest) = scaled.div_rem(fraction.denom().clone());
-    let mut text = format!("{digits:0>width$}", width = places + 1);
-    text.insert(text.len() - places, '.');
-    format!("{}{text}{}", if *fraction < 0 { "-" } else { "" }, if rest == 0 { "" } else { "…" })
 }
 
 /// Reads an expression as a person typed it. Returns its plain spelling, and notes on how it is understood.

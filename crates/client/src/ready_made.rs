@@ -13,7 +13,7 @@ macro_rules! files {
 }
 
 /// What stands in `jobs`: a test compares the two.
-pub(crate) const FILES: &[(&str, &str)] = files! {
+pub const FILES: &[(&str, &str)] = files! {
     "arithmetic.toml" "catalan-digits.toml" "collatz.toml" "e-digits.toml" "euler-gamma-digits.toml"
     "expressions-from-file.toml" "expressions.txt" "gamma-quarter-digits.toml" "gamma-third-digits.toml"
     "golden-ratio-digits.toml" "identities.toml" "lemniscate-digits.toml" "ln10-digits.toml" "ln2-digits.toml"
@@ -22,7 +22,7 @@ pub(crate) const FILES: &[(&str, &str)] = files! {
 };
 
 /// A file that a ready-made job names.
-pub(crate) fn file(name: &str) -> Option<&'static str> {
+pub fn file(name: &str) -> Option<&'static str> {
     FILES.iter().find(|(file, _)| *file == name).map(|(_, text)| *text)
 }
 
@@ -42,6 +42,6 @@ pub fn checked(name: &str) -> Option<Result<CheckedJob, CommandError>> {
 }
 
 /// The ready-made job of this name.
-pub(crate) fn job(name: &str) -> Option<&'static str> {
+pub fn job(name: &str) -> Option<&'static str> {
     file(&format!("{name}.toml"))
 }

@@ -3,7 +3,7 @@
 use std::{io, path::Path, sync::Arc};
 
 use job::{JobFileErrors, JobSpec, plan::Plan};
-pub(crate) use program::job_file::CheckedJob;
+pub use program::job_file::CheckedJob;
 use program::{
     job_file::{UnusableJob, read_beside, told},
     text_file,
@@ -23,7 +23,10 @@ impl From<UnusableJob> for CommandError {
 }
 
 /// Reads, parses and plans a job. A file goes before a ready-made job of the same name.
-pub(crate) fn read(given: &Path) -> Result<CheckedJob, CommandError> {
+///
+/// # Errors
+/// If the file cannot be read, or is no valid job.
+pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
     if given == Path::new("-") {
         let input = Path::new("standard input");
         let text = told(input, text_file::read_from(io::stdin().lock(), JOB_FILE_BYTES_MAX as u64))?;
@@ -41,7 +44,10 @@ pub(crate) fn read(given: &Path) -> Result<CheckedJob, CommandError> {
 }
 
 /// The job whose results these are, which come with its file.
-pub(crate) fn of_result(stream: &mut ResultStream) -> Result<CheckedJob, CommandError> {
+///
+/// # Errors
+/// If the text of the job gives no plan.
+pub fn of_result(stream: &mut ResultStream) -> Result<CheckedJob, CommandError> {
     let broken = |errors: JobFileErrors| CommandError::Broken(errors.to_string());
     let text = stream.text.clone();
     let spec = JobSpec::parse_recorded(&text).map_err(broken)?;

@@ -12,7 +12,7 @@ use super::{
     results_folder::{REPORT_FILE, VALUE_FILE, Value, Written},
 };
 
-pub(crate) fn print_detached(name: &str, id: JobId, as_json: bool) {
+pub fn print_detached(name: &str, id: JobId, as_json: bool) {
     if as_json {
         println!("{}", json!({ "job": name, "job_id": id.to_string(), "status": "running" }));
     } else {
@@ -21,7 +21,7 @@ pub(crate) fn print_detached(name: &str, id: JobId, as_json: bool) {
     }
 }
 
-pub(crate) fn print(written: &Written, elapsed: Duration, as_json: bool) {
+pub fn print(written: &Written, elapsed: Duration, as_json: bool) {
     if as_json {
         println!("{}", to_json(written, elapsed));
     } else {
@@ -139,7 +139,7 @@ fn write_failures(text: &mut String, written: &Written) {
 }
 
 /// What came out, and where it is: said as soon as it is written.
-pub(crate) fn value_text(written: &Written) -> String {
+pub fn value_text(written: &Written) -> String {
     let folder = &written.folder;
     let path = folder.join(VALUE_FILE);
     match &written.value {

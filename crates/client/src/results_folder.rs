@@ -4,7 +4,7 @@
 //! aside and said so; a folder that is no result is never touched. The value is written as soon as it is decided; whatever
 //! votes come in after that change the report, the ballots and the certificate, which are then replaced.
 
-mod certificate;
+pub mod certificate;
 
 use std::{
     fs::{self, File},
@@ -25,7 +25,8 @@ use certificate::CertificateFile;
 
 /// The report in a results folder; a folder without one is not ours.
 pub const REPORT_FILE: &str = "report.json";
-const BALLOTS_FILE: &str = "ballots.json";
+/// The signed ballots in a results folder.
+pub const BALLOTS_FILE: &str = "ballots.json";
 /// The value in a results folder.
 pub const VALUE_FILE: &str = "value.txt";
 
@@ -339,92 +340,7 @@ fn move_aside(folder: &Path) -> std::io::Result<Option<PathBuf>> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Seek;
-
-    use job::JobSpec;
-    use record::certificate::verify;
-
     use super::*;
-    use crate::{
-        client::Wanted,
-        embedded::{Composition, EmbeddedCluster},
-    };
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
-        let text = "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\", \"2 + 2\"]\nbatch = 1\n";
-        let plan = Plan::new(&JobSpec::parse(text).expect("a job"), None).expect("a plan");
-        let cluster = EmbeddedCluster::start(Composition::of(3)).await.expect("a cluster");
-        let client = Client::connect(&cluster.target()).await.expect("a client");
-        let root = tempfile::tempdir().expect("a temporary folder");
-        let folder = root.path().join("sums");
-        let (job, _, stream) = client.run(text, None, |_| {}).await.expect("a result");
-        let place = (&*folder, Moment::Decided);
-        let certificate = client.certificate(job, true).await;
-        let early =
-            collect((&client, job), (stream, certificate), (&plan, None), place).await.expect("written");
-        fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
-        let arriving = client.result_and_certificate(job, false, Wanted::Now).await.expect("a result");
-        let renewed = renew(early, (&client, job), arriving, (&plan, None)).await.expect("written");
-        let renewed = renewed.expect("nothing else lies there");
-        assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
-        let certificate = fs::read(folder.join(CERTIFICATE_FILE)).expect("a certificate");
-        assert_eq!(verify(&certificate[..], &[]).expect("it holds").outcomes, 2);
-        assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
-        fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}")
-            .expect("writable");
-        let arriving = client.result_and_certificate(job, false, Wanted::Now).await.expect("a result");
-        let renewed =
-            renew(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
-        assert!(renewed.is_none(), "the other job's results stay as they are");
-        let left: Vec<_> = fs::read_dir(root.path()).expect("a folder").collect();
-        assert_eq!(left.len(), 1, "nothing half-written is left: {left:?}");
-        client.close().await;
-        cluster.stop().await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
-        // More tasks than the coordinator holds back for what may follow their verdicts.
-        let lines = (0..9_000).map(|number| format!("{number} + 1 == {}", number + 1));
-        let lines = lines.collect::<Vec<_>>().join("\n");
-        let text = "name = \"many\"\nkind = \"expressions\"\n[expressions]\nfile = \"many.txt\"\nbatch = 1\n";
-        let plan =
-            Plan::new(&JobSpec::parse(text).expect("a job"), Some(lines.as_str().into())).expect("a plan");
-        let composition = Composition { liar: true, ..Composition::of(3) };
-        let cluster = EmbeddedCluster::start(composition).await.expect("a cluster");
-        let client = Client::connect(&cluster.target()).await.expect("a client");
-        let job = client.submit(text, Some(lines.clone().into()), [1; 16]).await.expect("it is taken");
-        let root = tempfile::tempdir().expect("a temporary folder");
-        let mut reports = Vec::new();
-        for wanted in [Wanted::AtItsEnd, Wanted::Now] {
-            let (stream, certificate) =
-                client.result_and_certificate(job, false, wanted).await.expect("a result");
-            let mut certificate = certificate.expect("a certificate");
-            let mut early = Vec::new();
-            certificate.entries().read_to_end(&mut early).expect("they are here");
-            assert_eq!(early.is_empty(), wanted == Wanted::Now, "entries come before the end, and only then");
-            certificate.entries().rewind().expect("they are here");
-            let folder = root.path().join(format!("{wanted:?}"));
-            let arrived = (stream, Ok(certificate));
-            let place = (&*folder, Moment::Decided);
-            let written =
-                collect((&client, job), arrived, (&plan, Some(&lines)), place).await.expect("written");
-            assert_eq!(written.report.accepted, 9_000);
-            let certificate = File::open(folder.join(CERTIFICATE_FILE)).expect("a certificate");
-            let found = verify(std::io::BufReader::new(certificate), &[]).expect("it holds");
-            assert_eq!((found.accepted, found.outcomes), (9_000, 9_000));
-            let report = fs::read(folder.join(REPORT_FILE)).expect("a report");
-            let report: JobReport = serde_json::from_slice(&report).expect("a report");
-            let told: Vec<_> = report.verdicts.into_iter().map(|told| (told.index, told.digest)).collect();
-            reports.push((told, fs::read(folder.join(VALUE_FILE)).expect("a value")));
-            client.watch(job, |_| {}).await.expect("it ends");
-        }
-        assert_eq!(reports[0], reports[1]);
-        assert!(reports[0].0.iter().map(|(index, _)| *index).eq(0..9_000));
-        client.close().await;
-        cluster.stop().await;
-    }
 
     #[test]
     fn an_earlier_result_is_moved_aside_and_something_else_is_refused() {

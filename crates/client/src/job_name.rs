@@ -7,7 +7,7 @@ use crate::exit::CommandError;
 
 /// What a job is wanted for, where several have the name that the user gave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// To follow it: the newest that runs.
     Watch,
     /// Its results: the newest that is over.
@@ -19,7 +19,10 @@ pub(crate) enum Purpose {
 }
 
 /// The job that the user means by its name, its id, or the first digits of that.
-pub(crate) async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId, CommandError> {
+///
+/// # Errors
+/// If the coordinator does not answer, or the text does not name one job.
+pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId, CommandError> {
     if let Some(job) = JobId::from_hex(text) {
         return Ok(job);
     }
@@ -56,7 +59,10 @@ pub(crate) async fn find(client: &Client, text: &str, purpose: Purpose) -> Resul
 }
 
 /// The only job whose id starts with `text`.
-pub(crate) fn the_only(text: &str, jobs: impl Iterator<Item = JobId>) -> Result<JobId, CommandError> {
+///
+/// # Errors
+/// If no job matches, or several do.
+pub fn the_only(text: &str, jobs: impl Iterator<Item = JobId>) -> Result<JobId, CommandError> {
     let fitting: Vec<JobId> =
         jobs.filter(|job| !text.is_empty() && job.to_string().starts_with(text)).collect();
     match fitting[..] {
@@ -72,7 +78,7 @@ pub(crate) fn the_only(text: &str, jobs: impl Iterator<Item = JobId>) -> Result<
 }
 
 /// Says which of several jobs of one name was taken.
-pub(crate) fn say_newest(name: &str, count: usize, job: JobId) {
+pub fn say_newest(name: &str, count: usize, job: JobId) {
     eprintln!("{count} jobs are named `{name}`; taking the newest that fits, {}", short(job));
 }
 

@@ -1,19 +1,28 @@
-//! A client's side of the conversation: connect, ask, watch, collect.
+//! Connects to a cluster, submits jobs, follows them and writes their results. The coordinator's commands and the gateway use it.
+#![forbid(unsafe_code)]
+
+// Replaces `println!` and the like, which panic on a closed pipe.
+#[macro_use]
+extern crate program as _;
 
 mod agreed;
 mod certificate;
 pub mod display;
-pub(crate) mod follow;
-pub(crate) mod job_file;
+pub mod exit;
+pub mod follow;
+pub mod job_file;
 pub mod job_name;
+pub mod job_table;
 mod link;
 mod memory;
+pub mod nonce;
 pub mod question;
+pub mod reach;
 pub mod ready_made;
 mod result;
 pub mod results_folder;
 mod standby;
-pub(crate) mod summary;
+pub mod summary;
 
 use std::{
     path::{Path, PathBuf},
@@ -411,7 +420,7 @@ impl Client {
         Ok(all)
     }
 
-    /// Submits a job. The same text and file with the same [`nonce`] are the same job, however often they are sent.
+    /// Submits a job. The same text and file with the same [`nonce()`] are the same job, however often they are sent.
     ///
     /// # Errors
     /// As [`Client::ask`].

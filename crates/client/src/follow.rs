@@ -30,7 +30,7 @@ const RESULT_PAUSE: Duration = Duration::from_millis(250);
 const FEW_TASKS_MAX: u64 = 10_000;
 
 /// A job that a command follows.
-pub(crate) struct Follower {
+pub struct Follower {
     id: JobId,
     /// What it is; where the command did not submit it, that comes with its results.
     job: Option<CheckedJob>,
@@ -50,7 +50,7 @@ pub(crate) struct Follower {
 impl Follower {
     /// `submitted` is the job where the command submitted it, and when. Results go to `out`, or to the usual folder. With
     /// `quiet` nothing is said but the JSON object at the end.
-    pub(crate) fn new(
+    pub fn new(
         id: JobId,
         submitted: Option<(CheckedJob, Instant)>,
         out: Option<PathBuf>,
@@ -62,26 +62,32 @@ impl Follower {
     }
 
     /// Says something beside the progress.
-    pub(crate) fn say(&self, text: &str) {
+    pub fn say(&self, text: &str) {
         self.display.say(text);
     }
 
     /// Stops showing progress. Gives the folder with the results, where some are written.
-    pub(crate) fn leave(&self) -> Option<&Path> {
+    pub fn leave(&self) -> Option<&Path> {
         self.display.finish();
         self.folder.as_deref()
     }
 
     /// Follows the job until it is over, and writes what came out; a connection that breaks is made anew. May be dropped at any
     /// moment: then whole results are in the folder, or none.
-    pub(crate) async fn follow(&mut self, client: Client) -> Result<ExitCode, CommandError> {
+    ///
+    /// # Errors
+    /// As [`Follower::finish`].
+    pub async fn follow(&mut self, client: Client) -> Result<ExitCode, CommandError> {
         let watched = self.watch(client).await;
         self.display.finish();
         self.finish(watched?).await
     }
 
     /// Writes the results of a job that is over, and says what they are worth; a connection that breaks is made anew.
-    pub(crate) async fn finish(&mut self, client: Client) -> Result<ExitCode, CommandError> {
+    ///
+    /// # Errors
+    /// If no coordinator answers, or the results cannot be written.
+    pub async fn finish(&mut self, client: Client) -> Result<ExitCode, CommandError> {
         let (client, (written, after)) =
             Box::pin(client.surely(async |client| self.write(client).await, || {})).await?;
         client.close().await;
@@ -237,6 +243,6 @@ fn is_decided(progress: &JobProgress) -> bool {
 }
 
 /// Where results go if the user does not say.
-pub(crate) fn default_folder(name: &str) -> PathBuf {
+pub fn default_folder(name: &str) -> PathBuf {
     Path::new("results").join(name)
 }

@@ -13,13 +13,10 @@ use record::certificate::{
 use wire::{identity::Signature, names::JobId};
 
 use super::FILE_BUFFER_BYTES;
-use crate::{
-    client::{Client, certificate::CertificateStream},
-    exit::CommandError,
-};
+use crate::{Client, certificate::CertificateStream, exit::CommandError};
 
 /// A certificate of which the outcomes are missing.
-pub(super) struct CertificateFile<'c> {
+pub struct CertificateFile<'c> {
     client: &'c Client,
     job: JobId,
     path: PathBuf,
@@ -36,7 +33,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// [`CommandError`] when the connection breaks or the disk refuses.
-    pub(super) async fn begin(
+    pub async fn begin(
         (client, job): (&'c Client, JobId),
         mut stream: CertificateStream,
         file: Option<&[u8]>,
@@ -75,7 +72,7 @@ impl<'c> CertificateFile<'c> {
     }
 
     /// How much comes before the outcomes.
-    pub(super) fn length_bytes(&self) -> u64 {
+    pub fn length_bytes(&self) -> u64 {
         self.length_bytes
     }
 
@@ -83,7 +80,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// [`CommandError`] when that cannot be read, or the disk refuses.
-    pub(super) fn outcomes_of(&mut self, earlier: &Path, from: u64) -> Result<(), CommandError> {
+    pub fn outcomes_of(&mut self, earlier: &Path, from: u64) -> Result<(), CommandError> {
         let unread = |source| CommandError::File { action: "read", path: earlier.to_owned(), source };
         let mut file = File::open(earlier).map_err(unread)?;
         let end = file.metadata().map_err(unread)?.len().saturating_sub(SIGNATURE_BYTES);
@@ -103,7 +100,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// [`CommandError`] when the disk refuses.
-    pub(super) fn outcome(&mut self, bytes: Option<&[u8]>) -> Result<(), CommandError> {
+    pub fn outcome(&mut self, bytes: Option<&[u8]>) -> Result<(), CommandError> {
         match bytes {
             Some(bytes) if self.holds_outcomes => {
                 self.completion.outcome(bytes).map_err(|error| failed(error, &self.path))
@@ -117,7 +114,7 @@ impl<'c> CertificateFile<'c> {
     }
 
     /// So many of the next tasks have no outcome.
-    pub(super) fn absent(&mut self, tasks: u64) {
+    pub fn absent(&mut self, tasks: u64) {
         if self.holds_outcomes {
             self.completion.absent(tasks);
         }
@@ -127,7 +124,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// [`CommandError`] when the disk refuses.
-    pub(super) fn finish_with_these(self) -> Result<bool, CommandError> {
+    pub fn finish_with_these(self) -> Result<bool, CommandError> {
         match self.completion.finish(self.client.coordinator(), self.signature) {
             Ok(_) => Ok(true),
             Err(CompletionError::Build(error)) => Err(failed(error, &self.path)),
@@ -139,7 +136,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// [`CommandError`] when the connection breaks or the disk refuses.
-    pub(super) async fn finish(self) -> Result<(), CommandError> {
+    pub async fn finish(self) -> Result<(), CommandError> {
         let (client, job, path) = (self.client, self.job, self.path.clone());
         if self.finish_with_these()? {
             return Ok(());
@@ -159,51 +156,5 @@ fn failed(error: BuildError, path: &Path) -> CommandError {
     match error {
         BuildError::Write(source) => CommandError::File { action: "write", path: path.to_owned(), source },
         other => CommandError::Broken(other.to_string()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use job::{JobSpec, plan::Plan};
-    use record::certificate::verify;
-
-    use super::*;
-    use crate::embedded::{Composition, EmbeddedCluster};
-
-    /// No ballot comes after the verdict, so that the certificate stays as long as it was.
-    const TEXT: &str = "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n\
-                        [policy]\nreplicas = 2\n";
-    const FILE: &str = "1 + 1 == 2\n2 + 2 == 4\n";
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_certificate_that_was_completed_wrongly_is_asked_for_as_a_whole() {
-        let plan = Plan::new(&JobSpec::parse(TEXT).expect("a job"), Some(FILE.into())).expect("a plan");
-        let cluster = EmbeddedCluster::start(Composition::of(3)).await.expect("a cluster");
-        let client = Client::connect(&cluster.target()).await.expect("a client");
-        let (job, _, mut result) = client.run(TEXT, Some(FILE.into()), |_| {}).await.expect("a result");
-        let mut outcomes = Vec::new();
-        for index in 0..plan.tasks() {
-            let outcome = result.next_outcome(plan.outcome_bytes_max(index)).await;
-            outcomes.push(outcome.expect("it comes").expect("it is accepted"));
-        }
-        let folder = tempfile::tempdir().expect("a folder");
-        let mut lengths = Vec::new();
-        for is_damaged in [false, true] {
-            let path = folder.path().join(is_damaged.to_string());
-            let stream = client.certificate(job, true).await.expect("it is decided");
-            let file =
-                CertificateFile::begin((&client, job), stream, Some(FILE.as_bytes()), true, path.clone());
-            let mut file = file.await.expect("it comes");
-            file.outcome(Some(&outcomes[0])).expect("room");
-            file.outcome((!is_damaged).then_some(&outcomes[1][..])).expect("room");
-            file.finish().await.expect("it is whole");
-            let bytes = std::fs::read(&path).expect("a file");
-            let found = verify(&bytes[..], &[]).expect("it holds");
-            assert_eq!((found.accepted, found.outcomes), (2, 2));
-            lengths.push(bytes.len());
-        }
-        assert_eq!(lengths[0], lengths[1]);
-        client.close().await;
-        cluster.stop().await;
     }
 }

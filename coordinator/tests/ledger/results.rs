@@ -1,0 +1,127 @@
+//! A client writes the results folder from what an embedded cluster recorded.
+
+use std::{
+    fs::{self, File},
+    io::{Read, Seek},
+};
+
+use client::{
+    Client, Wanted,
+    results_folder::{
+        BALLOTS_FILE, Moment, REPORT_FILE, VALUE_FILE, certificate::CertificateFile, collect, renew,
+    },
+};
+use coordinator::embedded::{Composition, EmbeddedCluster};
+use job::{JobSpec, plan::Plan};
+use record::{
+    certificate::{CERTIFICATE_FILE, verify},
+    report::JobReport,
+};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
+    let text =
+        "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\", \"2 + 2\"]\nbatch = 1\n";
+    let plan = Plan::new(&JobSpec::parse(text).expect("a job"), None).expect("a plan");
+    let cluster = EmbeddedCluster::start(Composition::of(3)).await.expect("a cluster");
+    let client = Client::connect(&cluster.target()).await.expect("a client");
+    let root = tempfile::tempdir().expect("a temporary folder");
+    let folder = root.path().join("sums");
+    let (job, _, stream) = client.run(text, None, |_| {}).await.expect("a result");
+    let place = (&*folder, Moment::Decided);
+    let certificate = client.certificate(job, true).await;
+    let early = collect((&client, job), (stream, certificate), (&plan, None), place).await.expect("written");
+    fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
+    let arriving = client.result_and_certificate(job, false, Wanted::Now).await.expect("a result");
+    let renewed = renew(early, (&client, job), arriving, (&plan, None)).await.expect("written");
+    let renewed = renewed.expect("nothing else lies there");
+    assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
+    let certificate = fs::read(folder.join(CERTIFICATE_FILE)).expect("a certificate");
+    assert_eq!(verify(&certificate[..], &[]).expect("it holds").outcomes, 2);
+    assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
+    fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}").expect("writable");
+    let arriving = client.result_and_certificate(job, false, Wanted::Now).await.expect("a result");
+    let renewed = renew(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
+    assert!(renewed.is_none(), "the other job's results stay as they are");
+    let left: Vec<_> = fs::read_dir(root.path()).expect("a folder").collect();
+    assert_eq!(left.len(), 1, "nothing half-written is left: {left:?}");
+    client.close().await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
+    // More tasks than the coordinator holds back for what may follow their verdicts.
+    let lines = (0..9_000).map(|number| format!("{number} + 1 == {}", number + 1));
+    let lines = lines.collect::<Vec<_>>().join("\n");
+    let text = "name = \"many\"\nkind = \"expressions\"\n[expressions]\nfile = \"many.txt\"\nbatch = 1\n";
+    let plan = Plan::new(&JobSpec::parse(text).expect("a job"), Some(lines.as_str().into())).expect("a plan");
+    let composition = Composition { liar: true, ..Composition::of(3) };
+    let cluster = EmbeddedCluster::start(composition).await.expect("a cluster");
+    let client = Client::connect(&cluster.target()).await.expect("a client");
+    let job = client.submit(text, Some(lines.clone().into()), [1; 16]).await.expect("it is taken");
+    let root = tempfile::tempdir().expect("a temporary folder");
+    let mut reports = Vec::new();
+    for wanted in [Wanted::AtItsEnd, Wanted::Now] {
+        let (stream, certificate) =
+            client.result_and_certificate(job, false, wanted).await.expect("a result");
+        let mut certificate = certificate.expect("a certificate");
+        let mut early = Vec::new();
+        certificate.entries().read_to_end(&mut early).expect("they are here");
+        assert_eq!(early.is_empty(), wanted == Wanted::Now, "entries come before the end, and only then");
+        certificate.entries().rewind().expect("they are here");
+        let folder = root.path().join(format!("{wanted:?}"));
+        let arrived = (stream, Ok(certificate));
+        let place = (&*folder, Moment::Decided);
+        let written = collect((&client, job), arrived, (&plan, Some(&lines)), place).await.expect("written");
+        assert_eq!(written.report.accepted, 9_000);
+        let certificate = File::open(folder.join(CERTIFICATE_FILE)).expect("a certificate");
+        let found = verify(std::io::BufReader::new(certificate), &[]).expect("it holds");
+        assert_eq!((found.accepted, found.outcomes), (9_000, 9_000));
+        let report = fs::read(folder.join(REPORT_FILE)).expect("a report");
+        let report: JobReport = serde_json::from_slice(&report).expect("a report");
+        let told: Vec<_> = report.verdicts.into_iter().map(|told| (told.index, told.digest)).collect();
+        reports.push((told, fs::read(folder.join(VALUE_FILE)).expect("a value")));
+        client.watch(job, |_| {}).await.expect("it ends");
+    }
+    assert_eq!(reports[0], reports[1]);
+    assert!(reports[0].0.iter().map(|(index, _)| *index).eq(0..9_000));
+    client.close().await;
+    cluster.stop().await;
+}
+
+/// No ballot comes after the verdict, so that the certificate stays as long as it was.
+const TEXT: &str = "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n\
+                        [policy]\nreplicas = 2\n";
+const FILE: &str = "1 + 1 == 2\n2 + 2 == 4\n";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_certificate_that_was_completed_wrongly_is_asked_for_as_a_whole() {
+    let plan = Plan::new(&JobSpec::parse(TEXT).expect("a job"), Some(FILE.into())).expect("a plan");
+    let cluster = EmbeddedCluster::start(Composition::of(3)).await.expect("a cluster");
+    let client = Client::connect(&cluster.target()).await.expect("a client");
+    let (job, _, mut result) = client.run(TEXT, Some(FILE.into()), |_| {}).await.expect("a result");
+    let mut outcomes = Vec::new();
+    for index in 0..plan.tasks() {
+        let outcome = result.next_outcome(plan.outcome_bytes_max(index)).await;
+        outcomes.push(outcome.expect("it comes").expect("it is accepted"));
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut lengths = Vec::new();
+    for is_damaged in [false, true] {
+        let path = folder.path().join(is_damaged.to_string());
+        let stream = client.certificate(job, true).await.expect("it is decided");
+        let file = CertificateFile::begin((&client, job), stream, Some(FILE.as_bytes()), true, path.clone());
+        let mut file = file.await.expect("it comes");
+        file.outcome(Some(&outcomes[0])).expect("room");
+        file.outcome((!is_damaged).then_some(&outcomes[1][..])).expect("room");
+        file.finish().await.expect("it is whole");
+        let bytes = std::fs::read(&path).expect("a file");
+        let found = verify(&bytes[..], &[]).expect("it holds");
+        assert_eq!((found.accepted, found.outcomes), (2, 2));
+        lengths.push(bytes.len());
+    }
+    assert_eq!(lengths[0], lengths[1]);
+    client.close().await;
+    cluster.stop().await;
+}

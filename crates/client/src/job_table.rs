@@ -1,0 +1,130 @@
+//! Formats jobs as a table, for `coordinator status` and `coordinator top`.
+
+use std::{cmp::Reverse, fmt::Write as _};
+
+use wire::status::{JobProgress, JobState, JobStatus};
+
+use crate::job_name::short;
+
+/// The jobs as a table, the newest last, where it is read first.
+pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
+    let count = jobs.len();
+    jobs.retain(|job| all || is_listed(job));
+    let questions = count - jobs.len();
+    jobs.sort_by_key(|job| Reverse(job.age_ms));
+    let mut text = if jobs.is_empty() {
+        "no jobs; submit one with `coordinator submit pi-digits`\n".to_owned()
+    } else {
+        job_line(JOB_COLUMNS)
+    };
+    for job in &jobs {
+        text.push_str(&job_line(job_cells(job)));
+        if let Some(waiting) = &job.progress.waiting {
+            // Writing to a string cannot fail.
+            let _ = writeln!(text, "{:<14}waiting: {waiting}", "");
+        }
+        if !job.outvoted.is_empty() {
+            let _ = writeln!(text, "{:<14}outvoted: {}", "", job.outvoted.join(", "));
+        }
+    }
+    if questions > 0 {
+        let _ = writeln!(text, "questions of `ask`: {questions}; --all lists them");
+    }
+    text
+}
+
+/// Whether tables list a job. A question, which is named `ask`, is listed while it runs for longer than a second.
+#[must_use]
+pub fn is_listed(job: &JobStatus) -> bool {
+    job.name != "ask" || !job.progress.state.is_over() && job.age_ms > 1000
+}
+
+/// What is told of each job in a table.
+pub const JOB_COLUMNS: [&str; 8] =
+    ["id", "name", "state", "done", "time left", "accepted", "disputes", "age"];
+
+/// A job under [`JOB_COLUMNS`].
+#[must_use]
+pub fn job_cells(job: &JobStatus) -> [String; 8] {
+    let progress = &job.progress;
+    let is_running = progress.state == JobState::Running;
+    [
+        short(job.job),
+        job.name.clone(),
+        if progress.paused { "paused".to_owned() } else { progress.state.to_string() },
+        if is_running { format!("{}%", progress.permille / 10) } else { String::new() },
+        left_ms(job).map(readable).unwrap_or_default(),
+        format!("{}/{}", progress.accepted, progress.tasks),
+        progress.disputes.to_string(),
+        readable(job.age_ms),
+    ]
+}
+
+fn job_line([id, name, state, done, left, accepted, disputes, age]: [impl std::fmt::Display; 8]) -> String {
+    format!("{id:<14}{name:<24}{state:<12}{done:>5}{left:>12}{accepted:>15}{disputes:>10}{age:>12}\n")
+}
+
+/// How long a job will take yet if it goes on as it went; none where that would be a guess.
+#[must_use]
+pub fn left_ms(job: &JobStatus) -> Option<u64> {
+    let JobProgress { state, permille, waiting, .. } = &job.progress;
+    wire::status::left_ms(job.age_ms, *permille).filter(|_| *state == JobState::Running && waiting.is_none())
+}
+
+/// A time in its two largest units.
+#[must_use]
+pub fn readable(ms: u64) -> String {
+    const MINUTE_S: u64 = 60;
+    const HOUR_S: u64 = 60 * MINUTE_S;
+    const DAY_S: u64 = 24 * HOUR_S;
+    let seconds = ms / 1000;
+    match seconds {
+        0..MINUTE_S => format!("{seconds} s"),
+        MINUTE_S..HOUR_S => format!("{} min {} s", seconds / MINUTE_S, seconds % MINUTE_S),
+        HOUR_S..DAY_S => format!("{} h {} min", seconds / HOUR_S, seconds % HOUR_S / MINUTE_S),
+        _ => format!("{} d {} h", seconds / DAY_S, seconds % DAY_S / HOUR_S),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::names::JobId;
+
+    use super::*;
+
+    fn job(name: &str, state: JobState, permille: u16, age_s: u64) -> JobStatus {
+        let progress = JobProgress { state, permille, tasks: 8, ..JobProgress::starting() };
+        let job = JobId::of_submission(name, None, [0; 16]);
+        JobStatus { outvoted: Vec::new(), job, name: name.to_owned(), progress, age_ms: 1000 * age_s }
+    }
+
+    #[test]
+    fn a_running_job_tells_its_share_and_its_time_left_where_that_is_known() {
+        let mut stuck = job("stuck", JobState::Running, 500, 60);
+        stuck.progress.waiting = Some("nobody is here".to_owned());
+        let jobs = vec![
+            job("half", JobState::Running, 500, 7_384),
+            job("fresh", JobState::Running, 0, 2),
+            stuck,
+            job("ask", JobState::Reconciled, 1000, 90_000),
+            job("done", JobState::Reconciled, 1000, 90_000),
+        ];
+        let words = |text: &str| -> Vec<String> {
+            text.lines()
+                .skip(1)
+                .map(|line| line.split_whitespace().skip(1).collect::<Vec<_>>().join(" "))
+                .collect()
+        };
+        let rows = [
+            "done accepted 0/8 0 1 d 1 h",
+            "half running 50% 2 h 3 min 0/8 0 2 h 3 min",
+            "stuck running 50% 0/8 0 1 min 0 s",
+            "nobody is here",
+            "fresh running 0% 0/8 0 2 s",
+        ];
+        let told = jobs_text(jobs.clone(), false);
+        assert_eq!(words(&told)[..5], rows, "{told}");
+        assert!(told.ends_with("questions of `ask`: 1; --all lists them\n"), "{told}");
+        assert!(jobs_text(jobs, true).contains("ask "));
+    }
+}
