@@ -257,6 +257,15 @@ pub enum MembersWhat {
         #[command(flatten)]
         reach: Reach,
     },
+    /// Make one the leader, for example before maintenance of the current leader
+    Lead {
+        /// Where it is, as `coordinator members` lists it
+        #[arg(value_name = "HOST:PORT", value_parser = parse_address)]
+        address: String,
+        /// Which coordinator.
+        #[command(flatten)]
+        reach: Reach,
+    },
     /// Give one a vote that joined without
     Promote {
         /// Where it is, as `coordinator members` lists it

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    pin::pin,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -20,7 +21,10 @@ use axum::{
 };
 use client::{exit::CommandError, nonce::nonce, question, ready_made};
 use data_encoding::{BASE64, HEXLOWER};
-use futures_util::stream;
+use futures_util::{
+    future::{Either, select},
+    stream,
+};
 use job::{Beside, Contents};
 use program::job_file::{CheckedJob, UnusableJob};
 use serde::Deserialize;
@@ -114,12 +118,24 @@ async fn ready(State(shared): State<Shared>) -> Answer<&'static str> {
 }
 
 async fn metrics(State(shared): State<Shared>) -> Answer<impl IntoResponse> {
+    let (mut all, mut survivor) =
+        (pin!(all_metrics(&shared)), pin!(shared.cluster.health_without_majority()));
+    let text = match select(&mut all, &mut survivor).await {
+        Either::Left((Ok(text), _)) => text,
+        Either::Left((Err(fault), _)) => metrics::health_text(&survivor.await.ok_or(fault)?),
+        Either::Right((Some(health), _)) => metrics::health_text(&health),
+        Either::Right((None, _)) => all.await?,
+    };
+    Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text))
+}
+
+async fn all_metrics(shared: &Shared) -> Answer<String> {
     let (seen, client) = (shared.cluster.seen().await?, shared.cluster.client().await?);
     let began = Instant::now();
     let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
     let rest = Rest { entries, answered_after: began.elapsed(), room: client.room().await.ok() };
-    let text = metrics::text(&seen, &rest);
-    Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text))
+    let health = client.health().await.map(|health| metrics::health_text(&health));
+    Ok(metrics::text(&seen, &rest) + &health.unwrap_or_default())
 }
 
 /// Which jobs are listed.

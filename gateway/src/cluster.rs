@@ -8,7 +8,10 @@ use std::{
 use axum::http::StatusCode;
 use client::{Client, Target, exit::CommandError};
 use tokio::sync::Mutex;
-use wire::status::{JobStatus, MemberStatus, WorkerStatus};
+use wire::{
+    health::Health,
+    status::{JobStatus, MemberStatus, WorkerStatus},
+};
 
 use crate::fault::Fault;
 
@@ -79,6 +82,15 @@ impl Cluster {
     /// The connection for questions. They may wait long, and must not use up the streams of the other requests.
     pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, CommandError> {
         self.connected(&self.questions).await
+    }
+
+    /// The health of a coordinator that has lost its majority. The leader gets a second to answer before others are asked.
+    pub(crate) async fn health_without_majority(&self) -> Option<Health> {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let client = Client::connect_to_any(&self.target).await?;
+        let health = client.health().await.ok();
+        client.close().await;
+        health.filter(|health| health.majority_lost)
     }
 
     /// How things stand now, or stood a moment ago.

@@ -2,7 +2,10 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use wire::status::{JobState, Liveness, ResultsRoom};
+use wire::{
+    health::Health,
+    status::{JobState, Liveness, ResultsRoom},
+};
 
 use crate::cluster::Seen;
 
@@ -93,8 +96,7 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
         of_workers(|worker| worker.received_bytes),
     );
     let of_members = |value: fn(&wire::status::MemberStatus) -> u64| {
-        let labels = |address: &str| format!("{{address=\"{}\"}}", escaped(address));
-        members.iter().map(|member| (labels(&member.address), value(member))).collect::<Vec<_>>()
+        members.iter().map(|member| (address_label(&member.address), value(member))).collect::<Vec<_>>()
     };
     let alone =
         |value: Option<u64>| value.map(|value| (String::new(), value)).into_iter().collect::<Vec<_>>();
@@ -119,6 +121,48 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     metric("member_behind", "gauge", "Changes that it lacks.", of_members(|member| member.behind));
     metric("member_term", "gauge", "The last election that it knows.", of_members(|member| member.term));
     text
+}
+
+/// The health of the coordinator that answered, as text.
+pub(crate) fn health_text(health: &Health) -> String {
+    let mut text = String::new();
+    for (name, help, value) in [
+        (
+            "majority_lost",
+            "Whether half of the coordinators or more are away.",
+            Some(health.majority_lost.into()),
+        ),
+        ("members_away", "Coordinators that do not answer.", Some(health.away.len() as u64)),
+        (
+            "ledger_ahead_seconds",
+            "How far the newest entry is ahead of the clock.",
+            Some(health.ledger_ahead_ms / 1000),
+        ),
+        ("disk_free_bytes", "Free space in the coordinator's state directory.", health.free_disk_bytes),
+        (
+            "oldest_question_seconds",
+            "Age of the oldest unanswered question.",
+            Some(health.oldest_question_ms / 1000),
+        ),
+    ] {
+        write_metric(&mut text, name, "gauge", help, value.map(|value| (String::new(), value)).as_slice());
+    }
+    let offsets = health
+        .clock_offsets_ms
+        .iter()
+        .map(|(address, ms)| (address_label(address), ms.unsigned_abs() / 1000));
+    write_metric(
+        &mut text,
+        "member_clock_difference_seconds",
+        "gauge",
+        "How far a coordinator's clock is from the leader's.",
+        &offsets.collect::<Vec<_>>(),
+    );
+    text
+}
+
+fn address_label(address: &str) -> String {
+    format!("{{address=\"{}\"}}", escaped(address))
 }
 
 fn write_metric(text: &mut String, name: &str, kind: &str, help: &str, values: &[(String, u64)]) {

@@ -11,6 +11,7 @@ use std::{
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
+    group::Group,
     process::{PATIENCE, Process, command, program, run, succeeds, until},
 };
 use serde_json::Value;
@@ -453,4 +454,20 @@ fn a_dissent_stays_among_the_votes_and_questions_take_no_memory() {
     );
     ask(350);
     assert!(gateway.process.resident_kib() < 64 * 1024);
+}
+
+#[test]
+fn the_metrics_report_a_lost_majority() {
+    let mut group = Group::start(2);
+    let mut gateway = command("quorate-gateway");
+    gateway.args(["--listen", "127.0.0.1:0", "--state-dir"]).arg(group.state_dir(0));
+    let gateway = Gateway::of(Process::start(gateway.env("XDG_STATE_HOME", group.folder().join("gateway"))));
+    let metrics = || gateway.with_key("GET /metrics", &[], "").body;
+    until(metrics, |text| {
+        text.contains("\nquorate_majority_lost 0") && text.contains("\nquorate_disk_free_bytes ")
+    });
+    group.kill(group.leader());
+    until(metrics, |text| {
+        text.contains("\nquorate_majority_lost 1") && text.contains("\nquorate_members_away 1")
+    });
 }

@@ -18,6 +18,7 @@ mod hostile;
 mod hosts;
 mod jobs;
 mod keeping;
+mod maintenance;
 mod members;
 mod organisation;
 mod partitions;

@@ -101,3 +101,38 @@ fn found(network: &Network, host: &str) -> Value {
     let verified: Value = serde_json::from_str(&verified).expect("JSON");
     verified["found"].clone()
 }
+
+#[test]
+fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_without_it() {
+    let Some(network) = Network::of(&COORDINATORS[..2]) else { return };
+    let serve = |host: &str, more: &str| {
+        let mut process = Process::start(
+            &mut network.typed(host, &format!("coordinator serve --listen 0.0.0.0:7676 {more}")),
+        );
+        process.wait_for("listening on");
+        process
+    };
+    let typed = |line: &str| succeeds(&run(&mut network.typed("big", line)));
+    let wait_at = |address: &str| {
+        wait_for(&network, "big", address, |members| {
+            members.len() == 2
+                && members
+                    .iter()
+                    .any(|member| member["address"] == format!("{address}:7676") && member["votes"] == true)
+        });
+    };
+    let _first = serve("big", "--advertise 10.77.0.1:7676");
+    let join = format!("--join {}", typed("coordinator token --coordinator"));
+    let mut second = serve("mid", &join);
+    wait_at("10.77.0.2");
+    // It moves as a follower, and then as the leader.
+    for address in ["10.77.0.22", "10.77.0.33"] {
+        second.interrupt();
+        assert_eq!(second.wait().0, Some(0));
+        network.set_address("mid", address);
+        second = serve("mid", &join);
+        wait_at(address);
+        typed(&format!("coordinator members lead {address}:7676"));
+        typed(&format!("coordinator propose address {address}"));
+    }
+}

@@ -137,6 +137,14 @@ impl Network {
         }
     }
 
+    /// Replaces the IP address of a host.
+    pub fn set_address(&self, host: &str, address: &str) {
+        let name = self.namespace(host);
+        ip(&["-n", &name, "address", "flush", "dev", "eth0"]).expect("it is our own link");
+        ip(&["-n", &name, "address", "add", &format!("{address}/24"), "dev", "eth0"])
+            .expect("it is our own link");
+    }
+
     /// Cuts a host off from all others, or lets it come back.
     ///
     /// # Panics

@@ -13,7 +13,7 @@ use crate::{
     arguments::StateDir,
     client::{self, Client, Target},
     exit::CommandError,
-    group::Membership,
+    group::{self, Membership},
     ledger::{DATABASE_FILE, LedgerError, Reader, restore_head},
     server::state,
 };
@@ -27,11 +27,37 @@ pub(super) struct HeldLedger {
     _copy: Option<TempDir>,
 }
 
+/// Opens the ledger of a stopped coordinator, with the entries that only the log of its group holds.
+pub(super) fn open_stopped(state_dir: &Path) -> Result<HeldLedger, LedgerError> {
+    let (reader, acknowledged) = Reader::open(state_dir)?;
+    // The log must not hide a loss in the database, which a coordinator would refuse.
+    if reader.check(acknowledged.as_ref()).is_ok() {
+        match group::overlay_log(state_dir, &reader) {
+            Ok(0) => {}
+            Ok(count) => eprintln!(
+                "note: the last {count} entries come from the log of the group, which may still replace those that no majority has"
+            ),
+            Err(error) => eprintln!(
+                "warning: the newest entries may be missing, because the log of the group cannot be read: {error}"
+            ),
+        }
+    }
+    Ok(HeldLedger { reader, acknowledged, _copy: None })
+}
+
+impl HeldLedger {
+    /// Refuses a ledger that a coordinator would refuse.
+    pub(super) fn checked(self) -> Result<Self, LedgerError> {
+        self.reader.check(self.acknowledged.as_ref())?;
+        Ok(self)
+    }
+}
+
 /// Opens the ledger in a state directory, or a copy of it while a coordinator has it. Changes nothing there.
 pub(super) async fn open(state: &StateDir) -> Result<HeldLedger, CommandError> {
     let state_dir = &state::coordinator_dir(state.state_dir.as_deref());
-    match Reader::open(state_dir) {
-        Ok((reader, acknowledged)) => Ok(HeldLedger { reader, acknowledged, _copy: None }),
+    match open_stopped(state_dir) {
+        Ok(held) => Ok(held),
         Err(held @ LedgerError::InUse { .. }) => {
             let copy = tempfile::tempdir().map_err(CommandError::Runtime)?;
             fetch(state, &copy.path().join(DATABASE_FILE), held).await?;
@@ -46,8 +72,8 @@ pub(super) async fn open(state: &StateDir) -> Result<HeldLedger, CommandError> {
 
 /// Writes a copy of the database of a ledger to a new file.
 pub(super) async fn copy(state: &StateDir, to: &Path) -> Result<(), CommandError> {
-    match Reader::open_checked(&state::coordinator_dir(state.state_dir.as_deref())) {
-        Ok(reader) => Ok(reader.copy_to(create(to)?)?),
+    match open_stopped(&state::coordinator_dir(state.state_dir.as_deref())) {
+        Ok(held) => Ok(held.checked()?.reader.copy_to(create(to)?)?),
         Err(held @ LedgerError::InUse { .. }) => fetch(state, to, held).await,
         Err(error) => Err(error.into()),
     }
@@ -58,17 +84,21 @@ fn create(path: &Path) -> Result<File, CommandError> {
     file.map_err(|source| CommandError::File { action: "write", path: path.to_owned(), source })
 }
 
-/// Asks the coordinator that has the ledger.
-async fn fetch(state: &StateDir, to: &Path, held: LedgerError) -> Result<(), CommandError> {
+/// Connects to the coordinator that has the ledger open. Returns `held` if its address is unknown.
+pub(super) async fn connect(state: &StateDir, held: LedgerError) -> Result<Client, CommandError> {
     let state_dir = &state::coordinator_dir(state.state_dir.as_deref());
     let Some(address) = state::read_address(state_dir) else { return Err(held.into()) };
     let target = Target::resolve(&address, state_dir, &client::state_dir())?;
     let target = target.showing(&state.certificates)?;
     // Of a group it is the ledger of this machine that is wanted, whoever leads.
-    let client = match Membership::read(state_dir).ok().flatten() {
-        Some(Membership { address, .. }) => Client::connect_as_member(&Target { address, ..target }).await?,
-        None => Client::connect(&target).await?,
-    };
+    match Membership::read(state_dir).ok().flatten() {
+        Some(Membership { address, .. }) => Client::connect_as_member(&Target { address, ..target }).await,
+        None => Client::connect(&target).await,
+    }
+}
+
+async fn fetch(state: &StateDir, to: &Path, held: LedgerError) -> Result<(), CommandError> {
+    let client = connect(state, held).await?;
     let mut file = create(to)?;
     let failed = |source| CommandError::File { action: "write", path: to.to_owned(), source };
     client.ledger(|piece| file.write_all(piece).map_err(failed)).await?;

@@ -12,28 +12,19 @@ use std::{
 };
 
 use indicatif::ProgressBar;
-use job::JobSpec;
 use program::output;
-use record::{
-    certificate::{CERTIFICATE_MAGIC, Heading, heading},
-    ledger::{Entry, Record},
-};
+use record::certificate::{CERTIFICATE_MAGIC, Heading, heading};
 use serde_json::json;
-use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot, names::JobId};
+use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot};
 
 use super::held_ledger::{self, HeldLedger};
 use crate::{
-    arguments::{
-        LedgerConsistency, LedgerExport, LedgerHead, LedgerShow, LedgerVerify, LedgerWhat, StateDir,
-    },
-    client::job_name,
+    arguments::{LedgerConsistency, LedgerExport, LedgerHead, LedgerVerify, LedgerWhat, StateDir},
     exit::{CommandError, DONE, FALSE},
-    ledger::{LedgerError, Reader, Verified, acknowledged_head, describe, restore_head, time, verify},
+    group::GROUP_FOLDER,
+    ledger::{LedgerError, Reader, Verified, acknowledged_head, restore_head, time, verify},
     server::state,
 };
-
-/// How many bytes of entries are printed at once.
-const PRINTED_BYTES: usize = 1 << 16;
 
 impl From<LedgerError> for CommandError {
     fn from(error: LedgerError) -> Self {
@@ -47,7 +38,7 @@ pub(super) async fn run(what: LedgerWhat) -> Result<ExitCode, CommandError> {
             let held = held_ledger::open(&arguments.state).await?;
             verified(&arguments, &held)
         }
-        LedgerWhat::Show(arguments) => show(&arguments, &sound(&arguments.state).await?.reader),
+        LedgerWhat::Show(arguments) => super::ledger_show::run(&arguments).await,
         LedgerWhat::Export(arguments) => export(&arguments, &sound(&arguments.state).await?.reader),
         LedgerWhat::Head(arguments) => head(&arguments),
         LedgerWhat::Consistency(arguments) => consistency(&arguments, &sound(&arguments.state).await?.reader),
@@ -60,9 +51,7 @@ fn state_dir(state: &StateDir) -> PathBuf {
 
 /// A ledger that a coordinator would take.
 async fn sound(state: &StateDir) -> Result<HeldLedger, CommandError> {
-    let held = held_ledger::open(state).await?;
-    held.reader.check(held.acknowledged.as_ref())?;
-    Ok(held)
+    Ok(held_ledger::open(state).await?.checked()?)
 }
 
 fn verified(arguments: &LedgerVerify, held: &HeldLedger) -> Result<ExitCode, CommandError> {
@@ -118,75 +107,6 @@ fn say(found: &Verified, path: &Path) -> Vec<String> {
     lines
 }
 
-fn show(arguments: &LedgerShow, reader: &Reader) -> Result<ExitCode, CommandError> {
-    let mut text = String::new();
-    // Whether somebody still reads it.
-    let mut line = |position: u64, entry: &Entry| {
-        // Writing to a string cannot fail.
-        let _ = if arguments.json {
-            writeln!(text, "{}", json!({ "position": position, "entry": entry }))
-        } else {
-            writeln!(text, "{position:>9}  {}  {}", time(entry.at_ms), describe(&entry.record))
-        };
-        if text.len() >= PRINTED_BYTES {
-            print!("{text}");
-            text.clear();
-        }
-        output::is_read()
-    };
-    if let Some(job) = &arguments.job {
-        let job = find_job(reader, job)?;
-        let entries = reader.job_entries(job)?;
-        let skipped = skipped(arguments.last, reader.positions_of(job)?.len() as u64);
-        for found in entries.skip(usize::try_from(skipped).unwrap_or(usize::MAX)) {
-            let (position, entry) = found?;
-            if position >= arguments.from && !line(position, &entry) {
-                break;
-            }
-        }
-    } else {
-        let from = arguments.from.max(skipped(arguments.last, reader.head()?.head.tree.size));
-        for found in reader.entries(from..)? {
-            let (position, entry) = found?;
-            if !line(position, &entry) {
-                break;
-            }
-        }
-    }
-    print!("{text}");
-    Ok(ExitCode::from(DONE))
-}
-
-/// How many of `count` come before the last `last`.
-fn skipped(last: Option<u64>, count: u64) -> u64 {
-    last.map_or(0, |last| count.saturating_sub(last))
-}
-
-/// The job that the user means by its name, its id, or the first digits of that.
-fn find_job(reader: &Reader, text: &str) -> Result<JobId, CommandError> {
-    if let Some(job) = JobId::from_hex(text) {
-        return Ok(job);
-    }
-    let jobs = reader.jobs()?;
-    let mut named = Vec::new();
-    for job in &jobs {
-        let Some(first) = reader.job_entries(*job)?.next() else { continue };
-        let (position, entry) = first?;
-        if let Record::Submitted(submitted) = &entry.record
-            // Most are told apart without being read.
-            && submitted.text.contains(text)
-            && JobSpec::parse_recorded(&submitted.text).is_ok_and(|spec| spec.name == text)
-        {
-            named.push((position, *job));
-        }
-    }
-    let Some((_, newest)) = named.iter().max() else { return job_name::the_only(text, jobs.into_iter()) };
-    if named.len() > 1 {
-        job_name::say_newest(text, named.len(), *newest);
-    }
-    Ok(*newest)
-}
-
 fn export(arguments: &LedgerExport, reader: &Reader) -> Result<ExitCode, CommandError> {
     if arguments.file == Path::new("-") {
         let mut out = BufWriter::new(io::stdout().lock());
@@ -227,6 +147,16 @@ fn write_all(reader: &Reader, out: &mut impl io::Write) -> Result<io::Result<(u6
 fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
     let state_dir = state_dir(&arguments.state);
     let head = match acknowledged_head(&state_dir)? {
+        // A member commits to the log of its group, and updates the mark only now and then.
+        Some(marked) if state_dir.join(GROUP_FOLDER).exists() => {
+            let newest = held_ledger::open_stopped(&state_dir).and_then(|held| held.checked()?.reader.head());
+            newest.unwrap_or_else(|error| {
+                if !matches!(error, LedgerError::InUse { .. }) {
+                    eprintln!("warning: {error}");
+                }
+                marked
+            })
+        }
         Some(head) => head,
         None if arguments.restore => restore_head(&state_dir)?,
         // Why there is none: no ledger, or a lost file.

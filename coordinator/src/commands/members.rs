@@ -2,17 +2,23 @@
 
 use std::process::ExitCode;
 
+use transport::Backoff;
 use wire::{message::Request, status::MemberStatus};
 
 use super::session;
 use crate::{
     arguments::{Members, MembersWhat},
+    client::{Client, Target, reach},
     exit::{CommandError, DONE},
 };
+
+/// With growing pauses, this many attempts at a handover take about 15 seconds.
+const HANDOVER_ATTEMPTS_MAX: u32 = 7;
 
 pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
     if let Some(what) = arguments.what {
         let (reach, request, said) = match what {
+            MembersWhat::Lead { address, reach } => return lead(&reach::target(&reach)?, &address).await,
             MembersWhat::Remove { address, reach } => {
                 let said = format!("the coordinator at {address} was taken out; it stops by itself");
                 (reach, Request::Dismiss(address), said)
@@ -30,7 +36,10 @@ pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
     }
     let client = session::asking(&arguments.reach).await?;
     let members = client.members().await?;
-    session::say_who_told(&client);
+    session::note_if_stale(&client).await;
+    if !arguments.json {
+        session::print_warnings(&client).await;
+    }
     client.close().await;
     if arguments.json {
         println!("{}", serde_json::json!(members));
@@ -42,6 +51,34 @@ pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
     } else {
         print(&members);
     }
+    Ok(ExitCode::from(DONE))
+}
+
+/// Asks for a handover until the coordinator at `address` leads. The old leader closes its connections when it steps down.
+async fn lead(target: &Target, address: &str) -> Result<ExitCode, CommandError> {
+    let mut backoff = Backoff::new();
+    loop {
+        let client = Client::connect(target).await?;
+        let leads = async {
+            client.ask(Request::HandOver(address.to_owned())).await?;
+            Ok::<_, CommandError>(
+                client.members().await?.iter().any(|member| member.leads && member.address == address),
+            )
+        };
+        let leads = leads.await;
+        client.close().await;
+        match leads {
+            Ok(true) => break,
+            Err(error) if !error.is_broken() => return Err(error),
+            _ if backoff.failures() < HANDOVER_ATTEMPTS_MAX => backoff.wait().await,
+            _ => {
+                return Err(CommandError::Refused(format!(
+                    "the coordinator at {address} did not take over: it is far behind, or it or the leader runs an older version"
+                )));
+            }
+        }
+    }
+    println!("the coordinator at {address} leads");
     Ok(ExitCode::from(DONE))
 }
 

@@ -28,7 +28,7 @@ const REMOVED_TOGETHER: usize = 1024;
 pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> {
     let client = session::asking(&arguments.reach).await?;
     let workers = client.workers().await?;
-    session::say_who_told(&client);
+    session::note_if_stale(&client).await;
     client.close().await;
     if arguments.json {
         let told = workers.iter().map(|status| ToldWorker { status, state: status.state() });
@@ -82,7 +82,7 @@ fn print_workers(workers: &[WorkerStatus]) {
 pub(super) async fn clients(arguments: Query) -> Result<ExitCode, CommandError> {
     let client = session::asking(&arguments.reach).await?;
     let clients = client.clients().await?;
-    session::say_who_told(&client);
+    session::note_if_stale(&client).await;
     client.close().await;
     if arguments.json {
         println!("{}", serde_json::json!(clients));

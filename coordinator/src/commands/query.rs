@@ -15,10 +15,13 @@ use crate::{
 pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> {
     let client = session::asking(&arguments.reach).await?;
     let jobs = client.jobs().await?;
-    session::say_who_told(&client);
+    session::note_if_stale(&client).await;
     // A coordinator of an earlier version does not tell.
     let room = if arguments.json { None } else { client.room().await.ok() };
     let members = if arguments.json { Vec::new() } else { client.members().await.unwrap_or_default() };
+    if !arguments.json {
+        session::print_warnings(&client).await;
+    }
     client.close().await;
     if arguments.json {
         println!("{}", serde_json::json!(jobs));

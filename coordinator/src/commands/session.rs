@@ -11,6 +11,7 @@ use crate::{
         reach::{named, target, usual},
     },
     exit::CommandError,
+    ledger::time,
 };
 
 /// How long the usual coordinator may take to say that it has workers, before a cluster of one's own is quicker.
@@ -89,10 +90,19 @@ pub(super) async fn asking(reach: &Reach) -> Result<Client, CommandError> {
     Client::connect_to_ask(&target(reach)?).await
 }
 
-/// Says who has answered a client, where no coordinator leads.
-pub(super) fn say_who_told(client: &Client) {
+/// If no leader answered, names the coordinator that did and the age of its ledger.
+pub(super) async fn note_if_stale(client: &Client) {
     if let Some(address) = client.told_by() {
-        eprintln!("no coordinator was found that leads: this is what the one at {address} has");
+        let age =
+            client.newest_entry_ms().await.map(|at_ms| format!("; its newest entry is from {}", time(at_ms)));
+        eprintln!("no leader was found: this is what the one at {address} has{}", age.unwrap_or_default());
+    }
+}
+
+/// Prints the coordinator's warnings. An older version has none.
+pub(super) async fn print_warnings(client: &Client) {
+    for (title, details) in client.health().await.unwrap_or_default().warnings() {
+        eprintln!("warning: {title}: {details}");
     }
 }
 

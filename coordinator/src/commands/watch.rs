@@ -48,6 +48,6 @@ pub(super) async fn run(arguments: Watch) -> Result<ExitCode, CommandError> {
 pub(super) async fn result(arguments: ResultOf) -> Result<ExitCode, CommandError> {
     let client = session::asking(&arguments.reach).await?;
     let id = job_name::find(&client, &arguments.job, Purpose::Result).await?;
-    session::say_who_told(&client);
+    session::note_if_stale(&client).await;
     Follower::new(id, None, arguments.out, arguments.json).finish(client).await
 }

@@ -22,6 +22,7 @@ use wire::{
     codec,
     cosigned::Cosigned,
     group::{GroupRequest, GroupResponse},
+    health::Health,
     identity::SecretKey,
     limits::GROUP_MEMBERS_MAX,
     merkle::TreeRoot,
@@ -30,12 +31,15 @@ use wire::{
 };
 
 use super::{cosigning, files::SharedFiles, learning};
-use crate::server::{
-    admission::Admission,
-    client_link::{self, Unanswered, standby},
-    colleagues::{Colleagues, Later},
-    disk::Disk,
-    doors::{Duty, Refusal, refuse},
+use crate::{
+    ledger::unix_now_ms,
+    server::{
+        admission::Admission,
+        client_link::{self, Unanswered, listing, standby},
+        colleagues::{Colleagues, Later},
+        disk::Disk,
+        doors::{Duty, Refusal, refuse},
+    },
 };
 
 /// How many questions of one coordinator are answered at a time.
@@ -70,8 +74,8 @@ pub(super) struct Circle {
     /// Lets in whoever has the key of the group, or a token for another coordinator.
     admission: Admission,
     /// Where this coordinator says that it is reached.
-    address: String,
-    disk: Disk,
+    pub(super) address: String,
+    pub(super) disk: Disk,
     /// The files that the ledger names.
     files: SharedFiles,
     /// None while this coordinator is alone.
@@ -79,7 +83,8 @@ pub(super) struct Circle {
     /// Somebody wants to share the ledger while this coordinator is alone.
     wishes: mpsc::Sender<()>,
     /// Who serves now.
-    duty: watch::Receiver<Duty>,
+    pub(super) duty: watch::Receiver<Duty>,
+    pub(super) health: watch::Sender<Health>,
 }
 
 impl Circle {
@@ -92,7 +97,16 @@ impl Circle {
     ) -> Arc<Self> {
         let files = SharedFiles::new(state_dir, disk.reader().clone());
         let (admission, address, disk) = (Admission::new(key.clone()), address.to_owned(), disk.clone());
-        Arc::new(Self { admission, address, disk, files, place: RwLock::default(), wishes, duty })
+        Arc::new(Self {
+            admission,
+            address,
+            disk,
+            files,
+            place: RwLock::default(),
+            wishes,
+            duty,
+            health: watch::Sender::default(),
+        })
     }
 
     pub(super) fn enter(&self, group: Group, key: Option<SecretKey>) {
@@ -103,7 +117,7 @@ impl Circle {
         self.place.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn group(&self) -> Option<Group> {
+    pub(super) fn group(&self) -> Option<Group> {
         self.place().map(|place| place.group)
     }
 
@@ -147,6 +161,12 @@ impl Circle {
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
             }
+            Opening::Request(Request::FindJob(text)) if is_member => {
+                return listing::find_job(&mut stream, text, self.disk.reader()).await;
+            }
+            Opening::Request(Request::List(selection)) if is_member => {
+                return listing::list(&mut stream, selection, self.disk.reader()).await;
+            }
             _ => return Err(Unanswered::NoRequest),
         };
         let response = match request {
@@ -166,6 +186,20 @@ impl Circle {
                 Err(reason) => GroupResponse::Refused(reason),
             },
             GroupRequest::Keep { file, from } => self.keep(file, from).await,
+            GroupRequest::Probe { member, address } => {
+                let moved_to = self.group().and_then(|group| {
+                    let moved_to = group.heard_from(member, &seen_from_here(&address, connection))?;
+                    record_move(&group, member, moved_to.clone());
+                    Some(moved_to)
+                });
+                GroupResponse::Probed { now_ms: unix_now_ms(), moved_to }
+            }
+            GroupRequest::Campaign { term } => {
+                if let Some(group) = self.group() {
+                    group.campaign(term).await;
+                }
+                GroupResponse::Done
+            }
             GroupRequest::Files => return self.tell_files(stream).await,
             GroupRequest::Memory(known) => return learning::tell(stream, &self.disk, known).await,
             GroupRequest::Cosign(tree) => match self.place() {
@@ -364,6 +398,19 @@ fn seen_from_here(address: &str, connection: &Connection) -> String {
     }
 }
 
+/// Records a member's new address if this coordinator leads. If that fails, the next probe tries again.
+pub(super) fn record_move(group: &Group, member: u64, address: String) {
+    let view = group.views().now();
+    if view.leads && view.members.iter().any(|known| known.number == member && known.address != address) {
+        let group = group.clone();
+        task::spawn(async move {
+            if group.relocate(member, address.clone()).await.is_ok() {
+                warn!(%address, "a member has a new address");
+            }
+        });
+    }
+}
+
 /// Whether a member is still one.
 fn belongs(group: &Group, member: &Member) -> bool {
     group.views().now().members.iter().any(|known| known.number == member.number)
@@ -480,16 +527,47 @@ impl Colleagues for Circle {
         let Some(group) = self.group() else { return Vec::new() };
         let views = group.views();
         let (view, behind) = (views.now(), views.behind());
+        let health = self.health();
         let status = |member: Member| MemberStatus {
             number: member.number,
-            leads: view.leader == Some(member.number),
+            leads: view.leader == Some(member.number) && !(view.leads && health.majority_lost),
             votes: member.votes,
             term: view.term,
             behind: behind.iter().find(|(number, _)| *number == member.number).map_or(0, |(_, count)| *count),
-            reached: member.number == group.member() || group.connection(&member).is_some(),
+            reached: member.number == group.member()
+                || group.connection(&member).is_some() && !health.away.contains(&member.address),
             address: member.address,
         };
         view.members.iter().cloned().map(status).collect()
+    }
+
+    fn health(&self) -> Health {
+        self.health.borrow().clone()
+    }
+
+    fn hand_over(&self, address: &str) -> Result<(), String> {
+        let group = self.group().ok_or("this coordinator is alone")?;
+        let view = group.views().now();
+        let Some(successor) = view.members.into_iter().find(|member| member.address == address) else {
+            return if_there(&group, address, Ok(false));
+        };
+        if successor.number == group.member() {
+            return Ok(());
+        }
+        if !successor.votes {
+            return Err(format!(
+                "the coordinator at {address} has no vote; run `coordinator members promote {address}` first"
+            ));
+        }
+        let connection = group.connection(&successor).filter(|_| !self.health().away.contains(address));
+        let connection = connection
+            .ok_or_else(|| format!("the coordinator at {address} is away; it can lead once it runs"))?;
+        task::spawn(async move {
+            let ask_to_campaign =
+                async { drop(ask(&connection, GroupRequest::Campaign { term: view.term }).await) };
+            group.hand_over(successor.number, Box::pin(ask_to_campaign)).await;
+        });
+        Ok(())
     }
 
     fn dismiss(&self, address: String) -> Later<Result<(), String>> {

@@ -3,16 +3,23 @@
 //! What somebody was told was in the logs of more than half of them. This one may have it without knowing that it was decided, so
 //! everything in its log counts: nobody is left who could say otherwise.
 
-use std::io;
+use std::{
+    io,
+    {fs, path::Path},
+};
 
 use group::Legacy;
 use tracing::warn;
+use transport::identity;
 
 use super::{
     membership::Membership,
-    shared_ledger::{Untaken, take},
+    shared_ledger::{Untaken, fit, take},
 };
-use crate::server::{ServeError, disk::Disk, life::Home};
+use crate::{
+    ledger::Reader,
+    server::{ServeError, disk::Disk, life::Home},
+};
 
 /// Takes what is in the log of the group into the ledger, and leaves the group for good. Where that is interrupted it must be done again:
 /// the group may decide otherwise.
@@ -47,4 +54,39 @@ pub async fn go_alone(home: Home<'_>) -> Result<(), ServeError> {
     settled.map_err(|error| failed()(io::Error::other(error.to_string())))?;
     disk.close();
     Membership::forget(home.state_dir).map_err(failed())
+}
+
+/// Adds to the ledger of a stopped member, in memory, what [`go_alone`] would add. Returns the number of added entries.
+///
+/// # Errors
+/// If the log or the key cannot be read, or the log does not continue the ledger.
+pub fn overlay_log(state_dir: &Path, ledger: &Reader) -> io::Result<u64> {
+    let files = match fs::read_dir(Membership::log_folder(state_dir)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
+        files => files?,
+    };
+    // Opening a log repairs its end and writes a mark beside it, so a copy is opened.
+    let scratch = tempfile::tempdir()?;
+    let copy = scratch.path().join("log");
+    fs::create_dir(&copy)?;
+    for file in files {
+        let file = file?;
+        io::copy(&mut fs::File::open(file.path())?, &mut fs::File::create(copy.join(file.file_name()))?)?;
+    }
+    let key = identity::load(state_dir)
+        .map_err(io::Error::other)?
+        .ok_or_else(|| io::Error::other("the coordinator's key is missing"))?;
+    let mut tree = ledger.head().map_err(io::Error::other)?.head.tree;
+    let (mut log, size) = (Legacy::open(&copy)?, tree.size);
+    loop {
+        let changes = log.some_more()?;
+        if changes.is_empty() {
+            return Ok(tree.size - size);
+        }
+        for change in changes {
+            if let Some(batch) = fit(ledger, &change, &mut tree).map_err(io::Error::other)? {
+                ledger.append_in_memory(batch, &key).map_err(io::Error::other)?;
+            }
+        }
+    }
 }

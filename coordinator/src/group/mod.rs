@@ -11,6 +11,7 @@
 //! | `proposer.rs` | what the vote writes down, while this coordinator leads |
 //! | `shared_ledger.rs` | what the group has decided goes to the ledger |
 //! | `circle.rs` | what coordinators say to each other |
+//! | `monitor.rs` | probes the other members, and warns the operator |
 //! | `files.rs` | long outcomes and expression files, which the ledger only names |
 //! | `learning.rs` | what the ledger led to, for whoever may lead next |
 //! | `cosigning.rs` | each signs what it has seen of the ledger |
@@ -26,10 +27,11 @@ pub mod joining;
 mod learning;
 mod legacy;
 mod membership;
+mod monitor;
 mod office;
 mod proposer;
 mod shared_ledger;
 
-pub use legacy::go_alone;
+pub use legacy::{go_alone, overlay_log};
 pub use membership::{GROUP_FOLDER, LEFT_FOLDER, Membership};
 pub use office::{Office, start};

@@ -14,7 +14,7 @@ use transport::{CertificateFiles, Listener, task};
 use wire::{group::Standing, identity::SecretKey};
 
 use super::{
-    circle::Circle, joining, membership::Membership, proposer::Proposer, shared_ledger::SharedLedger,
+    circle::Circle, joining, membership::Membership, monitor, proposer::Proposer, shared_ledger::SharedLedger,
 };
 use crate::{
     client::Target,
@@ -112,6 +112,10 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
             tasks.spawn(task::boxed(end(office.belong(membership, rooms), failure, stop.clone())));
         }
     }
+    let monitored = Arc::clone(&circle);
+    let monitor =
+        stop.clone().run_until_cancelled_owned(async move { monitor::run(&monitored, &state_dir).await });
+    tasks.spawn(task::boxed(async move { monitor.await.unwrap_or_default() }));
     let doors = Doors {
         duty: told,
         colleagues: Some(circle),
@@ -332,9 +336,9 @@ impl Office {
         };
         let life = tokio::task::block_in_place(|| self.begin(rooms, open))
             .map_err(|error| out_of_service(&error))?;
-        info!(term, "this coordinator leads");
+        warn!(term, "this coordinator leads now");
         let life_stop = life.shared.stop.clone();
-        rooms.duty.send_modify(|duty| duty.serves = Some(Arc::clone(&life.shared)));
+        let (shared, mut health) = (Arc::clone(&life.shared), rooms.circle.health.subscribe());
         let mut living = tokio::spawn(life.live());
         let ended = loop {
             let view = views.now();
@@ -342,8 +346,13 @@ impl Office {
                 life_stop.cancel();
                 break over((&mut living).await);
             }
+            // Raft never deposes a leader that nobody hears. New connections find it a follower until the majority is back; the
+            // vote stays, so that workers keep their leases.
+            let majority_lost = health.borrow().majority_lost;
+            rooms.duty.send_modify(|duty| duty.serves = (!majority_lost).then(|| Arc::clone(&shared)));
             self.tell(&view, rooms, told);
             tokio::select! {
+                () = async { drop(health.wait_for(|health| health.majority_lost != majority_lost).await) } => {}
                 ended = &mut living => break over(ended),
                 is_there = views.changed() => if !is_there {
                     life_stop.cancel();

@@ -25,7 +25,7 @@ use wire::{
 use super::copying::Copying;
 use crate::{
     client::Target,
-    ledger::{Batch, LedgerError, ShortOutcome},
+    ledger::{Batch, LedgerError, Reader, ShortOutcome},
     server::disk::Disk,
 };
 
@@ -72,8 +72,8 @@ pub(super) struct SharedLedger {
 }
 
 /// A change that is passed over builds on what was the ledger once, here as well.
-fn check_past(disk: &Disk, base: &TreeRoot) -> Result<(), String> {
-    let past = disk.reader().root(base.size).map_err(|error| error.to_string())?;
+fn check_past(ledger: &Reader, base: &TreeRoot) -> Result<(), String> {
+    let past = ledger.root(base.size).map_err(|error| error.to_string())?;
     if past == *base {
         return Ok(());
     }
@@ -121,7 +121,7 @@ pub(super) async fn take(disk: &Disk, last: &mut u64, changes: Vec<Bytes>) -> Re
     let mut tree = disk.written(*last).await.map_err(stopped)?.head.tree;
     let mut taken = Vec::with_capacity(changes.len());
     for change in changes {
-        let batch = fit(disk, &change, &mut tree)?;
+        let batch = fit(disk.reader(), &change, &mut tree)?;
         taken.push(batch.is_some());
         if let Some(batch) = batch {
             *last = disk.hand_over(batch).await.map_err(stopped)?;
@@ -130,14 +130,14 @@ pub(super) async fn take(disk: &Disk, last: &mut u64, changes: Vec<Bytes>) -> Re
     Ok(taken)
 }
 
-/// What a change adds to a ledger that is at `tree`, and moves that on; none where it is passed over.
-fn fit(disk: &Disk, change: &Bytes, tree: &mut TreeRoot) -> Result<Option<Batch>, Untaken> {
+/// Decodes a change whose base is `tree`, and advances `tree`. Returns none for a change on an earlier base.
+pub(super) fn fit(ledger: &Reader, change: &Bytes, tree: &mut TreeRoot) -> Result<Option<Batch>, Untaken> {
     let change: Change = codec::decode("change", change, change.len()).map_err(|error| newer(&error))?;
     if change.base.size > tree.size {
         return Err(Untaken::Gap { follows: change.base.size, ends: tree.size });
     }
     if change.base != *tree {
-        check_past(disk, &change.base)?;
+        check_past(ledger, &change.base)?;
         debug!(size = change.base.size, "a change was passed over: the ledger is further");
         return Ok(None);
     }

@@ -27,6 +27,7 @@ use wire::{
 use super::{
     Batch, LedgerError, Place, ShortOutcome,
     database::OpenDatabase,
+    names::Names,
     snapshot::OutcomeRows,
     store::Pending,
     tables::{
@@ -122,13 +123,20 @@ pub(super) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
     let mut transaction = database.begin_write()?;
     transaction.set_durability(Durability::None).map_err(LedgerError::database("write", path))?;
     let commit = Commit { transaction, path };
+    let mut names = Names::default();
     for Pending { batch, prepared, .. } in batches {
+        for (position, entry) in (prepared.first..).zip(&batch.entries) {
+            names.add(position, entry);
+        }
         commit.write_outcomes(batch)?;
         commit.write_tree(prepared)?;
         commit.write_index(prepared.first, &batch.entries)?;
         commit.write_memory(batch)?;
     }
     if let Some(Pending { head, place, .. }) = batches.last() {
+        names
+            .write(&commit.transaction, batches[0].prepared.first, head.head.tree.size)
+            .map_err(commit.failed())?;
         commit.write_head(head)?;
         commit.write_place(*place)?;
     }

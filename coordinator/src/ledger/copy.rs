@@ -11,7 +11,10 @@ use super::{
     LedgerError, Reader,
     database::OpenDatabase,
     error::guarded,
-    tables::{ENTRIES, HEADS, JOB_ENTRIES, JOBS, MEMORY, META, NODES, OUTCOME_BYTES, OUTCOMES, PLACE},
+    tables::{
+        ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, MEMORY, META, NODES, OUTCOME_BYTES,
+        OUTCOMES, PLACE,
+    },
 };
 
 impl Reader {
@@ -35,6 +38,8 @@ impl Reader {
                 .and_then(|()| copy_table(&from, &to, NODES))
                 .and_then(|()| copy_table(&from, &to, HEADS))
                 .and_then(|()| copy_table(&from, &to, JOBS))
+                .and_then(|()| copy_table(&from, &to, JOB_NAMES))
+                .and_then(|()| copy_table(&from, &to, JOB_NAMES_SIZE))
                 .and_then(|()| copy_table(&from, &to, JOB_ENTRIES))
                 .and_then(|()| copy_table(&from, &to, OUTCOMES))
                 .and_then(|()| copy_table(&from, &to, OUTCOME_BYTES));

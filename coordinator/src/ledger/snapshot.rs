@@ -246,7 +246,7 @@ impl Snapshot {
 }
 
 /// A table that earlier versions did not have.
-fn if_there<T>(table: Result<T, TableError>) -> Result<Option<T>, TableError> {
+pub(super) fn if_there<T>(table: Result<T, TableError>) -> Result<Option<T>, TableError> {
     match table {
         Err(TableError::TableDoesNotExist(_)) => Ok(None),
         table => table.map(Some),

@@ -78,6 +78,13 @@ pub struct Batch {
 }
 
 impl Batch {
+    fn check_root(&self, root: TreeRoot) -> Result<(), LedgerError> {
+        if self.then.is_some_and(|expected| expected != root) {
+            return Err(LedgerError::Otherwise { entries: root.size });
+        }
+        Ok(())
+    }
+
     /// Adds one that follows.
     pub fn extend(&mut self, next: Self) {
         let Self { entries, outcomes, forget, memory, comes_again, then } = next;
@@ -232,6 +239,7 @@ impl Ledger {
             if count > 0 {
                 reader.database.persist()?;
             }
+            reader.update_names()?;
             // Also where it says so already: it may have been written, and never have reached the disk.
             mark.set(&head)?;
             let journal = Journal::begin(Box::new(journal), &journal_path)?;
@@ -291,9 +299,7 @@ impl Ledger {
         let prepared = Prepared::new(&batch, &self.frontier, self.head.head.at_ms)?;
         let first = prepared.first;
         let head = if prepared.leaves.is_empty() { self.head } else { prepared.head(&self.key) };
-        if batch.then.is_some_and(|then| then != head.head.tree) {
-            return Err(LedgerError::Otherwise { entries: head.head.tree.size });
-        }
+        batch.check_root(head.head.tree)?;
         let frontier = prepared.frontier.clone();
         let place = Place { index: self.place.index + 1, ..self.place };
         self.stopped = true;
@@ -405,6 +411,19 @@ impl Drop for Ledger {
             let _ = self.journal.clear();
         }
         self.let_readers_go();
+    }
+}
+
+impl Reader {
+    /// Appends a batch to a ledger from [`Reader::open`], whose changes stay in memory.
+    pub(crate) fn append_in_memory(&self, batch: Batch, key: &SecretKey) -> Result<(), LedgerError> {
+        let last = self.head()?.head;
+        let prepared = Prepared::new(&batch, &self.frontier(last.tree.size)?, last.at_ms)?;
+        let (head, place) = (prepared.head(key), self.snapshot()?.place()?);
+        batch.check_root(head.head.tree)?;
+        guarded(&self.path, || {
+            commit::write(&self.database, &self.path, &[Pending { batch, prepared, head, place }])
+        })
     }
 }
 

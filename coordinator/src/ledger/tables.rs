@@ -31,6 +31,10 @@ pub(super) const JOBS: TableDefinition<'_, &[u8; 16], &[u8; JOB_ROW_BYTES]> = Ta
 /// A job and a number from 0 to the position of its entry with that number.
 pub(super) const JOB_ENTRIES: TableDefinition<'_, (&[u8; 16], u64), u64> =
     TableDefinition::new("job entries");
+/// A name to the number of jobs that have it, and the position of the newest submission.
+pub(super) const JOB_NAMES: TableDefinition<'_, &str, (u64, u64)> = TableDefinition::new("job names");
+/// How many entries [`JOB_NAMES`] covers.
+pub(super) const JOB_NAMES_SIZE: TableDefinition<'_, (), u64> = TableDefinition::new("job names size");
 /// A job and a digest to the bytes of a short accepted outcome.
 pub(super) const OUTCOMES: TableDefinition<'_, (&[u8; 16], &[u8; 32]), &[u8]> =
     TableDefinition::new("outcomes");

@@ -2,6 +2,7 @@
 
 mod agreed;
 mod answers;
+pub(crate) mod listing;
 mod outcomes;
 mod results;
 pub(crate) mod standby;
@@ -182,19 +183,29 @@ async fn answer(
         | Request::Readmit(_)
         | Request::Ledger
         | Request::FollowLedger { .. }
+        | Request::FindJob(_)
+        | Request::List(_)
+        | Request::HandOver(_)
         | Request::Dismiss(_)
         | Request::Promote(_)
             if !is_owner =>
         {
             Response::Error(
-                "only the coordinator's operator revokes keys, removes and readmits workers, and copies the ledger: run \
-                 it where the coordinator's state directory is"
+                "only the coordinator's operator revokes keys, removes and readmits workers, changes the group, and \
+                 reads the ledger: run it where the coordinator's state directory is"
                     .to_owned(),
             )
         }
         Request::Members => {
             Response::Members(shared.colleagues.as_ref().map(|others| others.members()).unwrap_or_default())
         }
+        Request::Health => Response::Health(shared.colleagues.as_ref().map(|others| others.health()).unwrap_or_default()),
+        Request::HandOver(address) => match &shared.colleagues {
+            Some(colleagues) => colleagues.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
+            None => Response::Error("this coordinator is alone".to_owned()),
+        },
+        Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
+        Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
         Request::Dismiss(address) => match &shared.colleagues {
             Some(colleagues) => colleagues.dismiss(address).await.map_or_else(Response::Error, |()| Response::Done),
             None => Response::Error("this coordinator is alone".to_owned()),

@@ -5,6 +5,7 @@ use std::{pin::Pin, sync::Arc};
 use transport::{Connection, Stream};
 use wire::{
     cosigned::Cosigned,
+    health::Health,
     merkle::TreeRoot,
     message::{BlobName, Hello},
     status::MemberStatus,
@@ -29,6 +30,14 @@ pub trait Colleagues: Send + Sync {
 
     /// Who belongs to the group; nobody where this coordinator is alone.
     fn members(&self) -> Vec<MemberStatus>;
+
+    fn health(&self) -> Health;
+
+    /// Starts handing the leadership to the member at an address.
+    ///
+    /// # Errors
+    /// Why that member cannot lead.
+    fn hand_over(&self, address: &str) -> Result<(), String>;
 
     /// Takes the member at an address out of the group.
     fn dismiss(&self, address: String) -> Later<Result<(), String>>;

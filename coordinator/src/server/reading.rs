@@ -29,7 +29,12 @@ const KEPT: Duration = Duration::from_secs(5);
 pub(super) fn only_reads(request: &Request) -> bool {
     match request {
         Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,
-        Request::Status | Request::Room | Request::Workers | Request::Clients | Request::Members => true,
+        Request::Status
+        | Request::Room
+        | Request::Workers
+        | Request::Clients
+        | Request::Members
+        | Request::Health => true,
         _ => false,
     }
 }

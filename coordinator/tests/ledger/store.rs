@@ -3,13 +3,17 @@
 use std::path::Path;
 
 use bytes::Bytes;
-use coordinator::ledger::{Batch, DATABASE_FILE, Durability, Ledger, LedgerError, ShortOutcome, verify};
+use coordinator::{
+    ledger::Reader,
+    ledger::{Batch, DATABASE_FILE, Durability, Ledger, LedgerError, ShortOutcome, verify},
+};
 use record::ledger::{Entry, LEDGER_VERSION, Record};
 use redb::{Database, TableDefinition};
 use wire::{
     digest::{Digest, Domain},
     identity::SecretKey,
     limits::{LEDGER_ENTRY_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
+    message::JobMatch,
     names::JobId,
 };
 
@@ -288,4 +292,46 @@ fn a_ledger_is_opened_once_at_a_time_and_by_its_founder_only() {
     let foreign = Ledger::open(folder.path(), &stranger, Durability::Synced).expect_err("another key");
     assert!(matches!(foreign, LedgerError::Foreign { .. }), "{foreign}");
     open(folder.path());
+}
+
+#[test]
+fn jobs_are_found_by_name_also_after_an_older_version_has_appended() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let submit = |number| {
+        let mut job = submitted(number);
+        "name = \"sum\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\"]\n"
+            .clone_into(&mut job.text);
+        open(folder.path()).append(&batch(vec![entry(Record::Submitted(job))])).expect("room");
+    };
+    let find = |text: &str| {
+        Reader::open_checked(folder.path()).and_then(|reader| reader.find_job(text)).expect("sound")
+    };
+    let named = |count: u8| JobMatch::Name { count: count.into(), newest: submitted(count).job };
+    submit(1);
+    submit(2);
+    assert_eq!(find("sum"), named(2));
+    assert_eq!(
+        find(&submitted(1).job.to_string()[..7]),
+        JobMatch::IdPrefix { count: 1, first: Some(submitted(1).job) }
+    );
+    assert_eq!(find(""), JobMatch::IdPrefix { count: 0, first: None });
+
+    // The index as it was after the first job.
+    let database = Database::open(folder.path().join(DATABASE_FILE)).expect("a database");
+    let transaction = database.begin_write().expect("a transaction");
+    transaction
+        .open_table(TableDefinition::<&str, (u64, u64)>::new("job names"))
+        .expect("a table")
+        .insert("sum", (1, 1))
+        .expect("room");
+    transaction
+        .open_table(TableDefinition::<(), u64>::new("job names size"))
+        .expect("a table")
+        .insert((), 2)
+        .expect("room");
+    transaction.commit().expect("room");
+    drop(database);
+    assert_eq!(find("sum"), named(2));
+    submit(3);
+    assert_eq!(find("sum"), named(3));
 }

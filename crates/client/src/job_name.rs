@@ -1,6 +1,6 @@
 //! Which job the user means, and what jobs are called before the user.
 
-use wire::{names::JobId, status::JobStatus};
+use wire::{message::JobMatch, names::JobId, status::JobStatus};
 
 use super::Client;
 use crate::exit::CommandError;
@@ -29,7 +29,11 @@ pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId
     let jobs = client.jobs().await?;
     let mut named: Vec<&JobStatus> = jobs.iter().filter(|status| status.name == text).collect();
     if named.is_empty() {
-        return the_only(text, jobs.iter().map(|status| status.job));
+        let mut ids = jobs
+            .iter()
+            .map(|status| status.job)
+            .filter(|job| !text.is_empty() && job.to_string().starts_with(text));
+        return choose(text, JobMatch::IdPrefix { count: ids.clone().count() as u64, first: ids.next() });
     }
     named.sort_by_key(|status| status.age_ms);
     let is_wanted_over = matches!(purpose, Purpose::Result | Purpose::Forget);
@@ -48,38 +52,33 @@ pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId
             let (count, ids) = (ids.len(), ids.join(", "));
             Err(CommandError::Input(format!("{count} jobs are named `{text}`; say which by its id: {ids}")))
         }
-        _ => {
-            let job = fit.first().unwrap_or(&named[0]).job;
-            if named.len() > 1 {
-                say_newest(text, named.len(), job);
-            }
-            Ok(job)
-        }
+        _ => choose(
+            text,
+            JobMatch::Name { count: named.len() as u64, newest: fit.first().unwrap_or(&named[0]).job },
+        ),
     }
 }
 
-/// The only job whose id starts with `text`.
+/// Chooses the newest job of a name, or the only job whose id starts with `text`.
 ///
 /// # Errors
-/// If no job matches, or several do.
-pub fn the_only(text: &str, jobs: impl Iterator<Item = JobId>) -> Result<JobId, CommandError> {
-    let fitting: Vec<JobId> =
-        jobs.filter(|job| !text.is_empty() && job.to_string().starts_with(text)).collect();
-    match fitting[..] {
-        [job] => Ok(job),
-        [] => Err(CommandError::Input(format!(
+/// If no id matches, or several do.
+pub fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
+    match found {
+        JobMatch::Name { count: 1, newest: job } | JobMatch::IdPrefix { count: 1, first: Some(job) } => {
+            Ok(job)
+        }
+        JobMatch::Name { count, newest } => {
+            eprintln!("{count} jobs are named `{text}`; taking the newest that fits, {}", short(newest));
+            Ok(newest)
+        }
+        JobMatch::IdPrefix { first: None, .. } => Err(CommandError::Input(format!(
             "no job is named `{text}`, and no job's id starts with it; `coordinator status --all` lists the jobs"
         ))),
-        _ => Err(CommandError::Input(format!(
-            "{} jobs' ids start with `{text}`; give more digits",
-            fitting.len()
-        ))),
+        JobMatch::IdPrefix { count, .. } => {
+            Err(CommandError::Input(format!("{count} jobs' ids start with `{text}`; give more digits")))
+        }
     }
-}
-
-/// Says which of several jobs of one name was taken.
-pub fn say_newest(name: &str, count: usize, job: JobId) {
-    eprintln!("{count} jobs are named `{name}`; taking the newest that fits, {}", short(job));
 }
 
 /// As much of a job's id as people need, and as commands take.

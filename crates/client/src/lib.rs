@@ -14,6 +14,7 @@ pub mod job_file;
 pub mod job_name;
 pub mod job_table;
 mod link;
+mod listing;
 mod memory;
 pub mod nonce;
 pub mod question;
@@ -37,6 +38,7 @@ use tokio::sync::Mutex;
 use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, identity, lookout};
 use wire::{
     head::ProvenEntry,
+    health::Health,
     identity::{NodeId, SecretKey},
     message::{Request, Response},
     names::JobId,
@@ -219,6 +221,11 @@ impl Client {
         Self::connect_for(target, true).await
     }
 
+    /// Connects to the first coordinator that answers, leader or not.
+    pub async fn connect_to_any(target: &Target) -> Option<Self> {
+        Some(Self::new(Link::open_to_any(target).await?, target, true))
+    }
+
     async fn connect_for(target: &Target, only_asks: bool) -> Result<Self, CommandError> {
         Ok(Self::new(Link::open(target, only_asks).await?, target, only_asks))
     }
@@ -281,7 +288,8 @@ impl Client {
     /// Sends a request and what belongs to it, and waits until the client is let in.
     async fn send(&self, request: Request, parts: Vec<Bytes>) -> Result<Stream, CommandError> {
         let began = Instant::now();
-        while began.elapsed() < LEADER_TIMEOUT {
+        // A link to a follower has been welcomed already, however long it took to find one.
+        while began.elapsed() < LEADER_TIMEOUT || self.link().any().is_some() {
             let link = self.link();
             match link.send(&self.target(), request.clone(), parts.clone()).await {
                 Ok((stream, coordinators)) => {
@@ -339,6 +347,22 @@ impl Client {
             Response::Room(room) => Ok(room),
             other => Err(unexpected(&other)),
         }
+    }
+
+    /// The health of the coordinator that answers.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]; a coordinator of an earlier version does not answer.
+    pub async fn health(&self) -> Result<Health, CommandError> {
+        match self.ask(Request::Health).await? {
+            Response::Health(health) => Ok(health),
+            other => Err(unexpected(&other)),
+        }
+    }
+
+    /// The time of the coordinator's newest entry, in milliseconds since 1970.
+    pub async fn newest_entry_ms(&self) -> Option<u64> {
+        Some(transport::blob::fetch_head(&self.connection()).await?.head.at_ms)
     }
 
     /// Every worker that the coordinator knows.
@@ -717,6 +741,8 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Stretch { .. } => "stretch",
         Response::Members(_) => "members",
         Response::Entry(_) => "entry",
+        Response::Health(_) => "health",
+        Response::Match(_) => "match",
     };
     CommandError::Broken(format!("it answered with `{kind}`, which was not asked for"))
 }

@@ -89,7 +89,7 @@ impl Link {
     }
 
     /// Connects with the first coordinator that answers, to hear what it has.
-    async fn open_to_any(target: &Target) -> Option<Self> {
+    pub(super) async fn open_to_any(target: &Target) -> Option<Self> {
         let mut tries = JoinSet::new();
         for address in lookout::addresses(&target.address) {
             let (target, address) = (target.clone(), address.to_owned());

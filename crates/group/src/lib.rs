@@ -13,6 +13,7 @@
 //! | `standstill.rs` | a member that meets a change of a newer version |
 //! | `decided.rs` | when the others hear what is decided |
 //! | `draws.rs` | elections that nobody wins |
+//! | `handover.rs` | the leader hands over to another member |
 //! | `legacy.rs` | what is left of a group that is lost |
 //! | `links.rs` | a connection to each of the others, kept and made again |
 //! | `network.rs` | what Raft says, over them |
@@ -21,6 +22,7 @@
 
 mod decided;
 mod draws;
+mod handover;
 mod legacy;
 mod links;
 mod machine;
@@ -43,6 +45,7 @@ use openraft::{
     error::{CheckIsLeaderError, ClientWriteError, RaftError},
 };
 use serde::{Deserialize, Serialize};
+use tokio::sync::RwLock;
 use transport::{
     Connection, ConnectionConfig,
     task::{self, BoxFuture},
@@ -177,6 +180,8 @@ pub struct Group {
     links: Links,
     standstill: Standstill,
     member: u64,
+    /// Proposals share this lock, and a handover takes it alone.
+    proposals: Arc<RwLock<()>>,
     address: String,
 }
 
@@ -216,7 +221,7 @@ impl Group {
             }
             let goes = standstill.clone();
             task::spawn(settle_draws(raft.clone(), move || goes.goes()));
-            let group = Self { raft, storage, links, standstill, member, address };
+            let group = Self { raft, storage, links, standstill, member, proposals: Arc::default(), address };
             task::spawn(group.standstill.clone().watch(group.raft.clone(), group.views()));
             Ok(group)
         })
@@ -275,6 +280,7 @@ impl Group {
     /// [`GroupError`]; the change may be decided all the same.
     pub fn propose(&self, change: Vec<u8>) -> BoxFuture<'_, Result<bool, GroupError>> {
         Box::pin(async move {
+            let _no_handover = self.proposals.read().await;
             let written = self.raft.client_write(Change(change)).await;
             written.map(|written| written.data.0).map_err(not_written)
         })
@@ -295,9 +301,7 @@ impl Group {
             let members = self.views().now().members;
             let known = members.iter().find(|known| known.number == member);
             if known.is_some_and(|known| known.address != address) {
-                // It is reached elsewhere now.
-                let moved = BTreeMap::from([(member, Address(address.to_owned()))]);
-                self.change(ChangeMembers::SetNodes(moved)).await?;
+                self.relocate(member, address.to_owned()).await?;
             }
             if known.is_none() {
                 self.raft
@@ -314,6 +318,21 @@ impl Group {
         })
     }
 
+    /// Records a member's new address.
+    ///
+    /// # Errors
+    /// [`GroupError`].
+    pub fn relocate(&self, member: u64, address: String) -> BoxFuture<'_, Result<(), GroupError>> {
+        Box::pin(self.change(ChangeMembers::SetNodes(BTreeMap::from([(member, Address(address))]))))
+    }
+
+    /// A member spoke from the address `seen`. If its recorded address gives no connection, this member dials that one as well:
+    /// the group may need it to elect the leader who records the move. Returns the new address once it works.
+    #[must_use]
+    pub fn heard_from(&self, member: u64, seen: &str) -> Option<String> {
+        self.links.heard_from(member, seen)
+    }
+
     /// Gives a member a vote that is there and has caught up. To be awaited to its end: whoever has begun to vote is waited for.
     ///
     /// # Errors
@@ -327,12 +346,16 @@ impl Group {
     /// # Errors
     /// [`GroupError::NotLeading`].
     pub fn until_close(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
+        self.until_within(member, CLOSE)
+    }
+
+    fn until_within(&self, member: u64, lag: u64) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
             let mut metrics = self.raft.metrics();
             let is_settled = metrics.wait_for(|metrics| {
                 let Some(replication) = &metrics.replication else { return true };
                 let matched = replication.get(&member).copied().flatten();
-                matched.is_some_and(|matched| matched.index + CLOSE >= metrics.last_log_index.unwrap_or(0))
+                matched.is_some_and(|matched| matched.index + lag >= metrics.last_log_index.unwrap_or(0))
             });
             let is_led = is_settled.await.is_ok_and(|metrics| metrics.replication.is_some());
             if is_led { Ok(()) } else { Err(GroupError::NotLeading) }

@@ -33,8 +33,20 @@ struct Shared {
 
 struct Link {
     address: String,
+    /// A link to where the member last spoke from. It is used while this one has no connection.
+    detour: Option<Box<Link>>,
     connection: watch::Receiver<Option<Connection>>,
     task: AbortHandle,
+}
+
+impl Link {
+    fn is_connected(&self) -> bool {
+        self.connection.borrow().is_some()
+    }
+
+    fn working_detour(&self) -> Option<&Self> {
+        self.detour.as_deref().filter(|detour| detour.is_connected() && !self.is_connected())
+    }
 }
 
 impl Drop for Link {
@@ -52,14 +64,35 @@ impl Links {
     pub(crate) fn to(&self, member: u64, address: &str) -> watch::Receiver<Option<Connection>> {
         let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(link) = links.get(&member).filter(|link| link.address == address) {
-            return link.connection.clone();
+            return link.working_detour().unwrap_or(link).connection.clone();
         }
-        let (told, connection) = watch::channel(None);
-        let (key, config) = (self.0.key.clone(), self.0.config.clone());
-        let task = tokio::spawn(keep(key, config, address.to_owned(), told)).abort_handle();
-        let link = Link { address: address.to_owned(), connection: connection.clone(), task };
+        let link = self.dial(address);
+        let connection = link.connection.clone();
         links.insert(member, link);
         connection
+    }
+
+    fn dial(&self, address: &str) -> Link {
+        let (sender, connection) = watch::channel(None);
+        let dial = keep(self.0.key.clone(), self.0.config.clone(), address.to_owned(), sender);
+        Link {
+            address: address.to_owned(),
+            connection,
+            task: tokio::spawn(dial).abort_handle(),
+            detour: None,
+        }
+    }
+
+    /// See [`Group::heard_from`](crate::Group::heard_from).
+    pub(crate) fn heard_from(&self, member: u64, seen: &str) -> Option<String> {
+        let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
+        let link = links.get_mut(&member)?;
+        if link.is_connected() || link.address == seen {
+            link.detour = None;
+        } else if link.detour.as_ref().is_none_or(|detour| detour.address != seen) {
+            link.detour = Some(Box::new(self.dial(seen)));
+        }
+        link.working_detour().map(|detour| detour.address.clone())
     }
 
     /// Keeps the connections to these members, and no others.

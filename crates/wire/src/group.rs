@@ -39,6 +39,10 @@ pub enum GroupRequest {
     Memory(Digest),
     /// Sign that the ledger has had this tree: a [`GroupResponse::Cosigned`].
     Cosign(TreeRoot),
+    /// Asks for a [`GroupResponse::Probed`], and names the sender and the address that it was started with.
+    Probe { member: u64, address: String },
+    /// The leader of this term hands over: the receiver starts an election.
+    Campaign { term: u64 },
 }
 
 /// Whoever does not say otherwise votes.
@@ -65,4 +69,6 @@ pub enum GroupResponse {
     Memory { length_bytes: u64, entries: u64 },
     /// With the member's own key.
     Cosigned(Cosignature),
+    /// The receiver's clock, and where it finds the sender if that differs from the recorded address.
+    Probed { now_ms: u64, moved_to: Option<String> },
 }

@@ -16,6 +16,7 @@ pub mod formula;
 pub mod group;
 pub mod grouped;
 pub mod head;
+pub mod health;
 pub mod hexadecimal;
 pub mod identity;
 pub mod limits;

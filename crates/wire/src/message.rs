@@ -20,6 +20,7 @@ use crate::{
     domain::Engine,
     formula::Formula,
     head::ProvenEntry,
+    health::Health,
     identity::NodeId,
     merkle::TreeRoot,
     names::JobId,
@@ -339,6 +340,39 @@ pub enum Request {
     Promote(String),
     /// The entry at this position of the ledger, counted from 0, or the last one: a [`Response::Entry`].
     Entry(Option<u64>),
+    /// Asks for a [`Response::Health`].
+    Health,
+    /// For the operator: start handing the leadership to the coordinator at this address.
+    HandOver(String),
+    /// For the operator: look up a job in the ledger by its name or the start of its id. The answer is a [`Response::Match`].
+    FindJob(String),
+    /// For the operator: list entries. Each [`Response::Entries`] precedes a list of positions and entries, and
+    /// [`Response::Done`] follows the last.
+    List(Selection),
+}
+
+/// The entries that `coordinator ledger show` lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Selection {
+    pub job: Option<JobId>,
+    /// The lowest position.
+    pub from: u64,
+    /// The most entries, counted from the end.
+    pub last: Option<u64>,
+}
+
+/// The jobs that a text names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JobMatch {
+    Name {
+        count: u64,
+        newest: JobId,
+    },
+    /// No job has that name; `count` ids start with the text.
+    IdPrefix {
+        count: u64,
+        first: Option<JobId>,
+    },
 }
 
 /// What the coordinator answers to a client.
@@ -352,8 +386,10 @@ pub enum Response {
     Status(Vec<JobStatus>),
     /// All workers.
     Workers(Vec<WorkerStatus>),
-    /// Entries of an awaited certificate: so many bytes follow.
-    Entries { length_bytes: u64 },
+    /// Entries of an awaited certificate or of a list follow.
+    Entries {
+        length_bytes: u64,
+    },
     /// The job file's text, the expression file where it is wanted, the brief (JSON), the report (JSON), the signed ballots (JSON)
     /// and, for each task in order, a length and the outcome's bytes follow; a task without an accepted outcome has the length
     /// [`NO_OUTCOME`], and after it stands how many tasks from it on have none, in as many bytes. A long outcome has the length
@@ -375,7 +411,9 @@ pub enum Response {
         brief_bytes: u64,
     },
     /// The bytes of a certificate follow.
-    Certificate { length_bytes: u64 },
+    Certificate {
+        length_bytes: u64,
+    },
     /// Done.
     Done,
     /// Not done, and why, in words for the user.
@@ -385,7 +423,9 @@ pub enum Response {
     /// How much room the results take.
     Room(ResultsRoom),
     /// The bytes of the ledger's database follow.
-    Ledger { length_bytes: u64 },
+    Ledger {
+        length_bytes: u64,
+    },
     /// What stands under a key.
     Agreed {
         value: AgreedValue,
@@ -393,11 +433,15 @@ pub enum Response {
         proof: Option<Box<ProvenEntry>>,
     },
     /// The bytes of a stretch of the ledger follow.
-    Stretch { length_bytes: u64 },
+    Stretch {
+        length_bytes: u64,
+    },
     /// The coordinators that share the ledger; none where this one is alone.
     Members(Vec<MemberStatus>),
     /// An entry, with its proof.
     Entry(Box<ProvenEntry>),
+    Health(Health),
+    Match(JobMatch),
 }
 
 /// The length that stands for "no accepted outcome" in a result.

@@ -11,6 +11,7 @@ use wire::{
     formula::Formula,
     group::{GroupRequest, GroupResponse, Standing},
     head::{Head, ProvenEntry},
+    health::Health,
     identity::{NodeId, SecretKey},
     limits::PROTOCOL_VERSION,
     merkle::{AuditPath, TreeRoot},
@@ -18,6 +19,7 @@ use wire::{
         AuditOrder, BlobName, BlobReply, BlobRequest, CoordinatorMessage, EngineIntroduction, Hello,
         Introduction, Lease, Request, Response, Welcome, WorkerIntroduction, WorkerMessage,
     },
+    message::{JobMatch, Selection},
     names::JobId,
     status::{
         ClientStatus, EngineStanding, JobProgress, JobStatus, Liveness, MemberStatus, QuarantineStatus,
@@ -158,6 +160,10 @@ pub fn requests() -> Vec<Request> {
         Request::Members,
         Request::Dismiss("a:1".to_owned()),
         Request::Promote("a:1".to_owned()),
+        Request::Health,
+        Request::HandOver("a:1".to_owned()),
+        Request::FindJob("pi".to_owned()),
+        Request::List(Selection { job: None, from: 1, last: Some(2) }),
         Request::Entry(Some(7)),
     ]
 }
@@ -180,6 +186,8 @@ pub fn group_requests() -> Vec<GroupRequest> {
         GroupRequest::Keep { file, from: 2 },
         GroupRequest::Files,
         GroupRequest::Cosign(ledger),
+        GroupRequest::Probe { member: 1, address: "a:1".to_owned() },
+        GroupRequest::Campaign { term: 2 },
         GroupRequest::Memory(Digest([9; 32])),
     ]
 }
@@ -197,6 +205,7 @@ pub fn group_responses() -> Vec<GroupResponse> {
         GroupResponse::Refused("why".to_owned()),
         GroupResponse::Files { length_bytes: 9, is_whole: true },
         GroupResponse::Cosigned(signed),
+        GroupResponse::Probed { now_ms: 1, moved_to: Some("a:1".to_owned()) },
         GroupResponse::Memory { length_bytes: 9, entries: 7 },
     ]
 }
@@ -283,6 +292,8 @@ pub fn responses() -> Vec<Response> {
         Response::Agreed { value: agreed.clone(), proof: None },
         Response::Agreed { value: agreed, proof: Some(Box::new(proof)) },
         Response::Done,
+        Response::Health(Health { clock_offsets_ms: [("a:1".to_owned(), -1)].into(), ..Health::default() }),
+        Response::Match(JobMatch::Name { count: 2, newest: JobId([1; 16]) }),
         Response::Members(vec![MemberStatus {
             number: 1,
             address: "a:1".to_owned(),

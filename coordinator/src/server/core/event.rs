@@ -187,6 +187,8 @@ pub enum Asked {
         is_owner: bool,
         reply: oneshot::Sender<Result<(), String>>,
     },
+    /// The age of the oldest unanswered question, in milliseconds.
+    OldestQuestion(oneshot::Sender<Option<u64>>),
     /// How much room the results take.
     Room(oneshot::Sender<ResultsRoom>),
     /// The certificate of a task.

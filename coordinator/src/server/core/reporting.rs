@@ -51,6 +51,11 @@ impl Core {
             // These tell nothing that is not durable, and need not wait for a disk that hangs.
             Asked::Room(reply) => drop(reply.send(self.room())),
             Asked::Status(reply) => drop(reply.send(self.status())),
+            Asked::OldestQuestion(reply) => {
+                let open =
+                    self.driver.machine().jobs().find(|(_, job)| job.is_question() && !job.has_result());
+                let _ = reply.send(open.map(|(_, job)| self.now_ms().saturating_sub(job.submitted_ms())));
+            }
             Asked::Workers(reply) => {
                 let workers = self.workers();
                 self.reply(reply, workers);

@@ -1,0 +1,78 @@
+//! `coordinator ledger show`: prints selected entries. A running coordinator selects them itself, so nothing is copied.
+
+use std::{fmt::Write as _, process::ExitCode};
+
+use program::output;
+use record::ledger::Entry;
+use serde_json::json;
+use wire::{
+    message::{JobMatch, Selection},
+    names::JobId,
+};
+
+use super::held_ledger;
+use crate::{
+    arguments::LedgerShow,
+    client::{Client, job_name},
+    exit::{CommandError, DONE},
+    ledger::{LedgerError, Listing, Reader, describe, time},
+    server::state,
+};
+
+pub(super) async fn run(arguments: &LedgerShow) -> Result<ExitCode, CommandError> {
+    let held = match held_ledger::open_stopped(&state::coordinator_dir(arguments.state.state_dir.as_deref()))
+    {
+        Err(in_use @ LedgerError::InUse { .. }) => {
+            let client = held_ledger::connect(&arguments.state, in_use).await?;
+            let shown = show_running(arguments, &client).await;
+            client.close().await;
+            if shown? {
+                return Ok(ExitCode::from(DONE));
+            }
+            held_ledger::open(&arguments.state).await?
+        }
+        held => held?,
+    };
+    show_stopped(arguments, &held.checked()?.reader)?;
+    Ok(ExitCode::from(DONE))
+}
+
+/// Returns false if the coordinator is of an older version, which can only send a copy.
+async fn show_running(arguments: &LedgerShow, client: &Client) -> Result<bool, CommandError> {
+    let Some(found) = client.find_in_ledger(arguments.job.clone().unwrap_or_default()).await? else {
+        return Ok(false);
+    };
+    let job = arguments.job.as_ref().map(|text| choose(text, found)).transpose()?;
+    client.list_ledger(selection(arguments, job), |page| print(arguments, page)).await?;
+    Ok(true)
+}
+
+fn show_stopped(arguments: &LedgerShow, reader: &Reader) -> Result<(), CommandError> {
+    let job = arguments.job.as_ref().map(|text| choose(text, reader.find_job(text)?)).transpose()?;
+    let mut listing = Listing::new(reader.clone(), selection(arguments, job))?;
+    while print(arguments, &listing.next_page()?) {}
+    Ok(())
+}
+
+fn selection(arguments: &LedgerShow, job: Option<JobId>) -> Selection {
+    Selection { job, from: arguments.from, last: arguments.last }
+}
+
+fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
+    JobId::from_hex(text).map_or_else(|| job_name::choose(text, found), Ok)
+}
+
+/// Prints a page, and returns whether to go on.
+fn print(arguments: &LedgerShow, page: &[(u64, Entry)]) -> bool {
+    let mut text = String::new();
+    for (position, entry) in page {
+        // Writing to a string cannot fail.
+        let _ = if arguments.json {
+            writeln!(text, "{}", json!({ "position": position, "entry": entry }))
+        } else {
+            writeln!(text, "{position:>9}  {}  {}", time(entry.at_ms), describe(&entry.record))
+        };
+    }
+    print!("{text}");
+    !page.is_empty() && output::is_read()
+}

@@ -1,0 +1,137 @@
+//! Measures the coordinator's [`Health`], and logs each warning when it begins and when it ends. The probes also tell the other
+//! members where this one is, so that the group follows a change of address.
+
+use std::{collections::BTreeMap, path::Path, time::Duration};
+
+use group::{Group, Member};
+use tokio::{
+    sync::{oneshot, watch},
+    task::JoinSet,
+    time::{Instant, sleep, timeout},
+};
+use tracing::warn;
+use transport::task;
+use wire::{
+    group::{GroupRequest, GroupResponse},
+    health::Health,
+};
+
+use super::circle::{Circle, ask, others, record_move};
+use crate::{
+    ledger::unix_now_ms,
+    server::core::{Asked, Event},
+};
+
+const PERIOD: Duration = Duration::from_millis(500);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A member is away when its probes have failed for this long.
+const AWAY_AFTER: Duration = Duration::from_secs(2);
+
+/// Runs until it is dropped. The loops are separate so that a disk that hangs delays no probe.
+pub(super) async fn run(circle: &Circle, state_dir: &Path) {
+    tokio::join!(
+        probe_members(circle),
+        measure_locally(circle, state_dir),
+        log_warnings(circle.health.subscribe())
+    );
+}
+
+async fn probe_members(circle: &Circle) {
+    let mut failing_since: BTreeMap<u64, Instant> = BTreeMap::new();
+    loop {
+        sleep(PERIOD).await;
+        let Some(group) = circle.group() else { continue };
+        let probes: JoinSet<_> = others(&group)
+            .into_iter()
+            .map(|member| {
+                let (group, own_address) = (group.clone(), circle.address.clone());
+                async move { (probe(&group, &member, own_address).await, member) }
+            })
+            .collect();
+        let (mut away, mut clock_offsets_ms) = (Vec::new(), BTreeMap::new());
+        for (probed, member) in probes.join_all().await {
+            if let Probed::Answer { clock_offset_ms } = probed {
+                failing_since.remove(&member.number);
+                clock_offsets_ms.extend(clock_offset_ms.map(|offset_ms| (member.address, offset_ms)));
+            } else if failing_since.entry(member.number).or_insert_with(Instant::now).elapsed() >= AWAY_AFTER
+            {
+                away.push(member);
+            }
+        }
+        let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
+        let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
+        circle.health.send_modify(|health| {
+            health.majority_lost = majority_lost;
+            health.away = away.into_iter().map(|member| member.address).collect();
+            health.clock_offsets_ms = clock_offsets_ms;
+        });
+    }
+}
+
+enum Probed {
+    Silence,
+    Answer { clock_offset_ms: Option<i64> },
+}
+
+async fn probe(group: &Group, member: &Member, address: String) -> Probed {
+    let Some(connection) = group.connection(member) else { return Probed::Silence };
+    let sent = Instant::now();
+    match timeout(PROBE_TIMEOUT, ask(&connection, GroupRequest::Probe { member: group.member(), address }))
+        .await
+    {
+        Ok(Ok(GroupResponse::Probed { now_ms, moved_to })) => {
+            if let Some(address) = moved_to {
+                record_move(group, group.member(), address);
+            }
+            // The answer is late if this process was suspended meanwhile.
+            let is_fresh = sent.elapsed() <= PROBE_TIMEOUT;
+            Probed::Answer {
+                clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
+            }
+        }
+        // An older version ends the stream of a request that it does not know.
+        Ok(_) if connection.close_reason().is_none() => Probed::Answer { clock_offset_ms: None },
+        _ => Probed::Silence,
+    }
+}
+
+async fn measure_locally(circle: &Circle, state_dir: &Path) {
+    loop {
+        let state_dir = state_dir.to_owned();
+        let free_disk_bytes = task::spawn_blocking(move || free_bytes(&state_dir)).await.ok().flatten();
+        let oldest_question_ms = oldest_question_ms(circle).await.unwrap_or(0);
+        circle.health.send_modify(|health| {
+            health.ledger_ahead_ms = circle.disk.head().head.at_ms.saturating_sub(unix_now_ms());
+            health.free_disk_bytes = free_disk_bytes;
+            health.oldest_question_ms = oldest_question_ms;
+        });
+        sleep(PERIOD).await;
+    }
+}
+
+fn free_bytes(folder: &Path) -> Option<u64> {
+    let disk = nix::sys::statvfs::statvfs(folder).ok()?;
+    u64::try_from(u128::from(disk.blocks_available()) * u128::from(disk.fragment_size())).ok()
+}
+
+async fn oldest_question_ms(circle: &Circle) -> Option<u64> {
+    let (reply, age_ms) = oneshot::channel();
+    let events = circle.duty.borrow().serves.as_ref()?.events.clone();
+    events.send(Event::Asked(Asked::OldestQuestion(reply))).await.ok()?;
+    drop(events);
+    age_ms.await.ok()?
+}
+
+async fn log_warnings(mut health: watch::Receiver<Health>) {
+    let mut logged = BTreeMap::new();
+    while health.changed().await.is_ok() {
+        let current = health.borrow_and_update().warnings();
+        for (title, details) in current.iter().filter(|(title, _)| !logged.contains_key(*title)) {
+            warn!("{title}: {details}");
+        }
+        for title in logged.keys().filter(|title| !current.contains_key(*title)) {
+            warn!("resolved: {title}");
+        }
+        logged = current;
+    }
+}

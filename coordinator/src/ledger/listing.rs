@@ -1,0 +1,56 @@
+//! Lists selected entries page by page. Each page has a transaction of its own: the database cannot reuse space while one is
+//! open, and a reader at a pager may take hours.
+
+use std::ops::Range;
+
+use record::ledger::Entry;
+use wire::message::Selection;
+
+use super::{LedgerError, Reader};
+
+/// A page ends with the entry that reaches this size.
+const PAGE_BYTES: usize = 256 * 1024;
+
+/// The selected entries that are left, of those that the ledger had at the start.
+pub struct Listing {
+    reader: Reader,
+    selection: Selection,
+    /// Numbers among the entries of the selected job, or else positions.
+    left: Range<u64>,
+}
+
+impl Listing {
+    /// # Errors
+    /// If the ledger cannot be read.
+    pub fn new(reader: Reader, selection: Selection) -> Result<Self, LedgerError> {
+        let (least, end) = match selection.job {
+            Some(job) => (0, reader.job_entries(job)?.count_left()),
+            None => (selection.from, reader.head()?.head.tree.size),
+        };
+        let start = selection.last.map_or(0, |last| end.saturating_sub(last)).max(least);
+        Ok(Self { reader, selection, left: start..end })
+    }
+
+    /// The next entries with their positions; empty at the end.
+    ///
+    /// # Errors
+    /// If an entry cannot be read or is damaged.
+    pub fn next_page(&mut self) -> Result<Vec<(u64, Entry)>, LedgerError> {
+        let entries: Box<dyn Iterator<Item = _>> = match self.selection.job {
+            Some(job) => Box::new(self.reader.job_entries(job)?.behind(self.left.start)),
+            None => Box::new(self.reader.entries(self.left.clone())?),
+        };
+        let (mut page, mut page_bytes) = (Vec::new(), 0);
+        for (_, found) in self.left.by_ref().zip(entries) {
+            let (position, entry) = found?;
+            if position >= self.selection.from {
+                page_bytes += entry.to_bytes().len();
+                page.push((position, entry));
+            }
+            if page_bytes >= PAGE_BYTES {
+                break;
+            }
+        }
+        Ok(page)
+    }
+}

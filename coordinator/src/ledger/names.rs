@@ -1,0 +1,140 @@
+//! Indexes jobs by name, so that finding one takes the same time in a ledger of any length.
+//!
+//! Older versions append without updating the index. It therefore records how many entries it covers: readers ignore an index
+//! that is behind, and the next coordinator to start rebuilds it.
+
+use std::collections::BTreeMap;
+
+use job::JobSpec;
+use record::ledger::{Entry, Record};
+use redb::{Durability, ReadTransaction, ReadableTable, WriteTransaction};
+use wire::{message::JobMatch, names::JobId};
+
+use super::{
+    LedgerError, Reader,
+    error::guarded,
+    snapshot::{Snapshot, if_there},
+    tables::{JOB_NAMES, JOB_NAMES_SIZE, JOBS},
+};
+
+/// For each name, the number of jobs and the position of the newest submission.
+#[derive(Default)]
+pub(super) struct Names(BTreeMap<String, (u64, u64)>);
+
+fn name_of(entry: &Entry) -> Option<String> {
+    let Record::Submitted(submitted) = &entry.record else { return None };
+    // Most jobs are questions, which need no parsing.
+    if job::is_question(&submitted.text) {
+        return Some("ask".to_owned());
+    }
+    JobSpec::parse_recorded(&submitted.text).ok().map(|spec| spec.name)
+}
+
+impl Names {
+    pub(super) fn add(&mut self, position: u64, entry: &Entry) {
+        if let Some(name) = name_of(entry) {
+            let (count, newest) = self.0.entry(name).or_default();
+            (*count, *newest) = (*count + 1, position.max(*newest));
+        }
+    }
+
+    fn scan(snapshot: &Snapshot) -> Result<Self, LedgerError> {
+        let mut names = Self::default();
+        for (job, _) in snapshot.job_rows()? {
+            let position = snapshot.job_position(job, 0)?;
+            names.add(position, &snapshot.entry(position)?);
+        }
+        Ok(names)
+    }
+
+    /// Adds these names, which are those of the entries from `first` to before `end`, if the index reaches to `first`.
+    pub(super) fn write(
+        self,
+        transaction: &WriteTransaction,
+        first: u64,
+        end: u64,
+    ) -> Result<(), redb::Error> {
+        let mut size = transaction.open_table(JOB_NAMES_SIZE)?;
+        if size.get(())?.map_or(0, |size| size.value()) != first {
+            return Ok(());
+        }
+        size.insert((), end)?;
+        let mut table = transaction.open_table(JOB_NAMES)?;
+        for (name, (count, newest)) in self.0 {
+            let earlier = table.get(name.as_str())?.map_or(0, |row| row.value().0);
+            table.insert(name.as_str(), (earlier + count, newest))?;
+        }
+        Ok(())
+    }
+}
+
+fn indexed_size(transaction: &ReadTransaction) -> Result<u64, redb::Error> {
+    let Some(table) = if_there(transaction.open_table(JOB_NAMES_SIZE))? else { return Ok(0) };
+    Ok(table.get(())?.map_or(0, |size| size.value()))
+}
+
+fn look_up(transaction: &ReadTransaction, name: &str) -> Result<Option<(u64, u64)>, redb::Error> {
+    Ok(transaction.open_table(JOB_NAMES)?.get(name)?.map(|row| row.value()))
+}
+
+fn match_prefix(transaction: &ReadTransaction, prefix: &str) -> Result<JobMatch, redb::Error> {
+    let (mut count, mut first) = (0, None);
+    let bounds = JobId::from_hex(&format!("{prefix:0<32}")).zip(JobId::from_hex(&format!("{prefix:f<32}")));
+    if let Some((low, high)) = bounds.filter(|_| !prefix.is_empty()) {
+        for row in transaction.open_table(JOBS)?.range::<&[u8; 16]>(&low.0..=&high.0)? {
+            first.get_or_insert(JobId(*row?.0.value()));
+            count += 1;
+        }
+    }
+    Ok(JobMatch::IdPrefix { count, first })
+}
+
+impl Reader {
+    /// Finds the jobs with this name, or else those whose id starts with it.
+    ///
+    /// # Errors
+    /// If the ledger cannot be read or is damaged.
+    pub fn find_job(&self, text: &str) -> Result<JobMatch, LedgerError> {
+        self.behind.wait();
+        guarded(&self.path, || {
+            let failed = LedgerError::database("read", &self.path);
+            let transaction = self.database.begin_read()?;
+            let snapshot = Snapshot::new(&transaction, &self.path)?;
+            let named = if indexed_size(&transaction).map_err(&failed)? == snapshot.size()? {
+                look_up(&transaction, text).map_err(&failed)?
+            } else {
+                Names::scan(&snapshot)?.0.remove(text)
+            };
+            let Some((count, position)) = named else {
+                return match_prefix(&transaction, text).map_err(failed);
+            };
+            let entry = snapshot.entry(position)?;
+            let newest = entry.record.job().filter(|_| name_of(&entry).as_deref() == Some(text));
+            let newest = newest.ok_or_else(|| {
+                LedgerError::damaged(&self.path, format!("its index is wrong about the name `{text}`"))
+            })?;
+            Ok(JobMatch::Name { count, newest })
+        })
+    }
+
+    /// Rebuilds the index of names if it is behind. No other thread may write meanwhile.
+    pub(super) fn update_names(&self) -> Result<(), LedgerError> {
+        let failed = LedgerError::database("write", &self.path);
+        let snapshot = self.snapshot()?;
+        let size = snapshot.size()?;
+        if indexed_size(&self.database.begin_read()?).map_err(&failed)? == size {
+            return Ok(());
+        }
+        // A damaged entry of an old job must not prevent a start. Reading that entry reports it.
+        let Ok(names) = Names::scan(&snapshot) else { return Ok(()) };
+        let replace = |mut transaction: WriteTransaction| -> Result<(), redb::Error> {
+            transaction.set_durability(Durability::None)?;
+            transaction.delete_table(JOB_NAMES)?;
+            transaction.delete_table(JOB_NAMES_SIZE)?;
+            names.write(&transaction, 0, size)?;
+            Ok(transaction.commit()?)
+        };
+        replace(self.database.begin_write()?).map_err(failed)?;
+        self.database.persist()
+    }
+}

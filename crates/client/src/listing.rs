@@ -1,0 +1,59 @@
+//! Reads selected entries from the ledger of a running coordinator.
+
+use record::ledger::Entry;
+use wire::{
+    codec,
+    limits::LEDGER_ENTRY_BYTES_MAX,
+    message::{JobMatch, Request, Response, Selection},
+};
+
+use crate::{ANSWER_TIMEOUT, Client, exit::CommandError, next_in_time, unexpected};
+
+/// A page is short, but for its last entry.
+const PAGE_BYTES_MAX: u64 = 2 * LEDGER_ENTRY_BYTES_MAX as u64;
+
+fn failure(response: Response) -> CommandError {
+    match response {
+        Response::Error(reason) => CommandError::Coordinator(reason.into()),
+        other => unexpected(&other),
+    }
+}
+
+impl Client {
+    /// Looks up a name or the start of an id. Returns none if the coordinator is too old for this and for [`Client::list_ledger`].
+    ///
+    /// # Errors
+    /// If the connection breaks, or the coordinator cannot read its ledger.
+    pub async fn find_in_ledger(&self, text: String) -> Result<Option<JobMatch>, CommandError> {
+        match next_in_time(&mut self.open(Request::FindJob(text)).await?).await? {
+            None => Ok(None),
+            Some(Response::Match(found)) => Ok(Some(found)),
+            Some(other) => Err(failure(other)),
+        }
+    }
+
+    /// Hands pages of entries and their positions to `take`, until it returns false.
+    ///
+    /// # Errors
+    /// As [`Client::find_in_ledger`].
+    pub async fn list_ledger(
+        &self,
+        selection: Selection,
+        mut take: impl FnMut(&[(u64, Entry)]) -> bool,
+    ) -> Result<(), CommandError> {
+        let mut stream = self.open(Request::List(selection)).await?;
+        loop {
+            let length_bytes = match stream.reader.require_within(ANSWER_TIMEOUT).await? {
+                Response::Entries { length_bytes } => length_bytes,
+                Response::Done => return Ok(()),
+                other => return Err(failure(other)),
+            };
+            let bytes = stream.reader.exact_bytes(length_bytes, PAGE_BYTES_MAX, ANSWER_TIMEOUT).await?;
+            let page: Vec<_> = codec::decode("list of entries", &bytes, bytes.len())
+                .map_err(|error| CommandError::Broken(error.to_string()))?;
+            if !take(&page) {
+                return Ok(());
+            }
+        }
+    }
+}

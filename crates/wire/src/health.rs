@@ -1,0 +1,99 @@
+//! A coordinator's health. Its log, `coordinator status` and the metrics all report from this.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::status::roughly;
+
+/// Smaller differences may be the round trip of the probe that measured them.
+const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
+const FREE_DISK_BYTES_MIN: u64 = 1_000_000_000;
+const QUESTION_MS_MAX: u64 = 60_000;
+
+/// The latest measurements of one coordinator. Members are named by their addresses.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Health {
+    /// Whether half of the voters or more are away.
+    pub majority_lost: bool,
+    /// The members that do not answer its probes.
+    pub away: BTreeSet<String>,
+    /// How far each member's clock is ahead of its own.
+    pub clock_offsets_ms: BTreeMap<String, i64>,
+    /// How far the newest entry is dated ahead of its clock.
+    pub ledger_ahead_ms: u64,
+    /// The free space in its state directory.
+    pub free_disk_bytes: Option<u64>,
+    /// The age of the oldest unanswered question; 0 on a follower.
+    pub oldest_question_ms: u64,
+}
+
+impl Health {
+    /// The conditions that need an operator: a title that stays the same while one lasts, and its details.
+    #[must_use]
+    pub fn warnings(&self) -> BTreeMap<String, String> {
+        let mut warnings = BTreeMap::new();
+        if self.majority_lost {
+            warnings.insert(
+                "majority lost".to_owned(),
+                "nothing is decided until more than half of the coordinators are back".to_owned(),
+            );
+        }
+        for address in &self.away {
+            warnings.insert(
+                format!("member away at {address}"),
+                "check that it runs, and that --advertise names an address that reaches it".to_owned(),
+            );
+        }
+        for (address, offset_ms) in &self.clock_offsets_ms {
+            if offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX {
+                let direction = if *offset_ms > 0 { "ahead" } else { "behind" };
+                warnings.insert(
+                    format!("clock differs at {address}"),
+                    format!(
+                        "it is {} {direction}; synchronise the clocks",
+                        roughly(offset_ms.unsigned_abs())
+                    ),
+                );
+            }
+        }
+        if self.ledger_ahead_ms > CLOCK_OFFSET_MS_MAX {
+            let ahead = roughly(self.ledger_ahead_ms);
+            warnings.insert("ledger ahead of the clock".to_owned(), format!("a clock is or was wrong; new entries are dated {ahead} ahead, because their times may not go back"));
+        }
+        if let Some(bytes) = self.free_disk_bytes.filter(|bytes| *bytes < FREE_DISK_BYTES_MIN) {
+            warnings.insert(
+                "disk nearly full".to_owned(),
+                format!("{} MB are free; the coordinator stops when a write fails", bytes / 1_000_000),
+            );
+        }
+        if self.oldest_question_ms > QUESTION_MS_MAX {
+            warnings.insert(
+                "question unanswered".to_owned(),
+                format!("the oldest has waited {}", roughly(self.oldest_question_ms)),
+            );
+        }
+        warnings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_measurements_past_their_limits_are_warnings() {
+        let health = |excess: u8| Health {
+            clock_offsets_ms: [("a:1".to_owned(), -5_000 - i64::from(excess))].into(),
+            ledger_ahead_ms: 5_000 + u64::from(excess),
+            free_disk_bytes: Some(1_000_000_000 - u64::from(excess)),
+            oldest_question_ms: 60_000 + u64::from(excess),
+            ..Health::default()
+        };
+        assert!(health(0).warnings().is_empty());
+        let warnings = health(1).warnings();
+        assert_eq!(warnings.len(), 4);
+        assert!(warnings["clock differs at a:1"].contains("behind"));
+    }
+}

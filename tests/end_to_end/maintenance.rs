@@ -1,0 +1,120 @@
+//! What the operator of a group relies on: handovers, warnings, and the answers of survivors.
+
+use std::fs;
+
+use quorate_tests::{
+    group::{Group, write_checks},
+    process::{Process, command, printed, run, succeeds, until},
+};
+use serde_json::Value;
+
+#[test]
+fn the_leader_hands_over_while_a_job_runs() {
+    let mut group = Group::start(5);
+    let _workers = group.workers(&["ada", "bea", "cid"]);
+    write_checks(group.folder(), "checks", 300);
+    let mut job = Process::start(&mut group.client(&["submit", "checks.toml"]));
+    job.wait_for("300 tasks");
+    for successor in [3, 1] {
+        succeeds(&group.ask(&["members", "lead", group.address(successor)]));
+        assert!(group.process(successor).wait_for("leads now").contains("WARN"));
+    }
+    let (code, said) = job.wait();
+    assert_eq!(code, Some(0), "{said}");
+    let refused = group.ask(&["members", "lead", "127.0.0.1:1"]);
+    assert!(!refused.status.success() && printed(&refused).contains("no coordinator of the group is at"));
+}
+
+#[test]
+fn a_leader_without_a_majority_warns_answers_reads_and_recovers() {
+    let mut group = Group::start(2);
+    let leader = group.leader();
+    group.kill(1 - leader);
+    group.process(leader).wait_for("majority lost");
+    let reads = ["members", "status", "workers", "clients"]
+        .map(|read| (read, Process::start(&mut group.client(&[read]))));
+    for (read, process) in reads {
+        let (code, said) = process.wait();
+        assert!(code == Some(0) && said.contains("its newest entry is from 20"), "{read}: {said}");
+        assert!(read != "members" || said.contains("member away") && !said.contains(" leads "), "{said}");
+    }
+    group.serve(1 - leader, &[]);
+    group.process(leader).wait_for("resolved: majority lost");
+    until(|| group.ask(&["propose", "key", "value"]), |output| output.status.success());
+}
+
+#[test]
+fn the_ledger_commands_see_everything_that_a_killed_leader_acknowledged() {
+    let mut group = Group::start(2);
+    let leader = group.leader();
+    for number in 1..=5 {
+        succeeds(&group.ask(&["propose", "key", &number.to_string()]));
+    }
+    group.kill(leader);
+    group.kill(1 - leader);
+    let log_files = || {
+        let files = fs::read_dir(group.state_dir(leader).join("group/log")).expect("a log");
+        files.map(|file| fs::read(file.expect("a file").path()).expect("readable")).collect::<Vec<_>>()
+    };
+    let before = log_files();
+    let head: Value =
+        serde_json::from_str(&succeeds(&group.typed(leader, &["ledger", "head"]))).expect("JSON");
+    assert_eq!(head["head"]["tree"]["size"], 6);
+    assert_eq!(group.verified(leader)["found"]["entries"], 6);
+    succeeds(&group.typed(leader, &["backup", "copy"]));
+    let copied = succeeds(&run(command("coordinator")
+        .args(["ledger", "show", "--state-dir"])
+        .arg(group.folder().join("copy"))));
+    assert!(log_files() == before, "the log is only read");
+    group.serve(leader, &["--alone"]);
+    assert_eq!(succeeds(&group.typed(leader, &["ledger", "show"])), copied);
+    assert!(copied.contains("key has version 5"), "{copied}");
+}
+
+#[test]
+fn a_wrong_clock_is_named_in_the_log_and_in_status() {
+    let mut group = Group::start_with_clocks(&[3600, 0]);
+    let warning = format!("clock differs at {}", group.address(0));
+    assert!(group.process(1).wait_for(&warning).contains("ahead"));
+    succeeds(&group.ask(&["members", "lead", group.address(1)]));
+    let status = printed(&group.ask(&["status"]));
+    assert!(status.contains(&warning) && status.contains("ledger ahead of the clock"), "{status}");
+}
+
+#[test]
+fn a_running_coordinator_lists_the_same_entries_as_a_stopped_one_without_a_copy() {
+    let mut group = Group::start(1);
+    let workers = group.workers(&["ada", "bea", "cid"]);
+    // The second job fills several pages.
+    for tasks in [2, 400] {
+        write_checks(group.folder(), "checks", tasks);
+        succeeds(&group.ask(&["submit", "checks.toml"]));
+    }
+    for worker in workers {
+        worker.interrupt();
+        assert_eq!(worker.wait().0, Some(0));
+    }
+    until(|| succeeds(&group.ask(&["workers"])), |listed| !listed.contains(" alive "));
+    let show = |group: &Group| {
+        [
+            "--job checks",
+            "--last 1",
+            "--job checks --last 3 --json",
+            "--from 300",
+            "--from 9999",
+            "--job none",
+        ]
+        .map(|flags| {
+            let mut show = command("coordinator");
+            show.args(["ledger", "show"]).args(flags.split(' ')).arg("--state-dir").arg(group.state_dir(0));
+            let output = run(show.env("TMPDIR", group.folder().join("no room for a copy")));
+            (output.status.code(), printed(&output))
+        })
+    };
+    let running = show(&group);
+    assert_eq!(running[0].1.matches("decided").count(), 400);
+    assert!(running[0].1.contains("2 jobs are named `checks`"));
+    assert_eq!((running[1].1.lines().count(), running[5].0), (1, Some(2)));
+    group.stop();
+    assert_eq!(show(&group), running);
+}
