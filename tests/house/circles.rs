@@ -11,15 +11,6 @@ use crate::{
     rust_source::RustSource,
 };
 
-/// The crates that hold the rule.
-const LAYERED: [&str; 5] = [
-    "crates/compute/src/",
-    "crates/driver/src/",
-    "crates/job/src/",
-    "crates/record/src/",
-    "crates/vote/src/",
-];
-
 /// The names that lead to a module from the root of its crate.
 type Module = Vec<String>;
 
@@ -117,7 +108,12 @@ fn circles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec
 
 #[test]
 fn modules_stand_one_above_the_other() {
-    settle("circles", LAYERED.iter().flat_map(|root| circles(repository::rust_sources().iter(), root)));
+    let roots: BTreeSet<String> = repository::rust_sources()
+        .iter()
+        .filter_map(|source| Some(format!("{}/src/", source.file.split_once("/src/")?.0)))
+        .collect();
+    assert!(roots.contains("coordinator/src/"));
+    settle("circles", roots.iter().flat_map(|root| circles(repository::rust_sources().iter(), root)));
 }
 
 #[cfg(test)]

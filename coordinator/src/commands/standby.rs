@@ -11,7 +11,11 @@ use crate::{
     exit::{CommandError, DONE},
     group::copying::Copying,
     ledger::{DATABASE_FILE, Durability},
-    server::{ServeError, disk::Disk, life::Home, state},
+    server::{
+        ServeError,
+        disk::{Disk, Home},
+        state,
+    },
 };
 
 /// Keeps the copy current until Ctrl-C.

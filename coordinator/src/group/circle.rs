@@ -30,7 +30,12 @@ use wire::{
     status::MemberStatus,
 };
 
-use super::{cosigning, files::SharedFiles, learning};
+use super::{
+    cosigning,
+    files::SharedFiles,
+    learning,
+    peers::{ask, others},
+};
 use crate::{
     ledger::unix_now_ms,
     server::{
@@ -416,12 +421,6 @@ fn belongs(group: &Group, member: &Member) -> bool {
     group.views().now().members.iter().any(|known| known.number == member.number)
 }
 
-/// All members but this one.
-pub(super) fn others(group: &Group) -> Vec<Member> {
-    let members = group.views().now().members;
-    members.into_iter().filter(|member| member.number != group.member()).collect()
-}
-
 /// What was done with the member at an address, in words for the operator; `done` is false where there is none.
 fn if_there(group: &Group, address: &str, done: Result<bool, GroupError>) -> Result<(), String> {
     match done {
@@ -432,15 +431,6 @@ fn if_there(group: &Group, address: &str, done: Result<bool, GroupError>) -> Res
         }
         Err(error) => Err(error.to_string()),
     }
-}
-
-/// Asks another coordinator something that needs no more than a word.
-///
-/// # Errors
-/// When the connection breaks.
-pub(super) async fn ask(connection: &Connection, request: GroupRequest) -> Result<GroupResponse, FrameError> {
-    let mut stream = connection.ask(&Opening::Group(request), Vec::new()).await?;
-    stream.reader.require().await
 }
 
 async fn files_of(connection: &Connection) -> Result<Theirs, FrameError> {

@@ -13,7 +13,7 @@ use wire::{
     merkle::TreeRoot,
 };
 
-use super::circle::{ask, others};
+use super::peers::{ask, others};
 use crate::{ledger::Reader, server::disk::Disk};
 
 /// How long a coordinator may take to sign. One that hangs is not waited for: the others' signatures do.

@@ -21,7 +21,7 @@ use wire::{
     token::{Credential, Token},
 };
 
-use super::{circle, files::SharedFiles, membership::Membership};
+use super::{circle, files::SharedFiles, membership::Membership, peers};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
@@ -159,7 +159,7 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
         .map_err(|error| CommandError::Runtime(std::io::Error::other(error.to_string())))?;
     let stranger = SecretKey::from_seed(&seed);
     let (connection, _conversation) = greet_any(&stranger, token, config).await?;
-    let answer = circle::ask(&connection, GroupRequest::Key).await?;
+    let answer = peers::ask(&connection, GroupRequest::Key).await?;
     connection.close_and_tell(CloseCode::Finished, "the key is here").await;
     match answer {
         GroupResponse::Key(seed) if SecretKey::from_seed(&seed).node_id() == token.coordinator => {
@@ -218,7 +218,7 @@ async fn ask_once(
     gathered.map_err(|error| CommandError::Broken(error.to_string()))?;
     let Membership { member, address, votes, .. } = membership.clone();
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
-    let answer = circle::ask(&connection, request).await?;
+    let answer = peers::ask(&connection, request).await?;
     connection.close(CloseCode::Finished, "that was all");
     Ok(answer)
 }

@@ -18,7 +18,10 @@ use super::{
 };
 use crate::{
     ledger::Reader,
-    server::{ServeError, disk::Disk, life::Home},
+    server::{
+        ServeError,
+        disk::{Disk, Home},
+    },
 };
 
 /// Takes what is in the log of the group into the ledger, and leaves the group for good. Where that is interrupted it must be done again:

@@ -29,6 +29,7 @@ mod legacy;
 mod membership;
 mod monitor;
 mod office;
+mod peers;
 mod proposer;
 mod shared_ledger;
 

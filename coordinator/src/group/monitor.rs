@@ -16,7 +16,10 @@ use wire::{
     health::Health,
 };
 
-use super::circle::{Circle, ask, others, record_move};
+use super::{
+    circle::{Circle, record_move},
+    peers::{ask, others},
+};
 use crate::{
     ledger::unix_now_ms,
     server::core::{Asked, Event},

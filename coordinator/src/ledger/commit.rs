@@ -7,7 +7,6 @@
 use std::{
     borrow::Cow,
     collections::{BTreeMap, btree_map},
-    ops::RangeInclusive,
     path::Path,
 };
 
@@ -28,8 +27,7 @@ use super::{
     Batch, LedgerError, Place, ShortOutcome,
     database::OpenDatabase,
     names::Names,
-    snapshot::OutcomeRows,
-    store::Pending,
+    snapshot::{outcome_bytes, rows_of},
     tables::{
         ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, MEMORY,
         MEMORY_KEY, META, NODES, OUTCOME_BYTES, OUTCOMES, PLACE, PLACE_KEY, row_prefix,
@@ -108,6 +106,30 @@ impl Prepared {
     /// The signed head of the ledger with them.
     pub(super) fn head(&self, key: &SecretKey) -> SignedHead {
         Head { coordinator: key.node_id(), tree: self.frontier.root(), at_ms: self.at_ms }.sign(key)
+    }
+}
+
+/// A batch that was committed, and that readers wait for.
+pub(super) struct Pending {
+    pub(super) batch: Batch,
+    pub(super) prepared: Prepared,
+    /// The head of the ledger with it.
+    pub(super) head: SignedHead,
+    pub(super) place: Place,
+}
+
+impl Pending {
+    /// About how long it is, and never nothing.
+    pub(super) fn length_bytes(&self) -> usize {
+        let entries = self.prepared.leaves.iter().map(|(_, bytes)| bytes.len());
+        let outcomes = self.batch.outcomes.iter().map(|outcome| outcome.bytes.len());
+        1 + entries.chain(outcomes).sum::<usize>()
+    }
+}
+
+impl std::fmt::Debug for Pending {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("Pending").field("first", &self.prepared.first).finish_non_exhaustive()
     }
 }
 
@@ -249,16 +271,6 @@ impl Commit<'_> {
         }
         Ok(())
     }
-}
-
-/// The keys that rows of [`OUTCOMES`] about a job can have.
-pub(super) fn rows_of(job: &JobId) -> RangeInclusive<(&[u8; 16], &'static [u8; 32])> {
-    (&job.0, &[0; 32])..=(&job.0, &[u8::MAX; 32])
-}
-
-/// How many bytes these rows have together.
-pub(super) fn outcome_bytes(rows: OutcomeRows<'_>) -> Result<u64, redb::StorageError> {
-    rows.map(|row| row.map(|(_, bytes)| bytes.value().len() as u64)).sum()
 }
 
 /// The head that has just become one of long ago, unless it is the first of its stretch of entries.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes};
 use wire::{codec, digest::Digest, head::SignedHead, merkle::leaf_digest, names::JobId};
 
-use super::{Batch, LedgerError, ShortOutcome, mark::BLOCK_BYTES, store::Pending};
+use super::{Batch, LedgerError, ShortOutcome, commit::Pending, mark::BLOCK_BYTES};
 
 /// How long the file is: room for some five hundred lone verdicts, so that few of them wait
 /// while the database becomes durable.

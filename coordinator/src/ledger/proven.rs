@@ -2,21 +2,12 @@
 
 use std::ops::Range;
 
-use record::ledger::Entry;
-use wire::{digest::Digest, head::SignedHead, merkle::subtree_root};
+use wire::{digest::Digest, head::SignedHead, merkle::subtree_root, names::JobId};
 
-use super::{LedgerError, reader::JobEntries};
-
-/// An entry as it stands in the ledger.
-#[derive(Debug)]
-pub struct WrittenEntry {
-    /// Where, counted from 0.
-    pub position: u64,
-    /// What it says.
-    pub entry: Entry,
-    /// Its canonical bytes.
-    pub bytes: Vec<u8>,
-}
+use super::{
+    LedgerError,
+    reader::{JobEntries, Reader, WrittenEntry},
+};
 
 /// The entries about one job, of one commit, in order.
 pub struct ProvenEntries {
@@ -25,10 +16,6 @@ pub struct ProvenEntries {
 }
 
 impl ProvenEntries {
-    pub(super) fn new(head: SignedHead, entries: JobEntries) -> Self {
-        Self { head, entries }
-    }
-
     /// The head of the ledger in which they stand.
     pub fn head(&self) -> &SignedHead {
         &self.head
@@ -59,5 +46,24 @@ impl Iterator for ProvenEntries {
 
     fn next(&mut self) -> Option<Self::Item> {
         self.entries.next_written()
+    }
+}
+
+impl Reader {
+    /// The entries about one job with the tree below the last signed head, all of one commit, in order; none of a job that the
+    /// ledger does not know.
+    ///
+    /// # Errors
+    /// When the head or the index cannot be read; the iterator says so for each entry.
+    pub fn proven_entries(&self, job: JobId) -> Result<ProvenEntries, LedgerError> {
+        let snapshot = self.snapshot()?;
+        let head = snapshot.heads_before(u64::MAX, 1)?.pop();
+        let head = head.ok_or_else(|| LedgerError::damaged(&self.path, "it has no head"))?;
+        let size = head.head.tree.size;
+        snapshot.check_size(size)?;
+        if snapshot.root(size)? != head.head.tree {
+            return Err(self.astray());
+        }
+        Ok(ProvenEntries { head, entries: JobEntries::of(snapshot, job)? })
     }
 }

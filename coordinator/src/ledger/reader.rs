@@ -28,7 +28,6 @@ use super::{
     journal::Journal,
     mark::{Mark, MarkFile},
     overlay::Overlay,
-    proven::{ProvenEntries, WrittenEntry},
     snapshot::Snapshot,
     store::follow,
     tables::read_entry,
@@ -245,9 +244,7 @@ impl Reader {
     /// # Errors
     /// When the index cannot be read; the iterator says so for each entry.
     pub fn job_entries(&self, job: JobId) -> Result<JobEntries, LedgerError> {
-        let snapshot = self.snapshot()?;
-        let row = snapshot.job_row(job)?;
-        Ok(JobEntries { snapshot, job, next: 0, least: 0, end: row.map_or(0, |row| row.entries) })
+        JobEntries::of(self.snapshot()?, job)
     }
 
     /// The positions of the entries about one job, in order. Each of the entries is read, to see that it is.
@@ -347,25 +344,6 @@ impl Reader {
         let (leaf, root) = (snapshot.leaf(position)?, snapshot.root(size)?);
         root.check_inclusion(&leaf, &path).map_err(|_| self.astray())?;
         Ok(path)
-    }
-
-    /// The entries about one job with the tree below the last signed head, all of one commit, in order; none of a job that the
-    /// ledger does not know.
-    ///
-    /// # Errors
-    /// When the head or the index cannot be read; the iterator says so for each entry.
-    pub fn proven_entries(&self, job: JobId) -> Result<ProvenEntries, LedgerError> {
-        let snapshot = self.snapshot()?;
-        let head = snapshot.heads_before(u64::MAX, 1)?.pop();
-        let head = head.ok_or_else(|| LedgerError::damaged(&self.path, "it has no head"))?;
-        let size = head.head.tree.size;
-        snapshot.check_size(size)?;
-        if snapshot.root(size)? != head.head.tree {
-            return Err(self.astray());
-        }
-        let row = snapshot.job_row(job)?;
-        let entries = JobEntries { snapshot, job, next: 0, least: 0, end: row.map_or(0, |row| row.entries) };
-        Ok(ProvenEntries::new(head, entries))
     }
 
     /// The proof that the first `size` entries begin with the first `old_size`, which holds.
@@ -533,6 +511,11 @@ pub struct JobEntries {
 }
 
 impl JobEntries {
+    pub(super) fn of(snapshot: Snapshot, job: JobId) -> Result<Self, LedgerError> {
+        let end = snapshot.job_row(job)?.map_or(0, |row| row.entries);
+        Ok(Self { snapshot, job, next: 0, least: 0, end })
+    }
+
     /// Those behind the first so many, which were read before.
     #[must_use]
     pub fn behind(mut self, read: u64) -> Self {
@@ -571,4 +554,15 @@ impl Iterator for JobEntries {
     fn next(&mut self) -> Option<Self::Item> {
         Some(self.next_written()?.map(|written| (written.position, written.entry)))
     }
+}
+
+/// An entry as it stands in the ledger.
+#[derive(Debug)]
+pub struct WrittenEntry {
+    /// Where, counted from 0.
+    pub position: u64,
+    /// What it says.
+    pub entry: Entry,
+    /// Its canonical bytes.
+    pub bytes: Vec<u8>,
 }

@@ -1,6 +1,6 @@
 //! One commit of the database as it stays while somebody reads it: the tables, row by row.
 
-use std::{path::Path, sync::Arc};
+use std::{ops::RangeInclusive, path::Path, sync::Arc};
 
 use record::ledger::Entry;
 use redb::{Range, ReadOnlyTable, ReadTransaction, ReadableTable, ReadableTableMetadata, TableError};
@@ -14,7 +14,6 @@ use wire::{
 
 use super::{
     LedgerError, Place,
-    commit::{outcome_bytes, rows_of},
     error::guarded,
     tables::{
         ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, MEMORY, MEMORY_KEY, NODES,
@@ -267,4 +266,14 @@ impl NodeStore for Snapshot {
         };
         digest.ok_or_else(|| self.damaged(format!("node {number} of its tree is missing")))
     }
+}
+
+/// The keys that rows of [`OUTCOMES`] about a job can have.
+pub(super) fn rows_of(job: &JobId) -> RangeInclusive<(&[u8; 16], &'static [u8; 32])> {
+    (&job.0, &[0; 32])..=(&job.0, &[u8::MAX; 32])
+}
+
+/// How many bytes these rows have together.
+pub(super) fn outcome_bytes(rows: OutcomeRows<'_>) -> Result<u64, redb::StorageError> {
+    rows.map(|row| row.map(|(_, bytes)| bytes.value().len() as u64)).sum()
 }

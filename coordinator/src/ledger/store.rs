@@ -29,7 +29,7 @@ use wire::{
 use super::{
     DATABASE_FILE, FILES_FOLDER, Files, HEAD_FILE, JOURNAL_FILE, LedgerError, Place, Reader,
     check::{check_acknowledged, check_base},
-    commit::{self, Prepared},
+    commit::{self, Pending, Prepared},
     database::OpenDatabase,
     direct::DirectFile,
     error::guarded,
@@ -146,30 +146,6 @@ pub struct Ledger {
     marked: SignedHead,
     /// A write failed: what the disk holds is known again when it is opened anew.
     stopped: bool,
-}
-
-/// A batch that was committed, and that readers wait for.
-pub(super) struct Pending {
-    pub(super) batch: Batch,
-    pub(super) prepared: Prepared,
-    /// The head of the ledger with it.
-    pub(super) head: SignedHead,
-    pub(super) place: Place,
-}
-
-impl Pending {
-    /// About how long it is, and never nothing.
-    fn length_bytes(&self) -> usize {
-        let entries = self.prepared.leaves.iter().map(|(_, bytes)| bytes.len());
-        let outcomes = self.batch.outcomes.iter().map(|outcome| outcome.bytes.len());
-        1 + entries.chain(outcomes).sum::<usize>()
-    }
-}
-
-impl std::fmt::Debug for Pending {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Pending").field("first", &self.prepared.first).finish_non_exhaustive()
-    }
 }
 
 impl Ledger {

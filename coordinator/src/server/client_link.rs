@@ -41,7 +41,6 @@ use wire::{
 use super::{
     Shared,
     core::{Asked, Event, Received, Submission, Taken},
-    reading,
 };
 use crate::ledger::{
     LedgerError, Reader,
@@ -127,7 +126,7 @@ async fn answer(
     let client = connection.peer();
     let is_owner = shared.admission.is_owner(client);
     let response = match request {
-        request if shared.only_reads && !reading::only_reads(&request) => Response::Error(
+        request if shared.only_reads && !only_reads(&request) => Response::Error(
             "this coordinator does not lead, and can only tell what it has".to_owned(),
         ),
         Request::Submit { job_bytes, file_bytes, follow, nonce, user } => {
@@ -519,5 +518,19 @@ async fn send_file(stream: &mut Stream, file: std::fs::File) -> Result<(), Unans
             return Ok(());
         }
         stream.writer.send_bytes(Bytes::from(piece)).await?;
+    }
+}
+
+/// Whether a follower may answer a request. Agreed values are excluded, because a stale one would be wrong.
+fn only_reads(request: &Request) -> bool {
+    match request {
+        Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,
+        Request::Status
+        | Request::Room
+        | Request::Workers
+        | Request::Clients
+        | Request::Members
+        | Request::Health => true,
+        _ => false,
     }
 }

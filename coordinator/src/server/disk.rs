@@ -1,14 +1,28 @@
 //! The ledger on this coordinator's own disk, for all that write there.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::{
+    path::Path,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use tokio::sync::watch;
-use wire::head::SignedHead;
+use wire::{head::SignedHead, identity::SecretKey};
 
 use crate::{
-    ledger::{Batch, Committer, Ledger, LedgerError, Progress, Reader, Refused, Writer},
-    server::{ServeError, core::RestoreError, life::Home},
+    ledger::{Batch, Committer, Durability, Ledger, LedgerError, Progress, Reader, Refused, Writer},
+    server::{ServeError, core::RestoreError},
 };
+
+/// Where a coordinator keeps its state, and who it is.
+#[derive(Debug, Clone, Copy)]
+pub struct Home<'h> {
+    /// Its key.
+    pub key: &'h SecretKey,
+    /// Its state directory.
+    pub state_dir: &'h Path,
+    /// Whether the state outlives the program.
+    pub durability: Durability,
+}
 
 /// A handle that can be cloned.
 #[derive(Clone)]

@@ -1,15 +1,11 @@
 //! One life of the vote: from where the ledger ends until the coordinator stops, or another one leads.
 
-use std::{
-    path::Path,
-    sync::{Arc, atomic::AtomicU64},
-};
+use std::sync::{Arc, atomic::AtomicU64};
 
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 use vote::Config;
-use wire::identity::SecretKey;
 
 use super::{
     Behaviour, ServeError, Shared,
@@ -17,23 +13,12 @@ use super::{
     client_link,
     colleagues::Colleagues,
     core::Core,
-    disk::Disk,
+    disk::{Disk, Home},
     long_tasks::LongTasks,
     outcomes::AcceptedOutcomes,
     witnesses::Witnesses,
 };
-use crate::ledger::{Batch, Committer, Durability, LedgerError, Progress, Reader, Refused};
-
-/// Where a coordinator keeps its state, and who it is.
-#[derive(Debug, Clone, Copy)]
-pub struct Home<'h> {
-    /// Its key.
-    pub key: &'h SecretKey,
-    /// Its state directory.
-    pub state_dir: &'h Path,
-    /// Whether the state outlives the program.
-    pub durability: Durability,
-}
+use crate::ledger::{Batch, Committer, LedgerError, Progress, Reader, Refused};
 
 /// The vote, and what it shares with the connections.
 pub struct Life {

@@ -12,32 +12,18 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use transport::task;
-use wire::{identity::SecretKey, message::Request};
+use wire::identity::SecretKey;
 
 use super::{
     Behaviour, ServeError, Shared,
     colleagues::Colleagues,
-    disk::Disk,
-    life::{Home, Life},
+    disk::{Disk, Home},
+    life::Life,
 };
 use crate::ledger::Durability;
 
 /// What was read is told for so long, and not read anew for each who comes: who may ask is seen only then.
 const KEPT: Duration = Duration::from_secs(5);
-
-/// Whether a request changes nothing, and an answer that is not the newest is of use. An agreed value is none that was replaced.
-pub(super) fn only_reads(request: &Request) -> bool {
-    match request {
-        Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,
-        Request::Status
-        | Request::Room
-        | Request::Workers
-        | Request::Clients
-        | Request::Members
-        | Request::Health => true,
-        _ => false,
-    }
-}
 
 /// Reads the ledger when somebody asks.
 pub struct Reading {

@@ -23,18 +23,15 @@
 //! bounded piece of the stack to parse or to drop.
 #![forbid(unsafe_code)]
 
-mod call;
 mod error;
 mod grammar;
 pub mod hints;
 mod integers;
 mod kernel;
 pub mod limits;
-mod operator;
 mod range;
 pub mod spelling;
 mod syntax;
-mod token;
 pub mod typed;
 
 use winnow::{
@@ -52,8 +49,8 @@ pub use self::{
     },
 };
 use self::{
+    grammar::token::{Failure, Input, Parsed, at_keyword, expected, rest, space},
     grammar::{Builder, Operand, any_expression, require_truth},
-    token::{Failure, Input, Parsed, at_keyword, expected, rest, space},
 };
 use crate::limits::EXPRESSION_BYTES_MAX;
 

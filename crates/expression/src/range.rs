@@ -7,8 +7,8 @@ use std::ops::Range;
 
 use super::{
     BinaryOperator, ErrorKind, Expression, Step,
+    grammar::token::{Input, Parsed, at_keyword, expected, fail, require, rest, shortened, take_sign, word},
     grammar::{is_reserved, value},
-    token::{Input, Parsed, at_keyword, expected, fail, require, rest, shortened, take_sign, word},
 };
 use crate::limits::VARIABLE_BYTES_MAX;
 

@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use crate::token::shortened;
+use crate::grammar::token::shortened;
 
 const SIGNS: [(&str, &str); 10] = [
     ("π", "pi"),

@@ -6,7 +6,9 @@
 
 use std::{borrow::Cow, fmt, ops::Range};
 
-use super::{ErrorKind, Function, NamedConstant, ParseError, Statement, Step, parse, token::shortened};
+use super::{
+    ErrorKind, Function, NamedConstant, ParseError, Statement, Step, grammar::token::shortened, parse,
+};
 
 /// At so many places a text is tried as a line of a table.
 const COLUMNS_MAX: usize = 4;

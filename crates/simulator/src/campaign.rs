@@ -9,6 +9,7 @@ use driver::Decider;
 use vote::{Config, Machine};
 
 use crate::{
+    chance::per_million,
     invariants::Violation,
     options::Options,
     scenario::Scenario,
@@ -74,14 +75,6 @@ pub struct Expectation {
     pub collude: f64,
     /// How often a wrong value would be accepted.
     pub rate: f64,
-}
-
-/// A probability in parts of a million.
-#[must_use]
-pub fn per_million(probability: f64) -> u32 {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between 0 and a million")]
-    let parts = (probability.clamp(0.0, 1.0) * 1e6).round() as u32;
-    parts
 }
 
 impl Campaign {

@@ -90,3 +90,11 @@ impl Chance {
         self.0.shuffle(items);
     }
 }
+
+/// A probability in parts of a million.
+#[must_use]
+pub(crate) fn per_million(probability: f64) -> u32 {
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between 0 and a million")]
+    let parts = (probability.clamp(0.0, 1.0) * 1e6).round() as u32;
+    parts
+}

@@ -410,7 +410,7 @@ fn tolerate(options: &Options, nodes: u32, chance: &mut Chance) -> u32 {
 fn faulty(options: &Options, nodes: u32, tolerate: u32, chance: &mut Chance) -> u32 {
     if let Some(probability) = options.collude {
         // Parts of a million are fine enough for what a percentage is compared with.
-        let per_million = crate::campaign::per_million(probability);
+        let per_million = crate::chance::per_million(probability);
         return u32::try_from((0..nodes).filter(|_| chance.happens(per_million)).count()).unwrap_or(nodes);
     }
     options.faulty.unwrap_or_else(|| chance.among_u32(0..=tolerate))

@@ -4,6 +4,7 @@
 //! from a peer is cut and stripped of control characters, because it ends up on terminals.
 
 use quinn::VarInt;
+use quinn::{ReadError, WriteError};
 use wire::limits::TEXT_BYTES_MAX;
 
 /// Why a connection was closed, for programs.
@@ -114,4 +115,52 @@ pub(crate) fn shortened(text: &str) -> &str {
 pub(crate) fn printable(bytes: &[u8]) -> String {
     let bytes = &bytes[..bytes.len().min(TEXT_BYTES_MAX)];
     String::from_utf8_lossy(bytes).chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
+}
+
+/// Why nothing more can be sent or received on a stream.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum StreamError {
+    /// The whole connection is gone.
+    #[error(transparent)]
+    Connection(#[from] ConnectionLost),
+    /// The peer gave up sending.
+    #[error("the peer broke off the stream (code {0})")]
+    AbandonedByPeer(u64),
+    /// The peer does not want to receive more.
+    #[error("the peer stopped reading the stream (code {0})")]
+    StoppedByPeer(u64),
+    /// This side has finished or abandoned the stream before.
+    #[error("the stream was already finished on this side")]
+    Finished,
+    /// This side was about to send a frame that no peer accepts.
+    #[error(
+        "a frame of {length_bytes} bytes cannot be sent, the limit is {} bytes; send it as a blob",
+        wire::limits::FRAME_BYTES_MAX
+    )]
+    OwnFrameTooLong {
+        /// How long it would have been.
+        length_bytes: usize,
+    },
+}
+
+impl From<WriteError> for StreamError {
+    fn from(error: WriteError) -> Self {
+        match error {
+            WriteError::Stopped(code) => Self::StoppedByPeer(code.into_inner()),
+            WriteError::ConnectionLost(lost) => Self::Connection(lost.into()),
+            WriteError::ClosedStream | WriteError::ZeroRttRejected => Self::Finished,
+        }
+    }
+}
+
+impl From<ReadError> for StreamError {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Reset(code) => Self::AbandonedByPeer(code.into_inner()),
+            ReadError::ConnectionLost(lost) => Self::Connection(lost.into()),
+            ReadError::ClosedStream | ReadError::IllegalOrderedRead | ReadError::ZeroRttRejected => {
+                Self::Finished
+            }
+        }
+    }
 }

@@ -11,9 +11,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use wire::identity::NodeId;
 
 use crate::{
-    close::{CloseCode, ConnectionLost, shortened},
+    close::{CloseCode, ConnectionLost, StreamError, shortened},
     config::ConnectionConfig,
-    stream::{Opening, Stream, StreamError},
+    stream::{Opening, Stream},
 };
 
 /// How long [`Connection::close_and_tell`] waits for the peer to have been told.

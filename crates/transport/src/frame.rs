@@ -14,7 +14,7 @@ use std::time::Duration;
 use wire::{codec::DecodeError, limits::FRAME_BYTES_MAX};
 
 pub use self::{buffer::FrameBuffer, reader::FrameReader, writer::FrameWriter};
-use crate::stream::StreamError;
+use crate::close::StreamError;
 
 /// Bytes of the length in front of a frame.
 pub const LENGTH_BYTES: usize = 4;

@@ -32,7 +32,7 @@ mod vouching;
 
 pub use self::{
     backoff::Backoff,
-    close::{CloseCode, ConnectionLost},
+    close::{CloseCode, ConnectionLost, StreamError},
     config::{ConnectionConfig, ListenerConfig},
     connect::{ConnectError, Origin, connect, connect_from, connect_with},
     connection::{Connection, Traffic},
@@ -40,6 +40,6 @@ pub use self::{
     listener::{ListenError, Listener, ListenerStatistics},
     lookout::Lookout,
     organisation::{CertificateError, CertificateFiles},
-    stream::{Opening, Stream, StreamError},
+    stream::{Opening, Stream},
     tls::TlsError,
 };

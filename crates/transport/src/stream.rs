@@ -5,17 +5,14 @@
 
 use std::time::Duration;
 
-use quinn::{ReadError, RecvStream, SendStream, WriteError};
+use quinn::{RecvStream, SendStream};
 use serde::{Deserialize, Serialize};
 use wire::{
     group::GroupRequest,
     message::{BlobRequest, Hello, Request},
 };
 
-use crate::{
-    close::ConnectionLost,
-    frame::{FrameError, FrameReader, FrameWriter},
-};
+use crate::frame::{FrameError, FrameReader, FrameWriter};
 
 /// The first frame of every stream: what it is for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,54 +34,6 @@ impl Opening {
             Self::Group(GroupRequest::Log { .. }) => 3,
             Self::Request(_) | Self::Group(_) => 1,
             Self::Blob(_) => 0,
-        }
-    }
-}
-
-/// Why nothing more can be sent or received on a stream.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum StreamError {
-    /// The whole connection is gone.
-    #[error(transparent)]
-    Connection(#[from] ConnectionLost),
-    /// The peer gave up sending.
-    #[error("the peer broke off the stream (code {0})")]
-    AbandonedByPeer(u64),
-    /// The peer does not want to receive more.
-    #[error("the peer stopped reading the stream (code {0})")]
-    StoppedByPeer(u64),
-    /// This side has finished or abandoned the stream before.
-    #[error("the stream was already finished on this side")]
-    Finished,
-    /// This side was about to send a frame that no peer accepts.
-    #[error(
-        "a frame of {length_bytes} bytes cannot be sent, the limit is {} bytes; send it as a blob",
-        wire::limits::FRAME_BYTES_MAX
-    )]
-    OwnFrameTooLong {
-        /// How long it would have been.
-        length_bytes: usize,
-    },
-}
-
-impl From<WriteError> for StreamError {
-    fn from(error: WriteError) -> Self {
-        match error {
-            WriteError::Stopped(code) => Self::StoppedByPeer(code.into_inner()),
-            WriteError::ConnectionLost(lost) => Self::Connection(lost.into()),
-            WriteError::ClosedStream | WriteError::ZeroRttRejected => Self::Finished,
-        }
-    }
-}
-
-impl From<ReadError> for StreamError {
-    fn from(error: ReadError) -> Self {
-        match error {
-            ReadError::Reset(code) => Self::AbandonedByPeer(code.into_inner()),
-            ReadError::ConnectionLost(lost) => Self::Connection(lost.into()),
-            ReadError::ClosedStream | ReadError::IllegalOrderedRead | ReadError::ZeroRttRejected => {
-                Self::Finished
-            }
         }
     }
 }

@@ -12,7 +12,7 @@ use job::task::Task;
 use record::certificate::DigitsHasher;
 use wire::digest::Digest;
 
-use super::value::{Compared, Difference};
+use super::comparison::{Compared, Difference};
 use crate::embedded::recheck::first_decimals;
 
 /// By so many decimals their beginning is found below a header.

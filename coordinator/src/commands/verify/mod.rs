@@ -1,5 +1,6 @@
 //! `coordinator verify`: checks a job's certificate, and says in sentences what it proves and what it does not.
 
+mod comparison;
 mod layout;
 mod value;
 mod words;
@@ -17,7 +18,7 @@ use record::certificate::{CertificateFault, Examination, Findings};
 use serde_json::json;
 use wire::digest::Digest;
 
-use self::value::Compared;
+use self::comparison::Compared;
 use crate::{
     arguments::Verify,
     embedded::recheck::Recheck,

@@ -14,7 +14,7 @@ use std::ops::Range;
 pub use names::{did_you_mean, nearest};
 pub use values::toml_line;
 
-use super::{ErrorKind, ParseError, token::shortened};
+use super::{ErrorKind, ParseError, grammar::token::shortened};
 
 /// No remedy of the catalogue is longer by itself.
 const REMEDY_BYTES_MAX: usize = 200;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{
-    super::{Function, NamedConstant, token::shortened},
+    super::{Function, NamedConstant, grammar::token::shortened},
     CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, is_after_operand, is_header,
 };
 

@@ -10,7 +10,7 @@ use tokio::{
 use wire::message::{BlobName, BlobReply, BlobRequest};
 
 use super::{STALL_TIMEOUT, describe};
-use crate::stream::{Stream, StreamError};
+use crate::{close::StreamError, stream::Stream};
 
 /// Bytes that are read and written at a time.
 const PIECE_BYTES: usize = 256 * 1024;

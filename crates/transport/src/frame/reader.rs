@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use tokio::io::ReadBuf;
 
 use super::{FrameBuffer, FrameError, append_within, name_of};
-use crate::stream::StreamError;
+use crate::close::StreamError;
 
 /// Most bytes that [`FrameReader::next_bytes`] returns at a time.
 const CHUNK_BYTES_MAX: usize = 256 * 1024;

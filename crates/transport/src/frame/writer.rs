@@ -6,7 +6,7 @@ use serde::Serialize;
 use wire::{codec, limits::FRAME_BYTES_MAX};
 
 use super::LENGTH_BYTES;
-use crate::{close::ConnectionLost, stream::StreamError};
+use crate::close::{ConnectionLost, StreamError};
 
 /// Gathered frames are written when they are this long together.
 const BATCH_BYTES: usize = 64 * 1024;

@@ -4,12 +4,15 @@
 //! two lists. Only nesting recurses (parentheses, prefix operators, `^` to the right), and each of those counts
 //! towards [`EXPRESSION_DEPTH_MAX`]; chains to the left are loops.
 
+mod call;
+mod operator;
+pub(crate) mod token;
+
 use std::ops::Range;
 
 use winnow::{Parser, combinator::expression, stream::Location};
 
-use super::{
-    ErrorKind, Expression, Formula, NamedConstant, Step, Term,
+use self::{
     call::{Callee, call},
     operator::{infix, postfix, prefix},
     token::{
@@ -17,6 +20,7 @@ use super::{
         word,
     },
 };
+use super::{ErrorKind, Expression, Formula, NamedConstant, Step, Term};
 use crate::limits::EXPRESSION_DEPTH_MAX;
 
 /// What an operand may begin with, for messages.

@@ -6,14 +6,14 @@ use winnow::{
     stream::{Location, Stateful, Stream},
 };
 
-use super::{ErrorKind, Number, ParseError, Step, grammar::Builder};
+use crate::{ErrorKind, Number, ParseError, Step, grammar::Builder};
 
 /// The text, the place in it, and what has been built so far.
-pub(super) type Input<'t> = Stateful<LocatingSlice<&'t str>, Builder<'t>>;
+pub(crate) type Input<'t> = Stateful<LocatingSlice<&'t str>, Builder<'t>>;
 
 /// An error on its way up: nothing, as long as another alternative may fit.
 #[derive(Debug)]
-pub(super) struct Failure(pub(super) Option<Box<ParseError>>);
+pub(crate) struct Failure(pub(crate) Option<Box<ParseError>>);
 
 impl<'t> ParserError<Input<'t>> for Failure {
     type Inner = Self;
@@ -27,20 +27,20 @@ impl<'t> ParserError<Input<'t>> for Failure {
     }
 }
 
-pub(super) type Parsed<T> = Result<T, ErrMode<Failure>>;
+pub(crate) type Parsed<T> = Result<T, ErrMode<Failure>>;
 
 /// "This alternative does not fit here; try another."
-pub(super) fn no_match<T>() -> Parsed<T> {
+pub(crate) fn no_match<T>() -> Parsed<T> {
     Err(ErrMode::Backtrack(Failure(None)))
 }
 
 /// "The text is wrong here, whatever else is tried."
-pub(super) fn fail<T>(kind: ErrorKind, span: std::ops::Range<usize>, message: String) -> Parsed<T> {
+pub(crate) fn fail<T>(kind: ErrorKind, span: std::ops::Range<usize>, message: String) -> Parsed<T> {
     Err(ErrMode::Cut(Failure(Some(Box::new(ParseError { kind, span, message })))))
 }
 
 /// Fails at the current place: says what was expected and what stands there.
-pub(super) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
+pub(crate) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
     let start = input.current_token_start();
     let rest = rest(input);
     let found = match rest.chars().next() {
@@ -57,7 +57,7 @@ pub(super) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
 }
 
 /// What is not read yet.
-pub(super) fn rest<'t>(input: &Input<'t>) -> &'t str {
+pub(crate) fn rest<'t>(input: &Input<'t>) -> &'t str {
     input.input.as_ref()
 }
 
@@ -75,7 +75,7 @@ fn is_word(byte: u8) -> bool {
 }
 
 /// The first characters of a text that may be long, on one line.
-pub(super) fn shortened(text: &str) -> String {
+pub(crate) fn shortened(text: &str) -> String {
     const CHARS: usize = 32;
     let shown = |character: char| if character.is_control() { ' ' } else { character };
     let mut short: String = text.chars().take(CHARS).map(shown).collect();
@@ -86,20 +86,20 @@ pub(super) fn shortened(text: &str) -> String {
 }
 
 /// Skips white space.
-pub(super) fn space(input: &mut Input<'_>) {
+pub(crate) fn space(input: &mut Input<'_>) {
     let bytes = rest(input).bytes().take_while(u8::is_ascii_whitespace).count();
     let _ = input.next_slice(bytes);
 }
 
 /// Takes a token of `bytes` bytes and the white space after it.
-pub(super) fn take_sign(input: &mut Input<'_>, bytes: usize) {
+pub(crate) fn take_sign(input: &mut Input<'_>, bytes: usize) {
     let _ = input.next_slice(bytes);
     input.state.token_end = input.current_token_start();
     space(input);
 }
 
 /// A sign of one character, or an error that says what was expected.
-pub(super) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<()> {
+pub(crate) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<()> {
     if rest(input).starts_with(sign) {
         take_sign(input, sign.len());
         Ok(())
@@ -109,7 +109,7 @@ pub(super) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<(
 }
 
 /// A name or keyword with its place; white space after it is skipped.
-pub(super) fn word<'t>(input: &mut Input<'t>) -> Parsed<(&'t str, std::ops::Range<usize>)> {
+pub(crate) fn word<'t>(input: &mut Input<'t>) -> Parsed<(&'t str, std::ops::Range<usize>)> {
     match rest(input).bytes().next() {
         Some(first) if first.is_ascii_alphabetic() || first == b'_' => {}
         _ => return no_match(),
@@ -121,13 +121,13 @@ pub(super) fn word<'t>(input: &mut Input<'t>) -> Parsed<(&'t str, std::ops::Rang
 }
 
 /// Whether the next word is `keyword` and nothing longer.
-pub(super) fn at_keyword(input: &Input<'_>, keyword: &str) -> bool {
+pub(crate) fn at_keyword(input: &Input<'_>, keyword: &str) -> bool {
     let rest = rest(input);
     rest.starts_with(keyword) && rest.as_bytes().get(keyword.len()).is_none_or(|&byte| !is_word(byte))
 }
 
 /// A number: `12`, `1_000_000`, `1.5`, `2.5e-9`; white space after it is skipped.
-pub(super) fn number(input: &mut Input<'_>) -> Parsed<Step> {
+pub(crate) fn number(input: &mut Input<'_>) -> Parsed<Step> {
     let text = rest(input);
     let bytes = text.as_bytes();
     if !bytes.first().is_some_and(u8::is_ascii_digit) {

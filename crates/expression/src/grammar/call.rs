@@ -1,13 +1,13 @@
 //! Functions: which names there are, how many arguments each takes, and what a call becomes.
 
-use super::{
+use crate::{
     ErrorKind, Formula, Function, Step, Term,
+    grammar::token::{Input, Parsed, expected, fail, require, rest, take_sign},
     grammar::{Operand, OperandKind, any_expression, enter, leave},
-    token::{Input, Parsed, expected, fail, require, rest, take_sign},
 };
 
 /// A name that is followed by arguments.
-pub(super) struct Callee {
+pub(crate) struct Callee {
     name: &'static str,
     kind: CalleeKind,
 }
@@ -24,7 +24,7 @@ enum CalleeKind {
 }
 
 impl Callee {
-    pub(super) fn named(name: &str) -> Option<Self> {
+    pub(crate) fn named(name: &str) -> Option<Self> {
         use Function as F;
         let function = match name {
             "is_prime" => return Some(Self { name: "is_prime", kind: CalleeKind::IsPrime }),
@@ -58,7 +58,7 @@ impl Callee {
     }
 }
 
-pub(super) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Parsed<Operand> {
+pub(crate) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Parsed<Operand> {
     if !rest(input).starts_with('(') {
         return expected(input, &format!("`(` after `{}`", callee.name));
     }

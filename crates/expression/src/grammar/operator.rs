@@ -5,15 +5,15 @@
 
 use winnow::combinator::{Infix, Postfix, Prefix};
 
-use super::{
+use crate::{
     BinaryOperator, Comparison, Formula, Function, Step, Term,
+    grammar::token::{Failure, Input, Parsed, at_keyword, expected, no_match, rest, take_sign},
     grammar::{OPERAND, Operand, OperandKind, enter, leave},
-    token::{Failure, Input, Parsed, at_keyword, expected, no_match, rest, take_sign},
 };
 
 type Error = winnow::error::ErrMode<Failure>;
 
-pub(super) fn prefix<'t>(input: &mut Input<'t>) -> Parsed<Prefix<Input<'t>, Operand, Error>> {
+pub(crate) fn prefix<'t>(input: &mut Input<'t>) -> Parsed<Prefix<Input<'t>, Operand, Error>> {
     if rest(input).starts_with('-') {
         enter(input)?;
         take_sign(input, 1);
@@ -36,7 +36,7 @@ pub(super) fn prefix<'t>(input: &mut Input<'t>) -> Parsed<Prefix<Input<'t>, Oper
     expected(input, OPERAND)
 }
 
-pub(super) fn postfix<'t>(input: &mut Input<'t>) -> Parsed<Postfix<Input<'t>, Operand, Error>> {
+pub(crate) fn postfix<'t>(input: &mut Input<'t>) -> Parsed<Postfix<Input<'t>, Operand, Error>> {
     // `5 != 3` compares; in `5!==120` the first sign is the factorial's.
     let bytes = rest(input).as_bytes();
     if bytes.first() != Some(&b'!') || (bytes.get(1) == Some(&b'=') && bytes.get(2) != Some(&b'=')) {
@@ -50,7 +50,7 @@ pub(super) fn postfix<'t>(input: &mut Input<'t>) -> Parsed<Postfix<Input<'t>, Op
     }))
 }
 
-pub(super) fn infix<'t>(input: &mut Input<'t>) -> Parsed<Infix<Input<'t>, Operand, Error>> {
+pub(crate) fn infix<'t>(input: &mut Input<'t>) -> Parsed<Infix<Input<'t>, Operand, Error>> {
     use BinaryOperator as B;
     use Comparison as C;
     let bytes = rest(input).as_bytes();
