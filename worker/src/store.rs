@@ -13,7 +13,7 @@ use std::{
 
 use bytes::Bytes;
 use job::{outcome::Outcome, task::Task};
-use transport::blob::{Blob, BlobSource};
+use transport::blob::{Blob, BlobSource, BlobStore};
 use wire::{
     digest::Digest,
     limits::{INLINE_OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
@@ -35,9 +35,10 @@ const WITNESS_MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// The outcomes of one worker.
 #[derive(Debug)]
 pub struct OutcomeStore {
-    folder: PathBuf,
-    /// What audits of outcomes need and memory has no room for, in files named by the outcome's digest.
-    witnesses: PathBuf,
+    /// Long outcomes, by the id of their task.
+    files: BlobStore,
+    /// Witnesses, by the digest of their outcome.
+    witnesses: BlobStore,
     /// Whether long outcomes must outlive the worker.
     outlives: bool,
     kept: Mutex<Kept>,
@@ -76,8 +77,8 @@ struct Kept {
     in_memory: VecDeque<TaskId>,
     /// Of what is in memory.
     bytes: usize,
-    /// Of which outcomes there are witnesses, the oldest first, with those that are no files.
-    witnesses: VecDeque<(Digest, Option<Vec<Bytes>>)>,
+    /// The outcomes that have a witness, oldest first.
+    witnesses: VecDeque<Digest>,
 }
 
 #[derive(Debug)]
@@ -110,6 +111,10 @@ pub struct StoreError {
     source: io::Error,
 }
 
+fn failed_in(store: &BlobStore) -> impl FnOnce(io::Error) -> StoreError {
+    |source| StoreError { folder: store.folder().map(Path::to_owned).unwrap_or_default(), source }
+}
+
 impl OutcomeStore {
     /// Opens the folder `outcomes` in a worker's state directory, with what an earlier run left there. `outlives` says whether the
     /// next run must find what this one keeps.
@@ -118,24 +123,18 @@ impl OutcomeStore {
     /// [`StoreError`] when the folder can be neither made nor read.
     pub fn open(state_dir: &Path, outlives: bool) -> Result<Self, StoreError> {
         let folder = state_dir.join("outcomes");
-        let failed = |source| StoreError { folder: folder.clone(), source };
-        fs::create_dir_all(&folder).map_err(failed)?;
+        let files = BlobStore::spilling(folder.clone(), 0);
+        fs::create_dir_all(folder).map_err(failed_in(&files))?;
         let mut kept = Kept::default();
-        for entry in fs::read_dir(&folder).map_err(failed)? {
-            let path = entry.map_err(failed)?.path();
-            let task = path.file_name().and_then(|name| name.to_str()).and_then(Digest::from_hex).map(TaskId);
-            let Some(task) = task else { continue };
-            let bytes = fs::read(&path).map_err(failed)?;
-            kept.note(task, Outcome::digest_of_bytes(&bytes), Place::File);
+        for task in files.on_disk() {
+            if let Some(bytes) = files.get(&task, u64::MAX).map_err(failed_in(&files))? {
+                kept.note(TaskId(task), Outcome::digest_of_bytes(&bytes), Place::File);
+            }
         }
-        let witnesses = state_dir.join("witnesses");
-        // Whoever asked for them before a restart asks for the task again.
-        match fs::remove_dir_all(&witnesses) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
-            Ok(()) | Err(_) => {}
-        }
-        fs::create_dir_all(&witnesses).map_err(failed)?;
-        Ok(Self { folder, witnesses, outlives, kept: Mutex::new(kept) })
+        let witnesses = BlobStore::spilling(state_dir.join("witnesses"), WITNESS_MEMORY_BYTES_MAX);
+        // After a restart the coordinator leases the task again.
+        witnesses.remove_unheld();
+        Ok(Self { files, witnesses, outlives, kept: Mutex::new(kept) })
     }
 
     /// Keeps the outcome of a task in place of any earlier one.
@@ -170,23 +169,19 @@ impl OutcomeStore {
     }
 
     fn put_in(&self, in_memory: bool, task: TaskId, digest: Digest, bytes: Bytes) -> Result<(), StoreError> {
-        let failed = |source| StoreError { folder: self.folder.clone(), source };
         let place = if in_memory {
             Place::Memory(bytes)
         } else {
-            let mut file = tempfile::NamedTempFile::new_in(&self.folder).map_err(failed)?;
-            io::Write::write_all(&mut file, &bytes).map_err(failed)?;
-            file.persist(self.path(&task)).map_err(|error| failed(error.error))?;
+            self.files.put(task.0, vec![bytes]).map_err(failed_in(&self.files))?;
             Place::File
         };
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let was_file = kept.by_task.get(&task).is_some_and(|entry| matches!(entry.place, Place::File));
         if in_memory && was_file {
-            fs::remove_file(self.path(&task)).map_err(failed)?;
+            self.files.remove(&task.0);
         }
         for old in kept.note(task, digest, place) {
-            // A file that is gone already is as good as removed.
-            let _ = fs::remove_file(self.path(&old));
+            self.files.remove(&old.0);
         }
         Ok(())
     }
@@ -196,58 +191,15 @@ impl OutcomeStore {
     /// # Errors
     /// [`StoreError`] when the disk refuses.
     pub fn put_witness(&self, outcome: Digest, pieces: Vec<Bytes>) -> Result<(), StoreError> {
-        let failed = |source| StoreError { folder: self.witnesses.clone(), source };
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        self.forget_witnesses(&mut kept, |known, _| *known == outcome);
-        self.forget_witnesses(&mut kept, |_, newer| newer >= WITNESSES_MAX);
-        let in_memory = kept.witnesses.iter().filter_map(|(_, pieces)| pieces.as_deref());
-        let held: usize = in_memory.map(length_of).sum();
-        if length_of(&pieces) <= WITNESS_MEMORY_BYTES_MAX - held {
-            kept.witnesses.push_back((outcome, Some(pieces)));
-            return Ok(());
+        kept.witnesses.retain(|known| *known != outcome);
+        kept.witnesses.push_back(outcome);
+        let excess = kept.witnesses.len().saturating_sub(WITNESSES_MAX);
+        for replaced in kept.witnesses.drain(..excess).chain([outcome]) {
+            self.witnesses.remove(&replaced);
         }
         drop(kept);
-        let mut file = tempfile::NamedTempFile::new_in(&self.witnesses).map_err(failed)?;
-        for piece in &pieces {
-            io::Write::write_all(&mut file, piece).map_err(failed)?;
-        }
-        file.persist(self.witness_path(&outcome)).map_err(|error| failed(error.error))?;
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.witnesses.push_back((outcome, None));
-        Ok(())
-    }
-
-    /// Forgets those of which this is true, by their outcome and by how many there are from them on.
-    fn forget_witnesses(&self, kept: &mut Kept, is_gone: impl Fn(&Digest, usize) -> bool) {
-        let count = kept.witnesses.len();
-        let mut number = 0;
-        kept.witnesses.retain(|(outcome, bytes)| {
-            let goes = is_gone(outcome, count - number);
-            number += 1;
-            if goes && bytes.is_none() {
-                // A file that is gone already is as good as removed.
-                let _ = fs::remove_file(self.witness_path(outcome));
-            }
-            !goes
-        });
-    }
-
-    fn known_witness(&self, outcome: &Digest) -> Option<(Digest, Option<Vec<Bytes>>)> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.witnesses.iter().find(|(known, _)| known == outcome).cloned()
-    }
-
-    async fn open_witness(&self, outcome: &Digest) -> io::Result<Option<Blob>> {
-        let known = self.known_witness(outcome);
-        match known {
-            None => Ok(None),
-            Some((_, Some(pieces))) => Ok(Some(Blob::Pieces(pieces))),
-            Some((_, None)) => Blob::from_file(&self.witness_path(outcome)).await,
-        }
-    }
-
-    fn witness_path(&self, outcome: &Digest) -> PathBuf {
-        self.witnesses.join(outcome.to_string())
+        self.witnesses.put(outcome, pieces).map_err(failed_in(&self.witnesses))
     }
 
     /// The digest that is kept for a task.
@@ -262,18 +214,9 @@ impl OutcomeStore {
         let task = kept.by_digest.get(digest)?;
         Some(match &kept.by_task.get(task)?.place {
             Place::Memory(bytes) => Located::Memory(bytes.clone()),
-            Place::File => Located::File(self.path(task)),
+            Place::File => Located::File(self.files.path(&task.0)?),
         })
     }
-
-    fn path(&self, task: &TaskId) -> PathBuf {
-        self.folder.join(task.to_string())
-    }
-}
-
-/// How many bytes the pieces have together.
-fn length_of(pieces: &[Bytes]) -> usize {
-    pieces.iter().map(Bytes::len).sum()
 }
 
 enum Located {
@@ -286,7 +229,7 @@ impl BlobSource for OutcomeStore {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         let digest = match name {
             BlobName::Outcome(digest) => digest,
-            BlobName::Witness(outcome, _) => return self.open_witness(&outcome).await,
+            BlobName::Witness(outcome, _) => return self.witnesses.open(&outcome).await,
             BlobName::Task(_) | BlobName::Certificate(..) | BlobName::Head | BlobName::ExpressionFile(_) => {
                 return Ok(None);
             }
@@ -433,7 +376,7 @@ mod tests {
         let files = || fs::read_dir(folder.path().join("witnesses")).expect("the folder").count();
         let outcome = |number: u8| Digest([number; 32]);
         let length = async |number: u8| {
-            let blob = store.open_witness(&outcome(number)).await.expect("it is read");
+            let blob = store.witnesses.open(&outcome(number)).await.expect("it is read");
             blob.map(|blob| blob.length_bytes())
         };
         store.put_witness(outcome(0), vec![vec![1; WITNESS_MEMORY_BYTES_MAX - 8].into()]).expect("room");

@@ -77,11 +77,10 @@ impl SharedFiles {
         match file {
             BlobName::Outcome(digest) => {
                 if let Ok(outcomes) = self.outcomes() {
-                    // What cannot be removed only takes room.
-                    let _ = std::fs::remove_file(outcomes.path(digest));
+                    outcomes.long().remove(digest);
                 }
             }
-            BlobName::ExpressionFile(digest) => self.ledger.files().remove(digest),
+            BlobName::ExpressionFile(digest) => self.ledger.files().store().remove(digest),
             _ => {}
         }
     }
@@ -98,14 +97,16 @@ impl SharedFiles {
     /// The names of all that are here.
     pub(super) fn names(&self) -> io::Result<BTreeSet<BlobName>> {
         let outcomes = self.outcomes()?.left_behind().into_iter().map(BlobName::Outcome);
-        Ok(outcomes.chain(self.ledger.files().names().into_iter().map(BlobName::ExpressionFile)).collect())
+        Ok(outcomes
+            .chain(self.ledger.files().store().on_disk().into_iter().map(BlobName::ExpressionFile))
+            .collect())
     }
 }
 
 impl BlobSource for SharedFiles {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         match name {
-            BlobName::Outcome(digest) => Blob::from_file(&self.outcomes()?.path(&digest)).await,
+            BlobName::Outcome(digest) => self.outcomes()?.long().open(&digest).await,
             BlobName::ExpressionFile(digest) => self.expression_file(digest).await,
             _ => Ok(None),
         }

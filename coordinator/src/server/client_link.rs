@@ -361,7 +361,7 @@ async fn submit(
     let file = submission.submitted.file;
     let taken = ask(shared, |reply| Asked::Submit { submission, follow, reply }).await?;
     if let (Err(_) | Ok(Received::Again(_)), Some(file)) = (&taken, file) {
-        shared.ledger.files().let_go(&file);
+        shared.ledger.files().store().release(&file);
     }
     Ok(taken)
 }

@@ -43,7 +43,7 @@ impl Life {
         let Home { state_dir, .. } = home;
         let state = || ServeError::state(state_dir);
         let revoked = admission::revoked_by_earlier_versions(state_dir).map_err(state())?;
-        let witnesses = Witnesses::open(state_dir).map_err(state())?;
+        let witnesses = Witnesses::open(state_dir);
         let mut life = read((home, behaviour, false), colleagues, stop, witnesses, open)?;
         life.core.go_on();
         life.core.take_over_revoked(revoked);

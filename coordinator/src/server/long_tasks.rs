@@ -4,72 +4,59 @@
 //! that have a task in common share its bytes.
 
 use std::{
-    collections::{BTreeMap, HashMap},
-    sync::{PoisonError, RwLock},
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
+use transport::blob::BlobStore;
 use wire::names::{JobId, TaskId};
 
 /// The long tasks that are leased.
-#[derive(Debug, Default)]
-pub struct LongTasks(RwLock<Held>);
+#[derive(Debug)]
+pub struct LongTasks {
+    ids: Mutex<BTreeMap<(JobId, u64), TaskId>>,
+    store: BlobStore,
+}
 
-#[derive(Debug, Default)]
-struct Held {
-    by_number: BTreeMap<(JobId, u64), TaskId>,
-    /// With how many jobs need it.
-    by_id: HashMap<TaskId, (Bytes, u32)>,
+impl Default for LongTasks {
+    fn default() -> Self {
+        Self { ids: Mutex::default(), store: BlobStore::in_memory() }
+    }
 }
 
 impl LongTasks {
-    /// Whether this task of a job is here.
+    fn ids(&self) -> MutexGuard<'_, BTreeMap<(JobId, u64), TaskId>> {
+        self.ids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub fn holds(&self, job: JobId, index: u64) -> bool {
-        let held = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        held.by_number.contains_key(&(job, index))
+        self.ids().contains_key(&(job, index))
     }
 
     /// Keeps a task of a job, unless it is here.
     pub fn hold(&self, job: JobId, index: u64, id: TaskId, bytes: Vec<u8>) {
-        let mut held = self.0.write().unwrap_or_else(PoisonError::into_inner);
-        if held.by_number.insert((job, index), id).is_none() {
-            held.by_id.entry(id).or_insert_with(|| (bytes.into(), 0)).1 += 1;
+        if self.ids().insert((job, index), id).is_none() {
+            // A store in memory cannot fail.
+            let _ = self.store.put(id.0, vec![bytes.into()]);
         }
     }
 
-    /// The task with this id.
     pub fn get(&self, id: &TaskId) -> Option<Bytes> {
-        let held = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        held.by_id.get(id).map(|(bytes, _)| bytes.clone())
+        self.store.get(&id.0, u64::MAX).ok()?
     }
 
-    /// A task of a job is decided.
+    /// Releases a task that is decided.
     pub fn release(&self, job: JobId, index: u64) {
-        // Most jobs have none, and one that is there was put by whoever asks now.
-        if self.holds(job, index) {
-            self.0.write().unwrap_or_else(PoisonError::into_inner).release(job, index);
+        if let Some(id) = self.ids().remove(&(job, index)) {
+            self.store.release(&id.0);
         }
     }
 
-    /// A job is over.
+    /// Releases the tasks of a job that is over.
     pub fn release_all(&self, job: JobId) {
-        let mut held = self.0.write().unwrap_or_else(PoisonError::into_inner);
-        let indices: Vec<u64> =
-            held.by_number.range((job, 0)..=(job, u64::MAX)).map(|((_, index), _)| *index).collect();
-        for index in indices {
-            held.release(job, index);
-        }
-    }
-}
-
-impl Held {
-    fn release(&mut self, job: JobId, index: u64) {
-        let Some(id) = self.by_number.remove(&(job, index)) else { return };
-        if let Some((_, holders)) = self.by_id.get_mut(&id) {
-            *holders -= 1;
-            if *holders == 0 {
-                self.by_id.remove(&id);
-            }
+        for (_, id) in self.ids().extract_if((job, 0)..=(job, u64::MAX), |_, _| true) {
+            self.store.release(&id.0);
         }
     }
 }

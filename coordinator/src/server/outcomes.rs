@@ -10,20 +10,20 @@
 use std::{
     collections::{BTreeSet, HashMap},
     fs, io,
-    path::{Path, PathBuf},
-    sync::{
-        Arc, PoisonError, RwLock,
-        atomic::{AtomicU64, Ordering},
-    },
+    path::Path,
+    sync::{Arc, PoisonError, RwLock},
 };
 
 use bytes::Bytes;
 use job::outcome::Outcome;
 use tracing::warn;
-use transport::{blob::Blob, task};
+use transport::{
+    blob::{Blob, BlobStore},
+    task,
+};
 use wire::{
     digest::Digest,
-    limits::{INLINE_OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
+    limits::{INLINE_OUTCOME_BYTES_MAX, OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     message::BlobName,
     names::JobId,
 };
@@ -36,15 +36,12 @@ const HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// The accepted outcomes of one coordinator.
 pub struct AcceptedOutcomes {
-    folder: PathBuf,
+    long: BlobStore,
     /// Who else is to have the long ones.
     colleagues: Option<Arc<dyn Colleagues>>,
     ledger: Reader,
-    /// How many bytes of long outcomes stay in memory.
-    held_bytes_max: usize,
+    /// The outcomes that are, or will be, rows of the ledger.
     kept: RwLock<HashMap<Digest, Kept>>,
-    /// How many bytes the long outcomes have together.
-    long_bytes: AtomicU64,
 }
 
 #[derive(Debug)]
@@ -65,22 +62,9 @@ enum Place {
         /// The bytes, while a holder has no row.
         bytes: Option<Bytes>,
     },
-    /// A long one of so many bytes.
-    File(u64),
-    /// A long one that need not outlive the program.
-    Held(Bytes),
 }
 
 impl Kept {
-    /// How many bytes it has, if it is a long one.
-    fn long_bytes(&self) -> Option<u64> {
-        match &self.place {
-            Place::File(bytes) => Some(*bytes),
-            Place::Held(bytes) => Some(bytes.len() as u64),
-            Place::Memory(_) | Place::Row { .. } => None,
-        }
-    }
-
     /// What is read from the ledger need not be in memory.
     fn let_go(&mut self) {
         if let Place::Row { rows, bytes } = &mut self.place
@@ -99,12 +83,11 @@ impl AcceptedOutcomes {
     pub fn open(state_dir: &Path, ledger: Reader, durability: Durability) -> io::Result<Self> {
         let folder = state_dir.join("outcomes");
         fs::create_dir_all(&folder)?;
-        let held_bytes_max = match durability {
-            Durability::Synced => 0,
-            Durability::Memory => HELD_BYTES_MAX,
+        let long = match durability {
+            Durability::Synced => BlobStore::durable(folder),
+            Durability::Memory => BlobStore::spilling(folder, HELD_BYTES_MAX),
         };
-        let (colleagues, kept, long_bytes) = (None, RwLock::default(), AtomicU64::new(0));
-        Ok(Self { folder, colleagues, ledger, held_bytes_max, kept, long_bytes })
+        Ok(Self { long, colleagues: None, ledger, kept: RwLock::default() })
     }
 
     /// The same, with others who are to have the long ones.
@@ -127,17 +110,9 @@ impl AcceptedOutcomes {
     /// # Errors
     /// When the disk refuses; then there is no further holder.
     pub fn put(&self, digest: Digest, bytes: Bytes) -> io::Result<()> {
-        let is_long = bytes.len() > ROW_OUTCOME_BYTES_MAX;
-        let is_held = is_long && self.has_room_for(bytes.len());
-        let file = if is_long && !is_held {
-            let mut file = tempfile::NamedTempFile::new_in(&self.folder)?;
-            io::Write::write_all(&mut file, &bytes)?;
-            // What is named in the ledger must outlive a loss of power too.
-            file.as_file().sync_data()?;
-            Some(file)
-        } else {
-            None
-        };
+        if bytes.len() > ROW_OUTCOME_BYTES_MAX {
+            return self.long.put(digest, vec![bytes]);
+        }
         let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = kept.get_mut(&digest) {
             known.holders += 1;
@@ -146,30 +121,13 @@ impl AcceptedOutcomes {
             }
             return Ok(());
         }
-        let place = match file {
-            Some(file) => {
-                file.persist(self.path(&digest)).map_err(|error| error.error)?;
-                Place::File(bytes.len() as u64)
-            }
-            None if is_held => Place::Held(bytes),
-            None if bytes.len() <= INLINE_OUTCOME_BYTES_MAX => Place::Memory(bytes),
-            None => Place::Row { rows: Vec::new(), bytes: Some(bytes) },
+        let place = if bytes.len() <= INLINE_OUTCOME_BYTES_MAX {
+            Place::Memory(bytes)
+        } else {
+            Place::Row { rows: Vec::new(), bytes: Some(bytes) }
         };
-        let first = Kept { holders: 1, place };
-        self.long_bytes.fetch_add(first.long_bytes().unwrap_or(0), Ordering::Relaxed);
-        kept.insert(digest, first);
+        kept.insert(digest, Kept { holders: 1, place });
         Ok(())
-    }
-
-    /// Whether so many bytes of a long outcome may stay in memory.
-    fn has_room_for(&self, count: usize) -> bool {
-        if count > self.held_bytes_max {
-            return false;
-        }
-        let kept = self.kept.read().unwrap_or_else(PoisonError::into_inner);
-        let held =
-            kept.values().map(|known| if let Place::Held(bytes) = &known.place { bytes.len() } else { 0 });
-        held.sum::<usize>() <= self.held_bytes_max - count
     }
 
     /// The ledger has the row of this job, which holds the outcome.
@@ -202,46 +160,42 @@ impl AcceptedOutcomes {
     /// Takes over, for one more holder, a long outcome that an earlier run of the program left here; false where it is not
     /// there, or not whole. Blocks on the disk.
     pub fn adopt(&self, digest: Digest) -> bool {
-        let is_whole = || {
-            let bytes = fs::read(self.path(&digest)).ok()?;
-            (Outcome::digest_of_bytes(&bytes) == digest).then_some(bytes.len() as u64)
-        };
-        self.adopt_file(digest, is_whole)
+        self.adopt_if(digest, || {
+            self.read_long(&digest).is_some_and(|bytes| Outcome::digest_of_bytes(&bytes) == digest)
+        })
     }
 
     /// As [`AcceptedOutcomes::adopt`], for a job that was over: its outcomes may be many and very long, and whoever fetches one
     /// compares it with its digest.
     pub fn adopt_unread(&self, digest: Digest) -> bool {
-        self.adopt_file(digest, || fs::metadata(self.path(&digest)).ok().map(|found| found.len()))
+        self.adopt_if(digest, || self.long.path(&digest).is_some_and(|path| path.exists()))
     }
 
-    fn adopt_file(&self, digest: Digest, length_bytes: impl FnOnce() -> Option<u64>) -> bool {
-        let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = kept.get_mut(&digest) {
-            known.holders += 1;
-            return true;
+    fn adopt_if(&self, digest: Digest, is_usable: impl FnOnce() -> bool) -> bool {
+        let is_here = self.long.is_held(&digest) || is_usable();
+        if is_here {
+            self.long.hold(digest, 1);
         }
-        let Some(bytes) = length_bytes() else { return false };
-        self.long_bytes.fetch_add(bytes, Ordering::Relaxed);
-        kept.insert(digest, Kept { holders: 1, place: Place::File(bytes) });
-        true
+        is_here
+    }
+
+    fn read_long(&self, digest: &Digest) -> Option<Bytes> {
+        self.long.get(digest, OUTCOME_BYTES_MAX).ok()?
     }
 
     /// The long outcomes that an earlier run of the program left.
     pub fn left_behind(&self) -> BTreeSet<Digest> {
-        let names = fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        names.filter_map(|name| Digest::from_hex(name.to_str()?)).collect()
+        self.long.on_disk()
     }
 
     /// How many bytes the long outcomes have together.
     pub fn long_bytes(&self) -> u64 {
-        self.long_bytes.load(Ordering::Relaxed)
+        self.long.held_bytes()
     }
 
     /// Whether an outcome is here that is too long for the ledger.
     pub fn is_long(&self, digest: &Digest) -> bool {
-        let kept = self.kept.read().unwrap_or_else(PoisonError::into_inner);
-        kept.get(digest).is_some_and(|known| known.long_bytes().is_some())
+        self.long.is_held(digest)
     }
 
     /// A job is known no more but for its result: its short outcomes leave memory, as the ledger has them. Returns the long ones,
@@ -257,17 +211,7 @@ impl AcceptedOutcomes {
 
     /// Removes what an earlier run of the program left and nobody has taken over.
     pub fn remove_strays(&self) {
-        let kept = self.kept.read().unwrap_or_else(PoisonError::into_inner);
-        for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
-            let name = entry.file_name();
-            let digest = name.to_str().and_then(Digest::from_hex);
-            let is_kept =
-                |digest: Digest| kept.get(&digest).is_some_and(|known| matches!(known.place, Place::File(_)));
-            if !digest.is_some_and(is_kept) {
-                // What cannot be removed only takes room.
-                let _ = fs::remove_file(entry.path());
-            }
-        }
+        self.long.remove_unheld();
     }
 
     /// Whether an accepted outcome of a job is here. Blocks on the disk where the job was over long ago.
@@ -280,21 +224,16 @@ impl AcceptedOutcomes {
         match self.find_of(job, digest) {
             Found::Memory(bytes) => Some(bytes),
             Found::Row(jobs) => row(&self.ledger, &jobs, digest),
-            Found::File => fs::read(self.path(digest)).ok().map(Bytes::from),
+            Found::Long => self.read_long(digest),
         }
     }
 
-    /// The outcome with this digest if it is in memory; never blocks.
-    pub fn in_memory(&self, digest: &Digest) -> Option<Bytes> {
+    /// The bytes that the ledger is to store of an outcome; none if it is long or was written already.
+    pub fn for_the_ledger(&self, digest: &Digest) -> Option<Bytes> {
         match self.find(digest)? {
             Found::Memory(bytes) => Some(bytes),
-            Found::Row(_) | Found::File => None,
+            Found::Row(_) | Found::Long => None,
         }
-    }
-
-    /// What the ledger is to have of the outcome with this digest: all of it, unless it is long.
-    pub fn for_the_ledger(&self, digest: &Digest) -> Option<Bytes> {
-        self.in_memory(digest).filter(|bytes| bytes.len() <= ROW_OUTCOME_BYTES_MAX)
     }
 
     /// The outcome with this digest as a blob, without holding a long one in memory.
@@ -324,7 +263,7 @@ impl AcceptedOutcomes {
                 let read = task::spawn_blocking(move || row(&ledger, &jobs, &digest)).await;
                 Ok(read.map_err(io::Error::other)?.map(Blob::Memory))
             }
-            Found::File => Blob::from_file(&self.path(digest)).await,
+            Found::Long => self.long.open(digest).await,
         }
     }
 
@@ -335,12 +274,10 @@ impl AcceptedOutcomes {
 
     fn find(&self, digest: &Digest) -> Option<Found> {
         let kept = self.kept.read().unwrap_or_else(PoisonError::into_inner);
-        Some(match &kept.get(digest)?.place {
-            Place::Memory(bytes) | Place::Held(bytes) | Place::Row { bytes: Some(bytes), .. } => {
-                Found::Memory(bytes.clone())
-            }
+        let Some(known) = kept.get(digest) else { return self.is_long(digest).then_some(Found::Long) };
+        Some(match &known.place {
+            Place::Memory(bytes) | Place::Row { bytes: Some(bytes), .. } => Found::Memory(bytes.clone()),
             Place::Row { rows, bytes: None } => Found::Row(rows.clone()),
-            Place::File(_) => Found::File,
         })
     }
 
@@ -348,26 +285,20 @@ impl AcceptedOutcomes {
     /// have, its row.
     pub fn remove(&self, digest: &Digest, job: Option<JobId>) {
         let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
-        let Some(known) = kept.get_mut(digest) else { return };
+        let Some(known) = kept.get_mut(digest) else { return self.long.release(digest) };
         known.holders -= 1;
         if let Place::Row { rows, .. } = &mut known.place {
             rows.retain(|row| Some(*row) != job);
         }
         known.let_go();
-        if known.holders == 0
-            && let Some(last) = kept.remove(digest)
-        {
-            self.long_bytes.fetch_sub(last.long_bytes().unwrap_or(0), Ordering::Relaxed);
-            if matches!(last.place, Place::File(_)) {
-                // A file that somebody has removed already is as good as removed.
-                let _ = fs::remove_file(self.path(digest));
-            }
+        if known.holders == 0 {
+            kept.remove(digest);
         }
     }
 
-    /// Where a long outcome lies, if it is here.
-    pub fn path(&self, digest: &Digest) -> PathBuf {
-        self.folder.join(digest.to_string())
+    /// The store of the long outcomes.
+    pub fn long(&self) -> &BlobStore {
+        &self.long
     }
 }
 
@@ -386,7 +317,7 @@ fn row(ledger: &Reader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
 enum Found {
     Memory(Bytes),
     Row(Vec<JobId>),
-    File,
+    Long,
 }
 
 #[cfg(test)]
@@ -442,10 +373,10 @@ mod tests {
         let [first, second] = [JobId([1; 16]), JobId([2; 16])];
         for job in [first, second] {
             outcomes.put(digest, bytes.clone().into()).expect("room");
-            assert!(outcomes.in_memory(&digest).is_some(), "the row of {job} is not written");
+            assert!(outcomes.for_the_ledger(&digest).is_some(), "the row of {job} is not written");
             write(&mut ledger, job, (digest, bytes.clone()));
             outcomes.written(job, &digest);
-            assert!(outcomes.in_memory(&digest).is_none());
+            assert!(outcomes.for_the_ledger(&digest).is_none());
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.clone().into()));
         }
         outcomes.remove(&digest, Some(first));
@@ -466,7 +397,7 @@ mod tests {
         outcomes.put(digest, bytes.clone().into()).expect("room");
         outcomes.written(job, &digest);
         outcomes.remove(&digest, None);
-        assert!(outcomes.in_memory(&digest).is_none());
+        assert!(outcomes.for_the_ledger(&digest).is_none());
         assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
     }
 
@@ -485,7 +416,7 @@ mod tests {
         }
         for length in [10, MIDDLE] {
             let (digest, bytes) = outcome(length);
-            assert_eq!(outcomes.in_memory(&digest).is_some(), length == 10);
+            assert_eq!(outcomes.for_the_ledger(&digest).is_some(), length == 10);
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
         }
     }
@@ -503,13 +434,13 @@ mod tests {
             outcomes.put(*digest, bytes.clone().into()).expect("room");
         }
         assert_eq!(files(), 1);
-        assert_eq!(outcomes.in_memory(&held.0).map(|bytes| bytes.len()), Some(held.1.len()));
-        assert!(outcomes.in_memory(&on_disk.0).is_none());
+        assert_eq!(outcomes.get(JOB, &held.0).map(|bytes| bytes.len()), Some(held.1.len()));
+        assert_eq!(outcomes.left_behind(), [on_disk.0].into());
         assert!(outcomes.for_the_ledger(&held.0).is_none(), "the ledger has only its name");
         outcomes.remove(&held.0, None);
         assert!(outcomes.get(JOB, &held.0).is_none());
         outcomes.put(after.0, after.1.clone().into()).expect("room");
-        assert!(outcomes.in_memory(&after.0).is_some() && files() == 1);
+        assert!(outcomes.get(JOB, &after.0).is_some() && files() == 1);
         assert_eq!(outcomes.get(JOB, &on_disk.0), Some(on_disk.1.clone().into()));
     }
 }

@@ -1,102 +1,59 @@
-//! What provers gave for the audits that are under way: in memory where there is room, else files, for as long as somebody may
-//! ask for them.
-//!
-//! A witness is several times as long as the outcome, and of no use once its outcome is decided. Nothing of it outlives the
-//! coordinator: a task that is open after a restart is computed anew.
+//! Keeps the witnesses of the audits under way. A witness is several times as long as its outcome and useless after the verdict.
+//! None survives a restart, because an open task is computed again.
 
-use std::{
-    collections::HashMap,
-    fs, io,
-    path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::{io, path::Path};
 
 use bytes::Bytes;
-use transport::blob::Blob;
-use wire::{digest::Digest, identity::NodeId};
+use transport::blob::{Blob, BlobStore};
+use wire::{digest::Digest, identity::NodeId, merkle::node_digest};
 
-/// How many bytes of witnesses are kept in memory together.
 const MEMORY_BYTES_MAX: usize = 128 * 1024 * 1024;
 
-/// The witnesses of one coordinator.
+/// The witnesses of one coordinator, by outcome and prover.
 #[derive(Debug)]
-pub struct Witnesses {
-    folder: PathBuf,
-    /// Those that are no files.
-    in_memory: Mutex<HashMap<(Digest, NodeId), Bytes>>,
+pub struct Witnesses(BlobStore);
+
+fn key(outcome: Digest, prover: NodeId) -> Digest {
+    node_digest(&outcome, &Digest(prover.0))
 }
 
 impl Witnesses {
-    /// Those in the folder `witnesses` of a state directory, as it is.
+    /// Uses the folder `witnesses` of a state directory as it is.
     pub fn of(state_dir: &Path) -> Self {
-        Self { folder: state_dir.join("witnesses"), in_memory: Mutex::default() }
+        Self(BlobStore::spilling(state_dir.join("witnesses"), MEMORY_BYTES_MAX))
     }
 
-    /// The same, without what an earlier run left there.
-    ///
-    /// # Errors
-    /// When the folder can be neither emptied nor made.
-    pub fn open(state_dir: &Path) -> io::Result<Self> {
+    /// As [`Witnesses::of`], and removes what an earlier run left.
+    pub fn open(state_dir: &Path) -> Self {
         let witnesses = Self::of(state_dir);
-        match fs::remove_dir_all(&witnesses.folder) {
-            Ok(()) => {}
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(error),
-        }
-        fs::create_dir_all(&witnesses.folder)?;
-        Ok(witnesses)
+        witnesses.0.remove_unheld();
+        witnesses
     }
 
-    fn in_memory(&self) -> MutexGuard<'_, HashMap<(Digest, NodeId), Bytes>> {
-        self.in_memory.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Keeps what this prover gave for the outcome with this digest. Blocks on the disk where there is no room in memory.
+    /// Stores a witness in place of an earlier one. May block on the disk.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// If the disk refuses.
     pub fn put(&self, outcome: Digest, prover: NodeId, witness: Bytes) -> io::Result<()> {
         self.remove(outcome, prover);
-        let mut in_memory = self.in_memory();
-        let held: usize = in_memory.values().map(Bytes::len).sum();
-        if witness.len() <= MEMORY_BYTES_MAX - held {
-            in_memory.insert((outcome, prover), witness);
-            return Ok(());
-        }
-        drop(in_memory);
-        let mut file = tempfile::NamedTempFile::new_in(&self.folder)?;
-        io::Write::write_all(&mut file, &witness)?;
-        file.persist(self.path(outcome, prover)).map(drop).map_err(|error| error.error)
+        self.0.put(key(outcome, prover), vec![witness])
     }
 
-    /// It is not needed any more.
     pub fn remove(&self, outcome: Digest, prover: NodeId) {
-        if self.in_memory().remove(&(outcome, prover)).is_some() {
-            return;
-        }
-        // A file that is not there is as good as removed.
-        let _ = fs::remove_file(self.path(outcome, prover));
+        self.0.remove(&key(outcome, prover));
     }
 
-    /// The witness as a blob, if it is here.
-    ///
     /// # Errors
-    /// When the disk fails.
+    /// If the disk fails.
     pub async fn open_blob(&self, outcome: Digest, prover: NodeId) -> io::Result<Option<Blob>> {
-        let in_memory = self.in_memory().get(&(outcome, prover)).cloned();
-        match in_memory {
-            Some(witness) => Ok(Some(Blob::Memory(witness))),
-            None => Blob::from_file(&self.path(outcome, prover)).await,
-        }
-    }
-
-    fn path(&self, outcome: Digest, prover: NodeId) -> PathBuf {
-        self.folder.join(format!("{outcome}-{prover}"))
+        self.0.open(&key(outcome, prover)).await
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use wire::identity::SecretKey;
 
     use super::*;
@@ -104,7 +61,7 @@ mod tests {
     #[tokio::test]
     async fn witnesses_are_served_from_memory_or_a_file_until_they_are_removed() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let witnesses = Witnesses::open(folder.path()).expect("a fresh folder");
+        let witnesses = Witnesses::open(folder.path());
         let prover = SecretKey::from_seed(&[1; 32]).node_id();
         let [long, short, last] = [1, 2, 3].map(|number| Digest([number; 32]));
         let files = || fs::read_dir(folder.path().join("witnesses")).expect("the folder").count();

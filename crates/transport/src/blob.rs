@@ -7,6 +7,7 @@
 mod fetch;
 mod head;
 mod serve;
+mod store;
 
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ pub use self::{
     fetch::{BlobError, PartialBlob, fetch},
     head::fetch_head,
     serve::{Blob, BlobSource, ServeError, serve},
+    store::BlobStore,
 };
 
 /// How long either side waits for the other to move a piece before it gives the blob up.

@@ -87,7 +87,7 @@ impl Core {
             agreed: self.agreed.clone(),
             shelf: self.shelf.remember(self.jobs.iter().map(|(id, job)| (*id, &job.long))),
             jobs: jobs.collect(),
-            files: self.journal.writer.reader().files().held(),
+            files: self.journal.writer.reader().files().store().holders(),
         };
         self.driver.beside().memory = Some(codec::encode(&remembered));
     }
@@ -140,7 +140,7 @@ impl Core {
             }
         }
         // Also those of jobs that the machine has forgotten; the others are counted among them.
-        reader.files().hold_again(files);
+        reader.files().set_holders(files);
         let jobs = &self.jobs;
         let holds = |job: JobId, digest: &Digest| {
             !open.contains(&job)

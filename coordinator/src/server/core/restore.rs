@@ -103,7 +103,7 @@ impl Core {
     fn restore(&mut self, memory: Option<Vec<u8>>) -> Result<(), RestoreError> {
         let reader = self.journal.writer.reader().clone();
         // An earlier life of this process may have counted them.
-        reader.files().hold_again(BTreeMap::new());
+        reader.files().store().reset();
         let rows = reader.job_rows()?;
         let left_behind = self.outcomes.left_behind();
         // The jobs that are not over.
@@ -161,7 +161,7 @@ impl Core {
     /// Goes on from where the ledger ends: with the jobs that were not over, and without files that nobody needs.
     pub fn go_on(&mut self) {
         self.outcomes.remove_strays();
-        self.journal.writer.reader().files().remove_strays();
+        self.journal.writer.reader().files().store().remove_unheld();
         self.is_restoring = false;
         self.driver.resume(self.now_ms());
         if self.driver.machine().open_jobs() > 0 {
@@ -201,7 +201,7 @@ impl Core {
         self.jobs.insert(id, JobRecord { short_bytes, ..JobRecord::new(submitted, name, work) });
         // Report and certificate need it, with a value and without.
         if let Some(file) = submitted.file {
-            reader.files().hold(file);
+            reader.files().store().hold(file, 1);
         }
         Ok(tasks)
     }

@@ -1,0 +1,237 @@
+//! Stores bytes by digest, in memory up to a budget and in files beyond it. Coordinators and workers keep their long outcomes,
+//! long tasks, witnesses and the files of jobs here.
+//!
+//! A file gets its name only when it is complete. A blob has a count of holders, and goes with the last of them. The counts are
+//! not stored: after a start the owner holds what it still needs. The store does not check bytes against their digest.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File},
+    io::{self, Read, Write},
+    path::{Path, PathBuf},
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use bytes::Bytes;
+use tempfile::NamedTempFile;
+use wire::digest::Digest;
+
+use super::serve::Blob;
+use crate::folder::sync_names;
+
+/// Blobs by digest. Methods that touch a file block on the disk.
+#[derive(Debug)]
+pub struct BlobStore {
+    /// None if everything stays in memory.
+    folder: Option<PathBuf>,
+    memory_bytes_max: u64,
+    is_synced: bool,
+    index: Mutex<Index>,
+}
+
+#[derive(Debug, Default)]
+struct Index {
+    held: BTreeMap<Digest, Held>,
+    held_bytes: u64,
+    memory_bytes: u64,
+}
+
+#[derive(Debug)]
+struct Held {
+    holders: u64,
+    length_bytes: u64,
+    /// None for a file.
+    pieces: Option<Vec<Bytes>>,
+}
+
+impl Index {
+    fn hold(&mut self, digest: Digest, new: Held) {
+        if let Some(held) = self.held.get_mut(&digest) {
+            held.holders += new.holders;
+            return;
+        }
+        self.held_bytes += new.length_bytes;
+        self.memory_bytes += if new.pieces.is_some() { new.length_bytes } else { 0 };
+        self.held.insert(digest, new);
+    }
+}
+
+impl BlobStore {
+    #[must_use]
+    pub fn in_memory() -> Self {
+        Self { folder: None, memory_bytes_max: u64::MAX, is_synced: false, index: Mutex::default() }
+    }
+
+    /// A store of files that survive a power cut.
+    #[must_use]
+    pub fn durable(folder: PathBuf) -> Self {
+        Self { is_synced: true, ..Self::spilling(folder, 0) }
+    }
+
+    /// A store that writes files only when its memory is full, and does not sync them.
+    #[must_use]
+    pub fn spilling(folder: PathBuf, memory_bytes_max: usize) -> Self {
+        Self { folder: Some(folder), memory_bytes_max: memory_bytes_max as u64, ..Self::in_memory() }
+    }
+
+    fn index(&self) -> MutexGuard<'_, Index> {
+        self.index.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    #[must_use]
+    pub fn folder(&self) -> Option<&Path> {
+        self.folder.as_deref()
+    }
+
+    /// Where the file of a blob would be.
+    #[must_use]
+    pub fn path(&self, digest: &Digest) -> Option<PathBuf> {
+        Some(self.folder()?.join(digest.to_string()))
+    }
+
+    /// Stores the concatenation of `pieces` for one more holder. An existing file is replaced, which repairs a damaged one.
+    ///
+    /// # Errors
+    /// If the disk refuses; no holder is added then.
+    pub fn put(&self, digest: Digest, pieces: Vec<Bytes>) -> io::Result<()> {
+        let length_bytes = pieces.iter().map(|piece| piece.len() as u64).sum();
+        let mut index = self.index();
+        let fits = !self.is_synced && length_bytes <= self.memory_bytes_max - index.memory_bytes;
+        let stays_in_memory = index.held.get(&digest).map_or(fits, |held| held.pieces.is_some());
+        let Some(folder) = self.folder().filter(|_| !stays_in_memory) else {
+            index.hold(digest, Held { holders: 1, length_bytes, pieces: Some(pieces) });
+            return Ok(());
+        };
+        drop(index);
+        fs::create_dir_all(folder)?;
+        let mut file = NamedTempFile::new_in(folder)?;
+        pieces.iter().try_for_each(|piece| file.write_all(piece))?;
+        if self.is_synced {
+            file.as_file().sync_all()?;
+        }
+        // The lock keeps an earlier holder from removing the file before it is counted.
+        let mut index = self.index();
+        file.persist(folder.join(digest.to_string()))?;
+        index.hold(digest, Held { holders: 1, length_bytes, pieces: None });
+        drop(index);
+        if self.is_synced {
+            // The folder may be new as well.
+            folder.ancestors().take(2).try_for_each(sync_names).inspect_err(|_| self.release(&digest))?;
+        }
+        Ok(())
+    }
+
+    /// Adds holders to a blob, such as a file of an earlier run. It need not be here yet.
+    pub fn hold(&self, digest: Digest, holders: u64) {
+        let length_bytes =
+            self.path(&digest).and_then(|path| fs::metadata(path).ok()).map_or(0, |file| file.len());
+        self.index().hold(digest, Held { holders, length_bytes, pieces: None });
+    }
+
+    /// The number of holders of each blob.
+    pub fn holders(&self) -> BTreeMap<Digest, u64> {
+        self.index().held.iter().map(|(digest, held)| (*digest, held.holders)).collect()
+    }
+
+    /// Forgets all holders and what is in memory, as a restart would. The files stay.
+    pub fn reset(&self) {
+        *self.index() = Index::default();
+    }
+
+    /// Takes one holder away, and removes the blob with the last one.
+    pub fn release(&self, digest: &Digest) {
+        let mut index = self.index();
+        match index.held.get_mut(digest) {
+            Some(held) if held.holders > 1 => held.holders -= 1,
+            Some(_) => self.remove_from(&mut index, digest),
+            None => {}
+        }
+    }
+
+    /// Removes a blob regardless of its holders.
+    pub fn remove(&self, digest: &Digest) {
+        self.remove_from(&mut self.index(), digest);
+    }
+
+    fn remove_from(&self, index: &mut Index, digest: &Digest) {
+        if let Some(held) = index.held.remove(digest) {
+            index.held_bytes -= held.length_bytes;
+            if held.pieces.is_some() {
+                index.memory_bytes -= held.length_bytes;
+                return;
+            }
+        }
+        // A file that cannot be removed only takes space.
+        let _ = self.path(digest).map(fs::remove_file);
+    }
+
+    fn files(&self) -> impl Iterator<Item = (PathBuf, Option<Digest>)> {
+        let entries = self.folder().into_iter().flat_map(fs::read_dir).flatten().flatten();
+        entries.map(|entry| (entry.path(), entry.file_name().to_str().and_then(Digest::from_hex)))
+    }
+
+    /// Removes every file without a holder, unfinished ones included.
+    pub fn remove_unheld(&self) {
+        let index = self.index();
+        for (path, digest) in self.files() {
+            if !digest.is_some_and(|digest| index.held.contains_key(&digest)) {
+                let _ = fs::remove_file(path);
+            }
+        }
+    }
+
+    /// The digests of all files, held or not.
+    pub fn on_disk(&self) -> BTreeSet<Digest> {
+        self.files().filter_map(|(_, digest)| digest).collect()
+    }
+
+    pub fn is_held(&self, digest: &Digest) -> bool {
+        self.index().held.contains_key(digest)
+    }
+
+    /// The total length of the blobs that have a holder.
+    pub fn held_bytes(&self) -> u64 {
+        self.index().held_bytes
+    }
+
+    fn in_memory_blob(&self, digest: &Digest) -> Option<Blob> {
+        Some(match self.index().held.get(digest)?.pieces.as_deref()? {
+            [whole] => Blob::Memory(whole.clone()),
+            pieces => Blob::Pieces(pieces.to_vec()),
+        })
+    }
+
+    /// Reads a blob whole.
+    ///
+    /// # Errors
+    /// If its file cannot be read, or is longer than `limit_bytes`.
+    pub fn get(&self, digest: &Digest, limit_bytes: u64) -> io::Result<Option<Bytes>> {
+        match self.in_memory_blob(digest) {
+            Some(Blob::Memory(whole)) => return Ok(Some(whole)),
+            Some(Blob::Pieces(pieces)) => return Ok(Some(pieces.concat().into())),
+            _ => {}
+        }
+        let mut file = match self.path(digest).map(File::open) {
+            None => return Ok(None),
+            Some(Err(error)) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Some(file) => file?,
+        };
+        if file.metadata()?.len() > limit_bytes {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes)?;
+        Ok(Some(bytes.into()))
+    }
+
+    /// Opens a blob for sending, without reading its file into memory.
+    ///
+    /// # Errors
+    /// If its file cannot be opened.
+    pub async fn open(&self, digest: &Digest) -> io::Result<Option<Blob>> {
+        match (self.in_memory_blob(digest), self.path(digest)) {
+            (None, Some(path)) => Blob::from_file(&path).await,
+            (blob, _) => Ok(blob),
+        }
+    }
+}
