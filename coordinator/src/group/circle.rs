@@ -14,10 +14,10 @@ use group::{Group, GroupError, Member};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 use tracing::{debug, info, warn};
-use transport::{Connection, FrameError, Opening, Stream, blob, task};
+use transport::{Backoff, Connection, FrameError, Opening, Stream, blob, task};
 use wire::{
     codec,
     cosigned::Cosigned,
@@ -49,12 +49,8 @@ use crate::{
 
 /// How many questions of one coordinator are answered at a time.
 const QUESTIONS_MAX: u32 = 64;
-/// After so long a file is offered again to a member that did not take it.
-const PAUSE: Duration = Duration::from_millis(200);
-/// How long it is offered.
+/// How long a file is offered to a member that does not take it.
 const OFFERED_FOR: Duration = Duration::from_secs(30);
-/// After so long the others are asked again whether this one leads.
-const ASKED_AGAIN: Duration = Duration::from_millis(20);
 /// How long the others may take to say that this one leads.
 const LEADING_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a member that is to vote may take to show that it is there.
@@ -447,6 +443,7 @@ async fn files_of(connection: &Connection) -> Result<Theirs, FrameError> {
 /// Has a member fetch a file; whether it has. One that is away gets it later, when it looks for what it lacks.
 async fn offer(group: Group, member: Member, file: BlobName) -> (Member, bool) {
     let (from, began) = (group.member(), Instant::now());
+    let mut backoff = Backoff::between_ms(50, 400);
     while began.elapsed() < OFFERED_FOR && belongs(&group, &member) {
         if let Some(connection) = group.connection(&member) {
             match ask(&connection, GroupRequest::Keep { file, from }).await {
@@ -454,7 +451,7 @@ async fn offer(group: Group, member: Member, file: BlobName) -> (Member, bool) {
                 answer => debug!(?answer, address = %member.address, "a file was not taken"),
             }
         }
-        sleep(PAUSE).await;
+        backoff.wait().await;
     }
     (member, false)
 }
@@ -467,11 +464,12 @@ impl Colleagues for Circle {
     fn leads(&self) -> Later<bool> {
         let Some(group) = self.group() else { return Box::pin(std::future::ready(true)) };
         let leads = async move {
+            let mut backoff = Backoff::between_ms(10, 50);
             loop {
                 match group.lead().await {
                     Ok(()) => return true,
                     // One that has just come may not be reached yet.
-                    Err(GroupError::Unheard) => sleep(ASKED_AGAIN).await,
+                    Err(GroupError::Unheard) => backoff.wait().await,
                     Err(_) => return false,
                 }
             }

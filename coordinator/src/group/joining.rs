@@ -7,10 +7,10 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tracing::{debug, info, warn};
 use transport::{
-    CertificateFiles, CloseCode, Connection, ConnectionConfig, FrameError, Lookout, Opening, Stream,
+    Backoff, CertificateFiles, CloseCode, Connection, ConnectionConfig, FrameError, Lookout, Opening, Stream,
     connect_with, identity, lookout,
 };
 use wire::{
@@ -33,8 +33,6 @@ use crate::{
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the group may take to say whether it knows a member that starts: it may be starting as well.
 const KNOWN_TIMEOUT: Duration = Duration::from_secs(2);
-/// After so long a coordinator asks again to be taken in.
-const PAUSE: Duration = Duration::from_millis(200);
 
 /// Makes a state directory that of another coordinator of the group that a token names, which asks for a vote or for none. Where it is
 /// that already, nothing changes. The caller has claimed the directory.
@@ -180,7 +178,7 @@ pub(super) async fn be_admitted(
     let Target { key, coordinator, address, .. } = &target;
     let config = target.connection();
     let mut lookout = Lookout::new(key, *coordinator, address, &config);
-    let mut said = String::new();
+    let (mut said, mut backoff) = (String::new(), Backoff::between_ms(50, 400));
     loop {
         let leader = lookout.leader().await.address;
         match ask_once(&target, &membership, (&disk, &files), &leader, &config).await {
@@ -191,7 +189,7 @@ pub(super) async fn be_admitted(
             }
             answer => debug!(?answer, "this coordinator asks again to be taken in"),
         }
-        sleep(PAUSE).await;
+        backoff.wait().await;
     }
     info!("this coordinator shares the ledger now");
     if let Err(error) = (Membership { joins: None, ..membership }).write(&state_dir) {

@@ -3,9 +3,8 @@
 use std::{io, time::Duration};
 
 use bytes::Bytes;
-use tokio::time::sleep;
 use tracing::debug;
-use transport::{Connection, Opening, Stream, task};
+use transport::{Backoff, Connection, Opening, Stream, task};
 use wire::{
     digest::Digest,
     group::{GroupRequest, GroupResponse},
@@ -23,8 +22,6 @@ const LEARNED_EVERY: u64 = 8 * 1024;
 const MEMORY_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// How long the one that leads may take, or pause.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// After so long it is asked again where that failed.
-const PAUSE: Duration = Duration::from_secs(1);
 
 /// What this coordinator remembers.
 async fn memory(disk: &Disk) -> io::Result<Vec<u8>> {
@@ -48,7 +45,7 @@ pub(super) async fn tell(mut stream: Stream, disk: &Disk, known: Digest) -> Resu
 /// Takes it over whenever the ledger has grown: `learned` is how many entries there were the last time. `leader` is the way to the one
 /// that leads. Does not end.
 pub(super) async fn learn(disk: &Disk, learned: &mut u64, leader: impl Fn() -> Option<Connection>) {
-    let mut progress = disk.progress();
+    let (mut progress, mut backoff) = (disk.progress(), Backoff::between_ms(100, 1000));
     loop {
         let has_grown = |progress: &Progress| progress.head.head.tree.size >= *learned + LEARNED_EVERY;
         let size = progress.wait_for(has_grown).await.map(|progress| progress.head.head.tree.size);
@@ -61,7 +58,7 @@ pub(super) async fn learn(disk: &Disk, learned: &mut u64, leader: impl Fn() -> O
             Ok(()) => *learned = size,
             Err(error) => {
                 debug!(%error, "what the ledger led to was not learned yet");
-                sleep(PAUSE).await;
+                backoff.wait().await;
             }
         }
     }

@@ -54,8 +54,6 @@ use link::{LEADER_TIMEOUT, Link, Unwelcome};
 use memory::Memory;
 use result::next_piece;
 
-/// After so long a request is sent to whoever leads by then, where the coordinator before did not.
-const MOVE_PAUSE: Duration = Duration::from_millis(50);
 /// How often a broken connection to a coordinator is made anew before a command gives up.
 const RECONNECTS_MAX: u32 = 12;
 /// How long the coordinator may take for the next piece of an answer.
@@ -287,7 +285,7 @@ impl Client {
 
     /// Sends a request and what belongs to it, and waits until the client is let in.
     async fn send(&self, request: Request, parts: Vec<Bytes>) -> Result<Stream, CommandError> {
-        let began = Instant::now();
+        let (began, mut backoff) = (Instant::now(), Backoff::between_ms(25, 100));
         // A link to a follower has been welcomed already, however long it took to find one.
         while began.elapsed() < LEADER_TIMEOUT || self.link().any().is_some() {
             let link = self.link();
@@ -303,7 +301,7 @@ impl Client {
                     let _one_at_a_time = self.moving.lock().await;
                     if Arc::ptr_eq(&link, &self.link()) {
                         self.note_address(coordinators);
-                        tokio::time::sleep(MOVE_PAUSE).await;
+                        backoff.wait().await;
                         let link = Arc::new(Link::open(&self.target(), self.only_asks).await?);
                         *self.link.write().unwrap_or_else(PoisonError::into_inner) = link;
                     }

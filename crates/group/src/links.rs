@@ -6,9 +6,9 @@ use std::{
     time::Duration,
 };
 
-use tokio::{sync::watch, task::AbortHandle, time::sleep};
+use tokio::{sync::watch, task::AbortHandle};
 use tracing::debug;
-use transport::{Connection, ConnectionConfig, Opening, Origin, connect_from};
+use transport::{Backoff, Connection, ConnectionConfig, Opening, Origin, connect_from};
 use wire::{
     identity::SecretKey,
     limits::PROTOCOL_VERSION,
@@ -17,8 +17,6 @@ use wire::{
 
 /// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// After so long the next one begins.
-const PAUSE: Duration = Duration::from_millis(100);
 
 /// The connections of one member.
 #[derive(Clone)]
@@ -112,7 +110,8 @@ async fn keep(
     address: String,
     told: watch::Sender<Option<Connection>>,
 ) {
-    let mut origin = Origin::default();
+    // A restarted member must hear the leader before its election timeout.
+    let (mut origin, mut backoff) = (Origin::default(), Backoff::between_ms(50, 100));
     loop {
         // All members have the same key.
         match connect_from(&mut origin, &key, key.node_id(), &address, CONNECT_TIMEOUT, &config).await {
@@ -131,6 +130,6 @@ async fn keep(
             }
             Err(error) => debug!(%address, %error, "another coordinator does not answer"),
         }
-        sleep(PAUSE).await;
+        backoff.wait().await;
     }
 }

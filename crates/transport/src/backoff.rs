@@ -1,4 +1,4 @@
-//! How long to wait before the next attempt to reconnect: twice as long each time, within bounds, and at random.
+//! Paces retries: the waits double within bounds, and are spread at random.
 //!
 //! The randomness keeps a thousand workers that lost the same coordinator from coming back in the same millisecond.
 
@@ -9,10 +9,18 @@ pub const DELAY_MIN: Duration = Duration::from_millis(100);
 /// The longest wait.
 pub const DELAY_MAX: Duration = Duration::from_secs(10);
 
-/// The waits of one node that tries to reconnect. [`Backoff::next_delay`] is pure; [`Backoff::wait`] sleeps.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// The waits between the attempts at one thing. [`Backoff::next_delay`] is pure; [`Backoff::wait`] sleeps.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backoff {
     failures: u32,
+    shortest: Duration,
+    longest: Duration,
+}
+
+impl Default for Backoff {
+    fn default() -> Self {
+        Self { failures: 0, shortest: DELAY_MIN, longest: DELAY_MAX }
+    }
 }
 
 impl Backoff {
@@ -22,6 +30,16 @@ impl Backoff {
         Self::default()
     }
 
+    /// A backoff with other bounds than [`DELAY_MIN`] and [`DELAY_MAX`]. The longest wait must be at least twice the shortest.
+    #[must_use]
+    pub fn between_ms(shortest: u64, longest: u64) -> Self {
+        Self {
+            failures: 0,
+            shortest: Duration::from_millis(shortest),
+            longest: Duration::from_millis(longest),
+        }
+    }
+
     /// Failures since the last [`Backoff::reset`].
     #[must_use]
     pub fn failures(&self) -> u32 {
@@ -29,11 +47,11 @@ impl Backoff {
     }
 
     /// The wait after one more failure, given a random number: after the n-th one it is spread evenly over the upper
-    /// half of `DELAY_MIN * 2^n`, and always within [`DELAY_MIN`] and [`DELAY_MAX`].
+    /// half of `shortest * 2^n`, and always within the bounds.
     pub fn next_delay(&mut self, random: u64) -> Duration {
         self.failures = self.failures.saturating_add(1);
         let factor = 1_u32.checked_shl(self.failures).unwrap_or(u32::MAX);
-        let half = DELAY_MIN.saturating_mul(factor).min(DELAY_MAX) / 2;
+        let half = self.shortest.saturating_mul(factor).min(self.longest) / 2;
         let half_us = u64::try_from(half.as_micros()).unwrap_or(u64::MAX - 1);
         half + Duration::from_micros(random % (half_us + 1))
     }

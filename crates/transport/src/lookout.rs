@@ -5,14 +5,13 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::RangeInclusive,
     time::Duration,
 };
 
 use tokio::{
     sync::{mpsc, watch},
     task::AbortHandle,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 use wire::{
     group::Standing,
@@ -21,12 +20,12 @@ use wire::{
     message::{Hello, Introduction},
 };
 
-use crate::{ConnectError, ConnectionConfig, Opening, Origin, connect_from};
+use crate::{Backoff, ConnectError, ConnectionConfig, Opening, Origin, connect_from};
 
 /// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// After so long it is tried again to reach a coordinator, and longer each time that fails.
-const PAUSE: RangeInclusive<Duration> = Duration::from_millis(100)..=Duration::from_secs(1);
+/// An attempt that lasted this long resets the backoff.
+const LASTING: Duration = Duration::from_secs(1);
 /// So many addresses are heard at most, while none of them leads.
 const ADDRESSES_MAX: usize = 4 * GROUP_MEMBERS_MAX;
 /// So long it is waited for others to speak once one says that it leads: it may have been away, and not know of a newer election.
@@ -219,16 +218,17 @@ impl Watchman {
 
     /// Hears one of them, again and again.
     async fn listen(self, address: String, speak: mpsc::Sender<Word>) {
-        let (mut origin, mut pause) = (Origin::default(), *PAUSE.start());
+        let (mut origin, mut backoff) = (Origin::default(), Backoff::between_ms(50, 1000));
         loop {
             let began = Instant::now();
             let ended = self.listen_once(&mut origin, &address, &speak).await;
             if speak.send((address.clone(), Err(ended))).await.is_err() {
                 return;
             }
-            pause =
-                if began.elapsed() > *PAUSE.end() { *PAUSE.start() } else { (2 * pause).min(*PAUSE.end()) };
-            sleep(pause).await;
+            if began.elapsed() > LASTING {
+                backoff.reset();
+            }
+            backoff.wait().await;
         }
     }
 
