@@ -2,13 +2,14 @@
 //!
 //! One coordinator, and three that share a ledger, each with three workers, all as processes of their own on one machine: the
 //! time of one verdict on an idle cluster, and checks decided a second, each its own task or 1,000 in one. The two kinds take
-//! turns. Then the coordinator that leads is killed, and the time until the next verdict is that of the whole command that asks
+//! turns. Then the leader is killed in the middle of a job of single checks; the time until the next verdict is that of the whole command that asks
 //! for it. `--rounds N` (default 5), `--items N` (default 20000).
 
 use std::{
     error::Error,
     process::ExitCode,
     time::{Duration, Instant},
+    {fs, path::Path},
 };
 
 use quorate_benches::{
@@ -22,6 +23,9 @@ use quorate_benches::{
 const KINDS: [usize; 2] = [1, 3];
 /// How long the next verdict may take before the benchmark gives up.
 const PATIENCE: Duration = Duration::from_mins(1);
+
+/// How long the job runs before its leader is killed.
+const LOAD_FOR: Duration = Duration::from_secs(4);
 
 fn main() -> ExitCode {
     measure_with("groups", 20_000, measure)
@@ -47,7 +51,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             times[1].push(Some(1.0 / cluster.rate(Part::Single, items)?));
             times[2].push(Some(1.0 / cluster.rate(Part::Batched, items)?));
             if coordinators > 1 {
-                lost.push(until_next_verdict(&mut cluster)?);
+                lost.push(until_next_verdict(&mut cluster, folder.path(), items)?);
             }
         }
         let [first, second, third] = times;
@@ -70,12 +74,20 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             times.ratio(0, 1).unwrap_or(f64::NAN)
         );
     }
-    println!("  the one that leads killed: next verdict after {:.2} s", median(lost).unwrap_or(f64::NAN));
+    println!("  leader killed under load: next verdict after {:.2} s", median(lost).unwrap_or(f64::NAN));
     Ok(())
 }
 
 /// Kills the coordinator that leads, and asks for a verdict until there is one; returns the seconds in between.
-fn until_next_verdict(cluster: &mut Cluster) -> Result<f64, Box<dyn Error>> {
+fn until_next_verdict(cluster: &mut Cluster, folder: &Path, items: u32) -> Result<f64, Box<dyn Error>> {
+    let job = folder.join("load.toml");
+    fs::write(folder.join("load.txt"), "1 + 1 == 2\n".repeat(10 * items as usize))?;
+    fs::write(
+        &job,
+        "name = \"load\"\nkind = \"expressions\"\n[expressions]\nfile = \"load.txt\"\nbatch = 1\n",
+    )?;
+    run(cluster.client(&["submit", "--detach"])?.arg(job))?;
+    std::thread::sleep(LOAD_FOR);
     cluster.lose_coordinator();
     let began = Instant::now();
     loop {

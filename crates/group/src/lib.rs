@@ -13,6 +13,7 @@
 //! | `standstill.rs` | a member that meets a change of a newer version |
 //! | `decided.rs` | when the others hear what is decided |
 //! | `draws.rs` | elections that nobody wins |
+//! | `failover.rs` | the followers of a dead leader agree on one candidate |
 //! | `handover.rs` | the leader hands over to another member |
 //! | `legacy.rs` | what is left of a group that is lost |
 //! | `links.rs` | a connection to each of the others, kept and made again |
@@ -22,6 +23,7 @@
 
 mod decided;
 mod draws;
+mod failover;
 mod handover;
 mod legacy;
 mod links;
@@ -45,7 +47,10 @@ use openraft::{
     error::{CheckIsLeaderError, ClientWriteError, RaftError},
 };
 use serde::{Deserialize, Serialize};
-use tokio::sync::RwLock;
+use tokio::{
+    sync::{RwLock, watch},
+    time::Instant,
+};
 use transport::{
     Connection, ConnectionConfig,
     task::{self, BoxFuture},
@@ -182,6 +187,8 @@ pub struct Group {
     member: u64,
     /// Proposals share this lock, and a handover takes it alone.
     proposals: Arc<RwLock<()>>,
+    /// When a leader's last message arrived.
+    leader_heard: watch::Sender<Instant>,
     address: String,
 }
 
@@ -221,8 +228,18 @@ impl Group {
             }
             let goes = standstill.clone();
             task::spawn(settle_draws(raft.clone(), move || goes.goes()));
-            let group = Self { raft, storage, links, standstill, member, proposals: Arc::default(), address };
+            let group = Self {
+                raft,
+                storage,
+                links,
+                standstill,
+                member,
+                proposals: Arc::default(),
+                leader_heard: watch::Sender::new(Instant::now()),
+                address,
+            };
             task::spawn(group.standstill.clone().watch(group.raft.clone(), group.views()));
+            task::spawn(group.clone().watch_leader());
             Ok(group)
         })
     }
@@ -405,7 +422,7 @@ impl Group {
     /// # Errors
     /// When that was for somebody else, or this member has stopped.
     pub fn answer<'a>(&'a self, said: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
-        Box::pin(async move { network::answer(&self.raft, &self.storage, self.member, said).await })
+        Box::pin(async move { network::answer(self, said).await })
     }
 
     /// The connection to another member, while there is one.
@@ -433,6 +450,8 @@ impl Group {
             // It ends however it ends.
             let _ = self.raft.shutdown().await;
             self.links.close();
+            // The watcher holds the log open.
+            self.leader_heard.closed().await;
         })
     }
 }

@@ -4,14 +4,14 @@ use std::{future::Future, time::Duration};
 
 use bytes::Bytes;
 use openraft::{
-    Entry, EntryPayload, LogId, Raft, RaftLogId, RaftNetwork, RaftNetworkFactory, RaftTypeConfig, Snapshot,
+    Entry, EntryPayload, LogId, RaftLogId, RaftNetwork, RaftNetworkFactory, RaftTypeConfig, Snapshot,
     SnapshotMeta, Vote,
     error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
     network::{Backoff, RPCOption},
     raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
 };
 use serde::{Deserialize, Serialize};
-use tokio::task::JoinHandle;
+use tokio::{task::JoinHandle, time::Instant};
 use transport::{Connection, FrameError, Opening, StreamError};
 use wire::{
     codec,
@@ -19,7 +19,7 @@ use wire::{
 };
 
 use crate::{
-    Address, GroupError, Heard, Position, Types, Unsynced, links::Links, machine::note_due, storage::Storage,
+    Address, Group, GroupError, Heard, Member, Position, Types, Unsynced, links::Links, machine::note_due,
 };
 
 /// The longest message: some changes, or a single long one.
@@ -49,6 +49,7 @@ enum Question {
         meta: SnapshotMeta<u64, Address>,
         position: Position,
     },
+    PreVote,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -56,6 +57,16 @@ enum Answer {
     Append(AppendEntriesResponse<u64>),
     Vote(VoteResponse<u64>),
     CatchUp(SnapshotResponse<u64>),
+    PreVote(Candidacy),
+}
+
+/// A member's answer to a pre-vote. Of the members that hear no leader, the greatest starts the election.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Candidacy {
+    /// The term and index of its last entry, and its number.
+    Ready { last: Option<(u64, u64)>, member: u64 },
+    /// Greater than every `Ready`, so it prevents an early election.
+    HearsLeader,
 }
 
 /// Why there is no answer.
@@ -188,6 +199,16 @@ impl Way {
     }
 }
 
+/// Asks a member for its candidacy; none if it cannot be reached.
+pub(crate) async fn pre_vote(links: Links, member: Member) -> Option<Candidacy> {
+    match (Way { links, to: member.number, address: Address(member.address) }).ask(Question::PreVote).await {
+        Ok(Answer::PreVote(candidacy)) => Some(candidacy),
+        Err(Unanswered::Stream(_) | Unanswered::Frame(_)) => None,
+        // An older version refuses the question.
+        _ => Some(Candidacy::HearsLeader),
+    }
+}
+
 /// Whether the first entry follows the one that is named before it. Raft may forget entries that are about to be sent to a member that
 /// did not answer for a while. Without the first ones nothing may be sent: after an error Raft begins again with what it has.
 #[must_use]
@@ -257,12 +278,8 @@ impl RaftNetwork<Types> for Line {
 }
 
 /// Answers another member.
-pub(crate) async fn answer(
-    raft: &Raft<Types>,
-    storage: &Storage,
-    own: u64,
-    said: &[u8],
-) -> Result<Vec<u8>, GroupError> {
+pub(crate) async fn answer(group: &Group, said: &[u8]) -> Result<Vec<u8>, GroupError> {
+    let (raft, storage, own) = (&group.raft, &group.storage, group.member);
     let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
     let Said { to, what } = codec::decode("message", said, said.len()).map_err(|error| stopped(&error))?;
     if to != own {
@@ -271,8 +288,10 @@ pub(crate) async fn answer(
     }
     let answer = match what {
         Question::Append(request) => {
+            group.leader_heard.send_replace(Instant::now());
             Answer::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
         }
+        Question::PreVote => Answer::PreVote(group.candidacy()),
         Question::Vote(request) => Answer::Vote(raft.vote(request).await.map_err(|error| stopped(&error))?),
         Question::CatchUp { vote, meta, position } => {
             note_due(storage, &meta, &position).await.map_err(|error| stopped(&error))?;

@@ -112,6 +112,11 @@ impl Storage {
         Ok(Self { log, mark: Arc::new(Mark::open(&folder.with_extension(MARK))?), unsynced })
     }
 
+    /// The term and index of the last entry.
+    pub(crate) fn last(&self) -> Option<(u64, u64)> {
+        self.log().log_state().last().copied()
+    }
+
     /// Whether it ends before a change of which others heard that it is here.
     pub(crate) fn has_lost_changes(&self) -> bool {
         self.mark.read().as_ref() > self.log().log_state().last()

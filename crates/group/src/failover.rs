@@ -1,0 +1,79 @@
+//! Replaces a dead leader in one round. openraft's timer fires on a coarse tick, on which followers often split their votes, or
+//! a follower with a short log goes first.
+//!
+//! A follower whose leader is silent for a whole lease asks it once. If it does not answer, the follower holds a pre-vote (Ongaro's
+//! dissertation, section 9.6), and starts an election only if a majority answers and its own log is the most recent of theirs.
+//! openraft's timer remains for all other cases. This module only chooses the moment of an election, so safety does not rest on it.
+
+use std::time::Duration;
+
+use tokio::{
+    task::JoinSet,
+    time::{sleep_until, timeout},
+};
+
+use crate::{
+    ELECTION_MS, Group, View,
+    network::{Candidacy, pre_vote},
+};
+
+/// Followers refuse to vote for this long after they heard the leader.
+const LEASE: Duration = Duration::from_millis(ELECTION_MS.end);
+/// These two end before openraft's timer can fire, which is `ELECTION_MS.start` after the lease.
+const LEADER_TIMEOUT: Duration = Duration::from_millis(150);
+const PRE_VOTE_TIMEOUT: Duration = Duration::from_millis(50);
+
+impl Group {
+    pub(crate) fn candidacy(&self) -> Candidacy {
+        let view = self.views().now();
+        // Without a known leader an election is under way already.
+        if view.leads || view.leader.is_none() || self.leader_heard.borrow().elapsed() < LEASE {
+            return Candidacy::HearsLeader;
+        }
+        Candidacy::Ready { last: self.storage.last(), member: self.member }
+    }
+
+    /// Runs until Raft stops.
+    pub(crate) async fn watch_leader(self) {
+        let (mut views, mut heard) = (self.views(), self.leader_heard.subscribe());
+        let watch = async {
+            while heard.changed().await.is_ok() {
+                let lease_end = *heard.borrow_and_update() + LEASE;
+                sleep_until(lease_end).await;
+                let view = self.views().now();
+                if self.leader_heard.borrow().elapsed() >= LEASE
+                    && self.wins_pre_vote(&view).await
+                    && self.views().now() == view
+                {
+                    let _ = self.raft.trigger().elect().await;
+                }
+            }
+        };
+        tokio::select! {
+            () = watch => {}
+            () = async { while views.changed().await {} } => {}
+        }
+        // `Group::close` waits for `heard` to be dropped, and the log must be closed by then.
+        drop(self);
+    }
+
+    async fn wins_pre_vote(&self, view: &View) -> bool {
+        let voters = || view.members.iter().filter(|member| member.votes);
+        let Some(leader) = voters().find(|member| Some(member.number) == view.leader) else { return false };
+        if view.leads || !self.standstill.goes() || voters().all(|member| member.number != self.member) {
+            return false;
+        }
+        if let Ok(Some(_)) = timeout(LEADER_TIMEOUT, pre_vote(self.links.clone(), leader.clone())).await {
+            return false;
+        }
+        let others = voters().filter(|member| ![self.member, leader.number].contains(&member.number));
+        let asked: JoinSet<_> = others
+            .map(|member| timeout(PRE_VOTE_TIMEOUT, pre_vote(self.links.clone(), member.clone())))
+            .collect();
+        let answers: Vec<Candidacy> = asked.join_all().await.into_iter().flatten().flatten().collect();
+        let own = self.candidacy();
+        own != Candidacy::HearsLeader
+            && 2 * (answers.len() + 1) > voters().count()
+            && answers.iter().all(|other| *other < own)
+    }
+}
