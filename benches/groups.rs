@@ -24,9 +24,6 @@ const KINDS: [usize; 2] = [1, 3];
 /// How long the next verdict may take before the benchmark gives up.
 const PATIENCE: Duration = Duration::from_mins(1);
 
-/// How long the job runs before its leader is killed.
-const LOAD_FOR: Duration = Duration::from_secs(4);
-
 fn main() -> ExitCode {
     measure_with("groups", 20_000, measure)
 }
@@ -87,7 +84,8 @@ fn until_next_verdict(cluster: &mut Cluster, folder: &Path, items: u32) -> Resul
         "name = \"load\"\nkind = \"expressions\"\n[expressions]\nfile = \"load.txt\"\nbatch = 1\n",
     )?;
     run(cluster.client(&["submit", "--detach"])?.arg(job))?;
-    std::thread::sleep(LOAD_FOR);
+    // A second job takes turns with it, so the long one is under way when this returns.
+    cluster.rate(Part::Single, items)?;
     cluster.lose_coordinator();
     let began = Instant::now();
     loop {

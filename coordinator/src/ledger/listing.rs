@@ -11,7 +11,7 @@ use super::{LedgerError, Reader};
 /// A page ends with the entry that reaches this size.
 const PAGE_BYTES: usize = 256 * 1024;
 
-/// The selected entries that are left, of those that the ledger had at the start.
+/// A cursor over selected entries. It ends where the ledger ended when it was made.
 pub struct Listing {
     reader: Reader,
     selection: Selection,

@@ -132,7 +132,9 @@ impl Core {
         // What was on its way then may have come since.
         let was_open: BTreeSet<JobId> =
             vote.jobs().filter(|(_, is_over)| !is_over).map(|(id, _)| id).collect();
-        for position in vote.unsettled() {
+        // Only long outcomes are looked for here, so without files these entries need not be read twice.
+        let unsettled = if left_behind.is_empty() { &[] } else { vote.unsettled() };
+        for position in unsettled {
             if let Record::Decided(decided) = rows.entry(*position)?.record
                 && was_open.contains(&decided.job)
             {
