@@ -60,7 +60,9 @@ fn the_ledger_commands_see_everything_that_a_killed_leader_acknowledged() {
     let head: Value =
         serde_json::from_str(&succeeds(&group.typed(leader, &["ledger", "head"]))).expect("JSON");
     assert_eq!(head["head"]["tree"]["size"], 6);
-    assert_eq!(group.verified(leader)["found"]["entries"], 6);
+    let verified = group.verified(leader);
+    assert_eq!(verified["found"]["entries"], 6);
+    assert_eq!(verified["tree"], head["head"]["tree"]);
     succeeds(&group.typed(leader, &["backup", "copy"]));
     let copied = succeeds(&run(command("coordinator")
         .args(["ledger", "show", "--state-dir"])

@@ -23,6 +23,8 @@ pub(super) struct HeldLedger {
     pub(super) reader: Reader,
     /// The head that was acknowledged last.
     pub(super) acknowledged: Option<SignedHead>,
+    /// The last head on the disk, if entries from the log of the group follow it. Later heads were signed in memory.
+    pub(super) stored_head: Option<SignedHead>,
     /// Where the copy is; it goes with this.
     _copy: Option<TempDir>,
 }
@@ -30,10 +32,12 @@ pub(super) struct HeldLedger {
 /// Opens the ledger of a stopped coordinator, with the entries that only the log of its group holds.
 pub(super) fn open_stopped(state_dir: &Path) -> Result<HeldLedger, LedgerError> {
     let (reader, acknowledged) = Reader::open(state_dir)?;
+    let mut stored_head = None;
     // The log must not hide a loss in the database, which a coordinator would refuse.
     if reader.check(acknowledged.as_ref()).is_ok() {
+        stored_head = Some(reader.head()?);
         match group::overlay_log(state_dir, &reader) {
-            Ok(0) => {}
+            Ok(0) => stored_head = None,
             Ok(count) => eprintln!(
                 "note: the last {count} entries come from the log of the group, which may still replace those that no majority has"
             ),
@@ -42,7 +46,7 @@ pub(super) fn open_stopped(state_dir: &Path) -> Result<HeldLedger, LedgerError> 
             ),
         }
     }
-    Ok(HeldLedger { reader, acknowledged, _copy: None })
+    Ok(HeldLedger { reader, acknowledged, stored_head, _copy: None })
 }
 
 impl HeldLedger {
@@ -64,7 +68,7 @@ pub(super) async fn open(state: &StateDir) -> Result<HeldLedger, CommandError> {
             restore_head(copy.path())?;
             let (reader, acknowledged) = Reader::open(copy.path())?;
             let reader = reader.with_files_of(state_dir);
-            Ok(HeldLedger { reader, acknowledged, _copy: Some(copy) })
+            Ok(HeldLedger { reader, acknowledged, stored_head: None, _copy: Some(copy) })
         }
         Err(error) => Err(error.into()),
     }

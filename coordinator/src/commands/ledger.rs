@@ -57,27 +57,37 @@ async fn sound(state: &StateDir) -> Result<HeldLedger, CommandError> {
 fn verified(arguments: &LedgerVerify, held: &HeldLedger) -> Result<ExitCode, CommandError> {
     let HeldLedger { reader, acknowledged, .. } = held;
     let bar = if io::stderr().is_terminal() { ProgressBar::new(0) } else { ProgressBar::hidden() };
-    let found = verify(reader, acknowledged.as_ref(), |done, total| {
+    let mut found = verify(reader, acknowledged.as_ref(), |done, total| {
         bar.set_length(total);
         bar.set_position(done);
     })?;
     bar.finish_and_clear();
+    let tree = found.head.map(|signed| signed.head.tree);
+    if let Some(stored) = held.stored_head {
+        // Heads that this command signed itself are no evidence.
+        let own = reader
+            .heads()
+            .unwrap_or_default()
+            .into_iter()
+            .filter(|signed| signed.head.tree.size > stored.head.tree.size);
+        (found.head, found.heads) = (Some(stored), found.heads.saturating_sub(own.count() as u64));
+    }
     let lines = if arguments.json {
-        vec![json!({ "sound": found.is_sound(), "found": found }).to_string()]
+        vec![json!({ "sound": found.is_sound(), "found": found, "tree": tree }).to_string()]
     } else {
-        say(&found, reader.path())
+        say(&found, tree, reader.path())
     };
     println!("{}", lines.join("\n"));
     Ok(ExitCode::from(if found.is_sound() { DONE } else { FALSE }))
 }
 
-fn say(found: &Verified, path: &Path) -> Vec<String> {
+fn say(found: &Verified, tree: Option<TreeRoot>, path: &Path) -> Vec<String> {
     let Verified { entries, nodes, heads, ballots, signatures, jobs, corrections, outcomes, files, .. } =
         found;
     let [accepted, undecided, failed] = found.verdicts;
     let (from, to) = found.from_to_ms;
     let founder = found.coordinator.map_or_else(|| "nobody".to_owned(), |node| node.to_string());
-    let root = found.head.map_or_else(|| "unknown".to_owned(), |head| head.head.tree.root.to_string());
+    let root = tree.map_or_else(|| "unknown".to_owned(), |tree| tree.root.to_string());
     let mut lines = vec![
         format!("{}: the ledger of coordinator {founder}", path.display()),
         format!("read: {entries} entries, from {} to {}", time(from), time(to)),
