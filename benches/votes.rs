@@ -135,7 +135,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
     let joined_bytes = held_bytes()?;
     // A task is decided by all that are asked, so that there are as many open ones as can be.
     let policy = Policy { replicas: 2, ..Policy::default() };
-    cluster.tell(Input::JobSubmitted { job: JOB, policy, tasks: Box::new(Light(tasks)) });
+    cluster.tell(Input::synthetic_job(JOB, policy, Box::new(Light(tasks))));
     let open = cluster.machine.sizes().tallies;
     let queue_bytes = cluster.leases.capacity() * size_of::<(NodeId, ReplicaId)>();
     let leased_bytes = held_bytes()?.saturating_sub(queue_bytes as u64);

@@ -86,8 +86,7 @@ const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thre
 const UNSAFE_MAY_STAND_IN: [&str; 3] = ["crates/compute/", "crates/gpu/", "sandbox/src/sandbox.rs"];
 
 /// The only crate that may take a ballot's signature for granted: its network is made of its own memory.
-const VOUCHING_MAY_STAND_IN: [&str; 3] =
-    ["crates/simulator/", "crates/vote/src/machine/replay.rs", "crates/vote/src/tally/entry.rs"];
+const VOUCHING_MAY_STAND_IN: [&str; 2] = ["crates/simulator/", "crates/vote/src/tally/entry.rs"];
 
 /// `tree` is what `cargo tree --prefix none` prints: one package a line, its name first.
 fn impure_dependencies(package: &str, tree: &str) -> Vec<Complaint> {

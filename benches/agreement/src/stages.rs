@@ -174,7 +174,7 @@ impl Vote {
         }
         let by_id = workers.iter().enumerate().map(|(place, voter)| (voter.key.node_id(), place)).collect();
         let tasks = Box::new(Planned(Arc::clone(&plan)));
-        machine.handle(Input::JobSubmitted { job: JobId([1; 16]), policy: spec.policy, tasks }, 0)?;
+        machine.handle(Input::synthetic_job(JobId([1; 16]), spec.policy, tasks), 0)?;
         let mut vote = Self { machine, plan, workers, by_id, entries: Vec::new(), decided: 0 };
         vote.obey();
         Ok(vote)
@@ -234,9 +234,9 @@ impl Vote {
     fn obey(&mut self) {
         while let Some(output) = self.machine.poll_output() {
             match output {
-                Output::Record(record) => {
-                    self.decided += u32::from(matches!(*record, Record::Decided(_)));
-                    self.entries.push(Entry { at_ms: 1, record: *record });
+                Output::Record(entry) => {
+                    self.decided += u32::from(matches!(entry.record, Record::Decided(_)));
+                    self.entries.push(*entry);
                 }
                 Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness } => {
                     let lease = Lease {

@@ -33,7 +33,6 @@ use wire::{
 use super::{
     cosigning,
     files::SharedFiles,
-    learning,
     peers::{ask, others},
 };
 use crate::{
@@ -202,7 +201,8 @@ impl Circle {
                 GroupResponse::Done
             }
             GroupRequest::Files => return self.tell_files(stream).await,
-            GroupRequest::Memory(known) => return learning::tell(stream, &self.disk, known).await,
+            // Members of older versions ask for a snapshot, and read the ledger if they get none.
+            GroupRequest::Memory(_) => GroupResponse::Memory { length_bytes: 0, entries: 0 },
             GroupRequest::Cosign(tree) => match self.place() {
                 Some(Place { group, key }) => cosigning::sign((&group, key.as_ref()), &self.disk, tree).await,
                 None => GroupResponse::Refused("this coordinator is alone".to_owned()),
@@ -291,11 +291,6 @@ impl Circle {
         let view = group.views().now();
         let leader = others(&group).into_iter().find(|member| view.leader == Some(member.number))?;
         group.connection(&leader)
-    }
-
-    /// Takes over what the one that leads remembers of the ledger, as that grows: see [`learning::learn`].
-    pub(super) async fn learn(&self, learned: &mut u64) {
-        learning::learn(&self.disk, learned, || self.leader()).await;
     }
 
     /// Fetches the files that others have and this coordinator lacks. So many are asked that, with this one, they are a majority:

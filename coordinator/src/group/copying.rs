@@ -16,7 +16,6 @@ use record::{
     stretch::Stretch,
     verdict::Verdict,
 };
-use serde_bytes::ByteBuf;
 use tokio::time::timeout;
 use tracing::{debug, warn};
 use transport::{Backoff, blob::PartialBlob};
@@ -151,9 +150,8 @@ impl Copying {
     /// # Errors
     /// When the connection breaks, or the disk refuses.
     pub async fn take(&mut self, stretch: Stretch, until: u64, client: &Client) -> Result<(), CommandError> {
-        let Stretch { mut entries, outcomes, long, memory, .. } = stretch;
+        let Stretch { mut entries, outcomes, long, .. } = stretch;
         let room = until.saturating_sub(self.size());
-        let is_cut = entries.len() as u64 > room;
         entries.truncate(usize::try_from(room).unwrap_or(usize::MAX));
         let entries: Result<Vec<Entry>, _> = entries.iter().map(|bytes| Entry::from_bytes(bytes)).collect();
         let entries = entries.map_err(|error| {
@@ -179,10 +177,7 @@ impl Copying {
         let outcomes = outcomes.into_iter();
         let outcomes =
             outcomes.map(|(job, digest, bytes)| ShortOutcome { job, digest, bytes: bytes.into_vec() });
-        // It follows from all of them.
-        let memory = memory.filter(|_| !is_cut).map(ByteBuf::into_vec);
-        let batch =
-            Batch { entries, outcomes: outcomes.collect(), forget, memory, comes_again: false, then: None };
+        let batch = Batch { entries, outcomes: outcomes.collect(), forget, comes_again: false, then: None };
         let written = self.disk.write(batch).await;
         written.map(drop).map_err(|error| CommandError::Coordinator(Box::new(error)))
     }

@@ -13,7 +13,6 @@
 //! | `circle.rs` | what coordinators say to each other |
 //! | `monitor.rs` | probes the other members, and warns the operator |
 //! | `files.rs` | long outcomes and expression files, which the ledger only names |
-//! | `learning.rs` | what the ledger led to, for whoever may lead next |
 //! | `cosigning.rs` | each signs what it has seen of the ledger |
 //! | `copying.rs` | a ledger that is behind catches up with one that runs |
 //! | `legacy.rs` | one whose group is lost goes on alone |
@@ -24,7 +23,6 @@ pub mod copying;
 mod cosigning;
 mod files;
 pub mod joining;
-mod learning;
 mod legacy;
 mod membership;
 mod monitor;

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
 use group::{Group, GroupError, Setup, View, Views};
 use tokio::{
-    sync::{Mutex, mpsc, oneshot, watch},
+    sync::{mpsc, oneshot, watch},
     time::timeout,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -25,9 +25,8 @@ use crate::{
         core::RestoreError,
         disk::{Disk, Home},
         doors::{Doors, Duty},
-        end,
-        life::Life,
-        reading::Reading,
+        end, follower,
+        leader::Leader,
         state,
     },
 };
@@ -82,15 +81,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
     let (wish, wishes) = mpsc::channel(1);
     let (duty, told) = watch::channel(Duty::default());
     let circle = Circle::new(&office.key, (&office.address, &state_dir), &disk, wish, told.clone());
-    let reading = Reading {
-        key: office.key.clone(),
-        state_dir: state_dir.clone(),
-        behaviour: office.behaviour,
-        disk: disk.clone(),
-        colleagues: circle.clone(),
-        stop: stop.clone(),
-        last: Mutex::default(),
-    };
+    let follower = follower::start(office.home(), office.behaviour, &disk, circle.clone(), stop)?;
     let rooms = Rooms { disk, circle: Arc::clone(&circle), wishes, duty, stop: stop.clone() };
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
@@ -119,7 +110,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
     let doors = Doors {
         duty: told,
         colleagues: Some(circle),
-        reading: Some(reading),
+        follower: Some(follower),
         tasks: tasks.clone(),
         stop: stop.clone(),
     };
@@ -148,17 +139,17 @@ impl Office {
         &self,
         rooms: &Rooms,
         open: impl Fn() -> Result<Box<dyn Committer>, ServeError>,
-    ) -> Result<Life, ServeError> {
+    ) -> Result<Leader, ServeError> {
         let colleagues: Arc<dyn Colleagues> = rooms.circle.clone();
-        Life::begin(self.home(), self.behaviour, Some(&colleagues), &rooms.stop.child_token(), open)
+        Leader::begin(self.home(), self.behaviour, Some(&colleagues), &rooms.stop.child_token(), open()?)
     }
 
-    fn live_alone(&self, rooms: &Rooms) -> Result<Life, ServeError> {
+    fn live_alone(&self, rooms: &Rooms) -> Result<Leader, ServeError> {
         self.begin(rooms, || Ok(Box::new(rooms.disk.clone())))
     }
 
     /// Leads alone, until another coordinator wants to share the ledger.
-    async fn serve_alone(self, life: Life, mut rooms: Rooms) -> Ended {
+    async fn serve_alone(self, life: Leader, mut rooms: Rooms) -> Ended {
         let life_stop = life.shared.stop.clone();
         rooms.duty.send_modify(|duty| {
             duty.standing.leads = true;
@@ -245,7 +236,7 @@ impl Office {
     async fn follow(&self, group: &Group, rooms: &Rooms) -> Ended {
         let mut views = group.views();
         let (mut told, mut pause) = (String::new(), *GATHERING_EVERY.start());
-        let (mut surplus, mut learned) = (BTreeSet::new(), 0);
+        let mut surplus = BTreeSet::new();
         while !rooms.stop.is_cancelled() {
             let view = views.now();
             self.tell(&view, rooms, &mut told);
@@ -265,7 +256,6 @@ impl Office {
                     }
                     pause = *GATHERING_EVERY.start();
                 }
-                () = rooms.circle.learn(&mut learned) => {}
                 // It breaks off when this one is elected: the one that it asks may hang.
                 was_removed = async {
                     tokio::time::sleep(pause).await;

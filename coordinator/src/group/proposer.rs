@@ -105,21 +105,13 @@ impl Clerk {
         }
     }
 
-    async fn propose(&mut self, mut batch: Batch) -> Result<(), Arc<LedgerError>> {
-        // It follows from the ledger, and only saves this coordinator time.
-        let memory = batch.memory.take();
+    async fn propose(&mut self, batch: Batch) -> Result<(), Arc<LedgerError>> {
         if !batch.entries.is_empty() || !batch.outcomes.is_empty() || !batch.forget.is_empty() {
             for piece in pieces(batch) {
                 self.propose_piece(piece).await?;
             }
         }
-        match memory {
-            Some(memory) => {
-                let remembered = Batch { memory: Some(memory), comes_again: true, ..Batch::default() };
-                self.disk.write(remembered).await.map(drop)
-            }
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     async fn propose_piece(&mut self, batch: Batch) -> Result<(), Arc<LedgerError>> {

@@ -54,7 +54,6 @@ impl Change {
             entries,
             outcomes: outcomes.collect(),
             forget: self.forget,
-            memory: None,
             comes_again: true,
             then: Some(self.then),
         })

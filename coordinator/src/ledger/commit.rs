@@ -29,8 +29,8 @@ use super::{
     names::Names,
     snapshot::{outcome_bytes, rows_of},
     tables::{
-        ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, MEMORY,
-        MEMORY_KEY, META, NODES, OUTCOME_BYTES, OUTCOMES, PLACE, PLACE_KEY, row_prefix,
+        ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
+        OUTCOME_BYTES, OUTCOMES, PLACE, PLACE_KEY, row_prefix,
     },
 };
 
@@ -153,7 +153,6 @@ pub(super) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
         commit.write_outcomes(batch)?;
         commit.write_tree(prepared)?;
         commit.write_index(prepared.first, &batch.entries)?;
-        commit.write_memory(batch)?;
     }
     if let Some(Pending { head, place, .. }) = batches.last() {
         names
@@ -244,14 +243,6 @@ impl Commit<'_> {
             outcomes.retain_in(rows_of(job), |_, _| false).map_err(self.failed())?;
             sums.remove(&job.0).map_err(self.failed())?;
         }
-        Ok(())
-    }
-
-    fn write_memory(&self, batch: &Batch) -> Result<(), LedgerError> {
-        let Some(memory) = &batch.memory else { return Ok(()) };
-        let mut table = self.transaction.open_table(MEMORY).map_err(self.failed())?;
-        let row = [&leaf_digest(memory).0, memory.as_slice()].concat();
-        table.insert(MEMORY_KEY, row.as_slice()).map_err(self.failed())?;
         Ok(())
     }
 

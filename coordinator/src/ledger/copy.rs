@@ -12,8 +12,8 @@ use super::{
     database::OpenDatabase,
     error::guarded,
     tables::{
-        ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, MEMORY, META, NODES, OUTCOME_BYTES,
-        OUTCOMES, PLACE,
+        ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OUTCOME_BYTES, OUTCOMES,
+        PLACE, SNAPSHOT,
     },
 };
 
@@ -33,7 +33,7 @@ impl Reader {
             let to = copy.begin_write()?;
             let copied = copy_table(&from, &to, META)
                 .and_then(|()| copy_table(&from, &to, PLACE))
-                .and_then(|()| copy_table(&from, &to, MEMORY))
+                .and_then(|()| copy_table(&from, &to, SNAPSHOT))
                 .and_then(|()| copy_table(&from, &to, ENTRIES))
                 .and_then(|()| copy_table(&from, &to, NODES))
                 .and_then(|()| copy_table(&from, &to, HEADS))

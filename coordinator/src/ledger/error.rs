@@ -155,6 +155,9 @@ pub enum LedgerError {
         /// In words.
         reason: String,
     },
+    /// An entry could not be applied, for this reason.
+    #[error("{0}")]
+    Stuck(String),
     /// No such place in the tree, or a node is missing.
     #[error("the ledger's tree cannot answer: {0}")]
     Tree(#[from] MerkleError),

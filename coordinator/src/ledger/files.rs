@@ -1,7 +1,7 @@
 //! Keeps the expression files of jobs beside the log. They are too long for an entry, and needed again when a job resumes after a
 //! restart or a client asks for its result. Each job that names a file is one of its holders.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use bytes::Bytes;
 use transport::blob::BlobStore;
@@ -26,22 +26,17 @@ impl Files {
         Self(Arc::new(BlobStore::in_memory()))
     }
 
-    /// The same folder with separate counts of holders.
-    #[must_use]
-    pub fn apart(&self) -> Self {
-        self.0.folder().map_or_else(Self::in_memory, |folder| Self::in_folder(folder.to_owned()))
-    }
-
     pub fn store(&self) -> &BlobStore {
         &self.0
     }
 
-    /// Replaces the counts of holders.
-    pub fn set_holders(&self, holders: BTreeMap<Digest, u64>) {
+    /// Keeps these files for good, and removes all others.
+    pub fn retain(&self, named: &BTreeSet<Digest>) {
         self.0.reset();
-        for (digest, jobs) in holders {
-            self.0.hold(digest, jobs);
+        for digest in named {
+            self.0.hold(*digest, 1);
         }
+        self.0.remove_unheld();
     }
 
     /// Stores a file durably for one more job, so that an entry may name it. Blocks on the disk.

@@ -138,7 +138,7 @@ impl Journal {
             forget: batch.forget.clone(),
             head: *head,
             place: Some(*place),
-            memory: batch.memory.as_deref().map(Bytes::new),
+            memory: None,
         }));
         let bytes = record.len() - PREFIX_BYTES;
         let length = u32::try_from(bytes).map_err(|_| LedgerError::TooLong {
@@ -199,15 +199,13 @@ fn read_record(bytes: &[u8]) -> Option<(Written, usize)> {
     if leaf_digest(&rest[..4 + length]).0 != *checksum {
         return None;
     }
-    let Body { first, entries, outcomes, forget, head, place, memory } =
+    let Body { first, entries, outcomes, forget, head, place, .. } =
         codec::decode::<Body<ByteBuf>>("journal record", body, length).ok()?;
     let entries = entries.iter().map(|bytes| Entry::from_bytes(bytes).ok()).collect::<Option<Vec<_>>>()?;
     let outcomes = outcomes.into_iter().map(|(job, digest, bytes)| {
         let bytes = bytes.into_vec();
         ShortOutcome { job, digest, bytes }
     });
-    let memory = memory.map(ByteBuf::into_vec);
-    let batch =
-        Batch { entries, outcomes: outcomes.collect(), forget, memory, comes_again: false, then: None };
+    let batch = Batch { entries, outcomes: outcomes.collect(), forget, comes_again: false, then: None };
     Some((Written { place, first, batch, head }, PREFIX_BYTES + length))
 }

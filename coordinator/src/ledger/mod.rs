@@ -24,6 +24,7 @@
 //! A [`Ledger`] appends; a [`Reader`] reads, and checks every entry against its digest; a [`Writer`] has the ledger of
 //! a running coordinator, with a thread that gathers what comes during one commit into the next.
 
+mod applied;
 pub mod certificate;
 mod check;
 mod commit;
@@ -48,6 +49,7 @@ mod tables;
 mod verify;
 mod writer;
 
+pub use applied::{Applied, StoredValue};
 pub use check::restore_head;
 pub use describe::{describe, time};
 pub use error::LedgerError;

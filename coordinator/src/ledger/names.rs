@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use job::JobSpec;
 use record::ledger::{Entry, Record};
 use redb::{Durability, ReadTransaction, ReadableTable, WriteTransaction};
 use wire::{message::JobMatch, names::JobId};
@@ -23,11 +22,7 @@ pub(super) struct Names(BTreeMap<String, (u64, u64)>);
 
 fn name_of(entry: &Entry) -> Option<String> {
     let Record::Submitted(submitted) = &entry.record else { return None };
-    // Most jobs are questions, which need no parsing.
-    if job::is_question(&submitted.text) {
-        return Some("ask".to_owned());
-    }
-    JobSpec::parse_recorded(&submitted.text).ok().map(|spec| spec.name)
+    submitted.name()
 }
 
 impl Names {

@@ -22,6 +22,7 @@ use wire::{
 
 use super::{
     DATABASE_FILE, FILES_FOLDER, Files, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
+    applied::SharedState,
     check::{check, check_base},
     database::OpenDatabase,
     error::guarded,
@@ -41,6 +42,7 @@ pub struct Reader {
     pub(super) path: Arc<Path>,
     pub(super) files: Files,
     pub(super) behind: Arc<Behind>,
+    pub(super) state: Arc<SharedState>,
 }
 
 /// How far the database is behind what was acknowledged.
@@ -122,7 +124,13 @@ impl fmt::Debug for Reader {
 
 impl Reader {
     pub(super) fn new(database: OpenDatabase, path: &Path, files: Files) -> Self {
-        Self { database: Arc::new(database), path: path.into(), files, behind: Arc::default() }
+        Self {
+            database: Arc::new(database),
+            path: path.into(),
+            files,
+            behind: Arc::default(),
+            state: Arc::default(),
+        }
     }
 
     /// Opens the ledger in a state directory without changing anything there, while no coordinator runs; also the head
@@ -183,12 +191,6 @@ impl Reader {
     /// The expression files that are kept beside the log.
     pub fn files(&self) -> &Files {
         &self.files
-    }
-
-    /// The same ledger, for somebody who counts by himself which of its files are needed.
-    #[must_use]
-    pub fn apart(&self) -> Self {
-        Self { files: self.files.apart(), ..self.clone() }
     }
 
     /// The last signed head.
@@ -253,15 +255,6 @@ impl Reader {
     /// When the index cannot be read, or is damaged.
     pub fn positions_of(&self, job: JobId) -> Result<Vec<u64>, LedgerError> {
         self.job_entries(job)?.map(|found| found.map(|(position, _)| position)).collect()
-    }
-
-    /// What a coordinator remembered last of the entries, so that its next life need not read all of them; none where there is
-    /// nothing sound.
-    ///
-    /// # Errors
-    /// When it cannot be read.
-    pub fn memory(&self) -> Result<Option<Vec<u8>>, LedgerError> {
-        self.snapshot()?.memory()
     }
 
     /// Looks at single jobs as they are in the last commit.
@@ -381,6 +374,11 @@ impl Reader {
     pub(super) fn snapshot(&self) -> Result<Snapshot, LedgerError> {
         // What was acknowledged is there to be read.
         self.behind.wait();
+        self.snapshot_now()
+    }
+
+    /// The tables as they are, even if the database is behind the log.
+    pub(super) fn snapshot_now(&self) -> Result<Snapshot, LedgerError> {
         guarded(&self.path, || {
             let transaction = self.database.begin_read()?;
             Snapshot::new(&transaction, &self.path)
@@ -397,7 +395,7 @@ fn checked_outcome(path: &Path, job: JobId, digest: Digest, bytes: Vec<u8>) -> R
 }
 
 /// Jobs and their entries as they are in one commit.
-pub struct JobRows(Snapshot);
+pub struct JobRows(pub(super) Snapshot);
 
 impl JobRows {
     /// The entry at a position where there must be one.
@@ -406,14 +404,6 @@ impl JobRows {
     /// When it is missing, cannot be read or is damaged.
     pub fn entry(&self, position: u64) -> Result<Entry, LedgerError> {
         self.0.entry(position)
-    }
-
-    /// Whether a job is over.
-    ///
-    /// # Errors
-    /// When that cannot be read, or is damaged.
-    pub fn is_over(&self, job: JobId) -> Result<bool, LedgerError> {
-        Ok(self.0.job_row(job)?.is_some_and(|row| row.over))
     }
 
     /// How many bytes the short accepted outcomes of a job have together.

@@ -16,8 +16,8 @@ use super::{
     LedgerError, Place,
     error::guarded,
     tables::{
-        ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, MEMORY, MEMORY_KEY, NODES,
-        OUTCOME_BYTES, OUTCOMES, PLACE, PLACE_KEY, read_entry, split_row,
+        ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, NODES, OUTCOME_BYTES, OUTCOMES, PLACE,
+        PLACE_KEY, SNAPSHOT, SNAPSHOT_KEY, read_entry, split_row,
     },
 };
 
@@ -54,7 +54,7 @@ impl Snapshot {
         Ok(Self {
             outcome_bytes: if_there(transaction.open_table(OUTCOME_BYTES)).map_err(&failed)?,
             place: if_there(transaction.open_table(PLACE)).map_err(&failed)?,
-            memory: if_there(transaction.open_table(MEMORY)).map_err(&failed)?,
+            memory: if_there(transaction.open_table(SNAPSHOT)).map_err(&failed)?,
             entries: transaction.open_table(ENTRIES).map_err(&failed)?,
             nodes: transaction.open_table(NODES).map_err(&failed)?,
             heads: transaction.open_table(HEADS).map_err(&failed)?,
@@ -97,10 +97,10 @@ impl Snapshot {
         }))
     }
 
-    /// What was remembered last; none where that is damaged.
-    pub(super) fn memory(&self) -> Result<Option<Vec<u8>>, LedgerError> {
+    /// The last snapshot of the state; none if it is damaged.
+    pub(super) fn state_snapshot(&self) -> Result<Option<Vec<u8>>, LedgerError> {
         let row =
-            self.read(|| self.memory.as_ref().map(|memory| memory.get(MEMORY_KEY)).transpose())?.flatten();
+            self.read(|| self.memory.as_ref().map(|memory| memory.get(SNAPSHOT_KEY)).transpose())?.flatten();
         Ok(row.and_then(|row| {
             let (checksum, memory) = row.value().split_first_chunk::<32>()?;
             (leaf_digest(memory).0 == *checksum).then(|| memory.to_vec())

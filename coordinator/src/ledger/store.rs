@@ -45,6 +45,11 @@ const PENDING_ENTRIES_MAX: usize = 4096;
 /// About how many bytes may wait for the disk that would come again.
 const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
 
+/// A start after a crash applies about this many entries at most.
+const SNAPSHOT_EVERY: u64 = 32 * 1024;
+/// A start after an orderly stop applies fewer than this many.
+const SNAPSHOT_AT_STOP: u64 = 512;
+
 /// The time for entries, in milliseconds since 1970, by this machine's clock.
 pub fn unix_now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -69,8 +74,6 @@ pub struct Batch {
     pub outcomes: Vec<ShortOutcome>,
     /// Jobs whose outcomes are needed no longer.
     pub forget: Vec<JobId>,
-    /// What follows from all entries so far, for the next start.
-    pub memory: Option<Vec<u8>>,
     /// Whether it is durable elsewhere, and comes again after a crash: then nobody waits for the disk.
     pub comes_again: bool,
     /// The ledger with it, where that is decided: one that would come out otherwise writes nothing any more.
@@ -87,12 +90,11 @@ impl Batch {
 
     /// Adds one that follows.
     pub fn extend(&mut self, next: Self) {
-        let Self { entries, outcomes, forget, memory, comes_again, then } = next;
+        let Self { entries, outcomes, forget, comes_again, then } = next;
         self.then = if entries.is_empty() { then.or(self.then) } else { then };
         self.entries.extend(entries);
         self.outcomes.extend(outcomes);
         self.forget.extend(forget);
-        self.memory = memory.or(self.memory.take());
         self.comes_again &= comes_again;
     }
 }
@@ -142,6 +144,8 @@ pub struct Ledger {
     pending: Vec<Pending>,
     /// About how many bytes neither the journal nor the disk has, because they would come again.
     unwritten_bytes: usize,
+    /// How many entries the last snapshot covers.
+    snapshot_size: u64,
     /// What the mark says.
     marked: SignedHead,
     /// A write failed: what the disk holds is known again when it is opened anew.
@@ -222,7 +226,8 @@ impl Ledger {
             let (key, pending) = (key.clone(), Vec::new());
             let place = Place { term: place.term + 1, ..place };
             let (unwritten_bytes, marked, stopped) = (0, head, false);
-            Ok(Self {
+            let snapshot_size = reader.load_state()?;
+            let mut ledger = Self {
                 reader,
                 mark,
                 journal,
@@ -232,9 +237,14 @@ impl Ledger {
                 place,
                 pending,
                 unwritten_bytes,
+                snapshot_size,
                 marked,
                 stopped,
-            })
+            };
+            if ledger.snapshot_after(SNAPSHOT_EVERY)? {
+                ledger.reader.database.persist()?;
+            }
+            Ok(ledger)
         })
     }
 
@@ -355,9 +365,21 @@ impl Ledger {
         }
         let pending = std::mem::take(&mut self.pending);
         let (database, path) = (&self.reader.database, &self.reader.path);
-        let written = guarded(path, || commit::write(database, path, &pending));
+        let written = guarded(path, || commit::write(database, path, &pending))
+            .and_then(|()| self.reader.apply(&pending));
         self.reader.behind.followed();
         written
+    }
+
+    /// Writes a snapshot if the last one is this many entries old. Returns whether it did.
+    fn snapshot_after(&mut self, entries: u64) -> Result<bool, LedgerError> {
+        let tree = self.head.head.tree;
+        let is_due = tree.size >= self.snapshot_size + entries;
+        if is_due {
+            self.reader.write_snapshot(tree)?;
+            self.snapshot_size = tree.size;
+        }
+        Ok(is_due)
     }
 
     /// Makes the database durable by itself, so that little is to be read after a crash. Blocks on the disk.
@@ -370,6 +392,7 @@ impl Ledger {
         }
         self.stopped = true;
         self.follow_up()?;
+        self.snapshot_after(SNAPSHOT_EVERY)?;
         self.reader.database.persist()?;
         // The disk has everything in the database: the mark says so, and the journal begins anew.
         self.mark.set(&self.head)?;
@@ -385,6 +408,9 @@ impl Drop for Ledger {
         // What fails here is in the journal still, or comes again.
         if !self.stopped && self.settle().is_ok() {
             let _ = self.journal.clear();
+            if matches!(self.snapshot_after(SNAPSHOT_AT_STOP), Ok(true)) {
+                let _ = self.reader.database.persist();
+            }
         }
         self.let_readers_go();
     }

@@ -15,10 +15,10 @@ pub(super) const META: TableDefinition<'_, &str, u32> = TableDefinition::new("me
 pub(super) const PLACE: TableDefinition<'_, &str, (u64, u64)> = TableDefinition::new("place");
 /// The row of [`PLACE`].
 pub(super) const PLACE_KEY: &str = "last";
-/// What the last coordinator remembered of the entries, in the one row [`MEMORY_KEY`]: a checksum of 32 bytes, and the bytes.
-pub(super) const MEMORY: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("memory");
-/// The row of [`MEMORY`].
-pub(super) const MEMORY_KEY: &str = "last";
+/// The last snapshot of the state, in the one row [`SNAPSHOT_KEY`]: a checksum of 32 bytes, and the bytes.
+pub(super) const SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("memory");
+/// The row of [`SNAPSHOT`].
+pub(super) const SNAPSHOT_KEY: &str = "last";
 /// Position to the position again (8 bytes, little-endian), the leaf's digest (32 bytes) and the entry's canonical bytes. The
 /// digests are the even nodes of the tree; the position shows where damage leads to another entry's row.
 pub(super) const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("entries");

@@ -5,15 +5,13 @@
 //! back without a token. What the ledger says is kept here as well, for all connections to look at.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
     fs, io,
     path::Path,
     sync::{PoisonError, RwLock, RwLockReadGuard},
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use record::ledger::{Entry, Record};
-use serde::{Deserialize, Serialize};
+use record::{ledger::Entry, state::Members};
 use wire::{
     identity::{NodeId, SecretKey},
     limits::{NAME_BYTES_MAX, PROTOCOL_VERSION, RESUMES_MAX},
@@ -29,24 +27,6 @@ const REVOKED_FILE: &str = "revoked";
 pub struct Admission {
     key: SecretKey,
     members: RwLock<Members>,
-}
-
-/// What the ledger says of keys.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Members {
-    /// The operators of workers.
-    workers: BTreeMap<NodeId, String>,
-    clients: BTreeMap<NodeId, Client>,
-    revoked: BTreeSet<NodeId>,
-}
-
-/// A client that was let in.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Client {
-    /// Who runs it.
-    pub(crate) operator: String,
-    /// Since when, in milliseconds since 1970.
-    pub(crate) since_ms: u64,
 }
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -88,34 +68,16 @@ impl Admission {
         Self { key, members: RwLock::default() }
     }
 
-    /// What the ledger has said of keys so far.
-    pub(crate) fn remember(&self) -> Members {
-        self.members().clone()
-    }
-
-    /// Takes in what the first entries of the ledger said.
-    pub(crate) fn recall(&self, members: Members) {
+    pub(crate) fn set_members(&self, members: Members) {
         *self.members.write().unwrap_or_else(PoisonError::into_inner) = members;
     }
 
     /// Takes in what an entry of the ledger says of a key.
     pub fn note(&self, entry: &Entry) {
-        // Most entries are about jobs, and wait for nobody here.
-        let members = || self.members.write().unwrap_or_else(PoisonError::into_inner);
-        match &entry.record {
-            Record::Enrolled(enrolment) => {
-                members().workers.insert(enrolment.worker, enrolment.operator.clone());
-            }
-            Record::ClientEnrolled { client, operator } => {
-                let (operator, since_ms) = (operator.clone(), entry.at_ms);
-                let mut members = members();
-                let known = members.clients.entry(*client);
-                known.or_insert(Client { operator: String::new(), since_ms }).operator = operator;
-            }
-            Record::Revoked { node } => {
-                members().revoked.insert(*node);
-            }
-            _ => {}
+        // Most entries are about jobs, and need no lock.
+        if entry.record.job().is_none() {
+            // `ledger verify` reports a broken rule.
+            let _ = self.members.write().unwrap_or_else(PoisonError::into_inner).apply(entry);
         }
     }
 
@@ -163,7 +125,7 @@ impl Admission {
             None => Err(AdmissionError::NoCredential),
         };
         let enrolled = || match role {
-            Role::Worker => members.workers.get(&peer),
+            Role::Worker => members.workers.get(&peer).map(|worker| &worker.operator),
             Role::Client => members.clients.get(&peer).map(|client| &client.operator),
             Role::Coordinator => None,
         };
@@ -183,18 +145,6 @@ impl Admission {
     /// Whether this key is never let in again.
     pub(crate) fn is_revoked(&self, node: &NodeId) -> bool {
         self.members().revoked.contains(node)
-    }
-
-    /// What the ledger says of a client.
-    pub(crate) fn client(&self, client: &NodeId) -> Option<Client> {
-        self.members().clients.get(client).cloned()
-    }
-
-    /// The clients that may come back.
-    pub(crate) fn clients(&self) -> Vec<(NodeId, Client)> {
-        let members = self.members();
-        let is_let_in = |(client, _): &(&NodeId, &Client)| !members.revoked.contains(client);
-        members.clients.iter().filter(is_let_in).map(|(id, client)| (*id, client.clone())).collect()
     }
 
     fn members(&self) -> RwLockReadGuard<'_, Members> {
@@ -243,6 +193,8 @@ mod tests {
         message::{EngineIntroduction, WorkerIntroduction},
         token::{Credential, Grant, Token},
     };
+
+    use record::ledger::Record;
 
     use super::*;
 
@@ -375,7 +327,7 @@ mod tests {
         assert_eq!(admission.check(node, &good), Ok("alice".to_owned()));
         admission.note(&enrolled(9, 2, "alice", Role::Client));
         assert_eq!(admission.check(node, &client(None)), Ok("alice".to_owned()));
-        assert_eq!(admission.client(&node).map(|client| client.since_ms), Some(7));
+        assert_eq!(admission.members().clients.get(&node).map(|client| client.since_ms), Some(7));
     }
 
     #[test]
@@ -391,7 +343,7 @@ mod tests {
         }
         let good = client(Some(token(&key(1), Role::Client, unix_now_s() + 60)));
         assert_eq!(admission.check(node, &good), Err(AdmissionError::Revoked(node)));
-        assert_eq!(admission.clients(), []);
+        assert!(admission.members().clients.keys().all(|client| admission.is_revoked(client)));
         assert!(admission.check(key(3).node_id(), &good).is_ok());
         let owner = admission.check(key(1).node_id(), &client(None));
         assert_eq!(owner, Ok("owner".to_owned()), "nobody can lock the operator out");

@@ -521,7 +521,7 @@ async fn send_file(stream: &mut Stream, file: std::fs::File) -> Result<(), Unans
     }
 }
 
-/// Whether a follower may answer a request. Agreed values are excluded, because a stale one would be wrong.
+/// Whether a follower may answer a request. Only clients that accept an old answer connect to one.
 fn only_reads(request: &Request) -> bool {
     match request {
         Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,
@@ -530,6 +530,11 @@ fn only_reads(request: &Request) -> bool {
         | Request::Workers
         | Request::Clients
         | Request::Members
+        | Request::Agreed(_)
+        | Request::Entry(_)
+        | Request::FindJob(_)
+        | Request::List(_)
+        | Request::Ledger
         | Request::Health => true,
         _ => false,
     }

@@ -18,7 +18,7 @@ use wire::{
 };
 
 use super::{
-    Shared, admission::AdmissionError, client_link, colleagues::Colleagues, core::Event, reading::Reading,
+    Shared, admission::AdmissionError, client_link, colleagues::Colleagues, core::Event, follower,
     worker_link, worker_link::WorkerLink,
 };
 
@@ -45,7 +45,7 @@ pub struct Doors {
     /// Who meets other coordinators.
     pub colleagues: Option<Arc<dyn Colleagues>>,
     /// What is told while another one leads, or none.
-    pub reading: Option<Reading>,
+    pub follower: Option<Arc<Shared>>,
     /// Counts the connections, and whatever else ends with the server.
     pub tasks: TaskTracker,
     /// Cancelled when the server stops.
@@ -106,9 +106,11 @@ impl Doors {
             }
             Introduction::Reader => {
                 let serves = self.duty.borrow().serves.clone();
-                let known = match (serves, &self.reading) {
+                let known = match (serves, &self.follower) {
                     (Some(shared), _) => Ok(shared),
-                    (None, Some(reading)) => reading.now().await.map_err(|error| error.to_string()),
+                    (None, Some(shared)) => {
+                        follower::update_admission(shared).await.map(|()| Arc::clone(shared))
+                    }
                     (None, None) => Err("the coordinator stops".to_owned()),
                 };
                 match known {

@@ -6,11 +6,12 @@ pub mod colleagues;
 pub mod core;
 pub mod disk;
 pub mod doors;
-pub mod life;
+pub mod follower;
+pub mod leader;
 pub mod long_tasks;
 pub mod outcomes;
 mod proofs;
-pub mod reading;
+mod queries;
 pub mod state;
 pub mod witnesses;
 mod worker_link;
@@ -28,7 +29,12 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, info, warn};
 use transport::{ListenError, Listener, blob::Blob, claim::InUse, task};
 use vote::Config;
-use wire::{digest::Digest, identity::SecretKey, limits::PROTOCOL_VERSION, names::JobId};
+use wire::{
+    digest::Digest,
+    identity::SecretKey,
+    limits::{INPUT_QUEUE_MAX, PROTOCOL_VERSION},
+    names::JobId,
+};
 
 use self::{
     admission::Admission,
@@ -36,7 +42,7 @@ use self::{
     core::{Event, RestoreError},
     disk::{Disk, Home},
     doors::{Doors, Duty},
-    life::Life,
+    leader::Leader,
     long_tasks::LongTasks,
     outcomes::AcceptedOutcomes,
     proofs::Proofs,
@@ -44,7 +50,7 @@ use self::{
 };
 use crate::{
     exit::CommandError,
-    ledger::{Durability, LedgerError, Progress, Reader},
+    ledger::{Committer, Durability, LedgerError, Progress, Reader},
 };
 
 /// Why a coordinator did not start.
@@ -105,7 +111,7 @@ pub struct Shared {
     /// How far it is.
     pub progress: watch::Receiver<Progress>,
     /// Changes with the agreed values.
-    pub agreed: watch::Receiver<()>,
+    pub agreed: watch::Sender<()>,
     /// Who else has the ledger, or may come to have it.
     pub colleagues: Option<Arc<dyn Colleagues>>,
     /// Whether this coordinator does not lead, and only tells what it has.
@@ -123,6 +129,37 @@ pub struct Shared {
 }
 
 impl Shared {
+    /// What a leader's connections share, and the queue of their events.
+    fn new(
+        home: Home<'_>,
+        behaviour: Behaviour,
+        ledger: &dyn Committer,
+        colleagues: Option<Arc<dyn Colleagues>>,
+        stop: &CancellationToken,
+    ) -> Result<(Self, mpsc::Receiver<Event>), ServeError> {
+        let outcomes = AcceptedOutcomes::open(home.state_dir, ledger.reader().clone(), home.durability);
+        let outcomes = outcomes.map_err(ServeError::state(home.state_dir))?.shared_with(colleagues.clone());
+        let (events, queue) = mpsc::channel(INPUT_QUEUE_MAX);
+        let shared = Self {
+            admission: Arc::new(Admission::new(home.key.clone())),
+            events,
+            outcomes: Arc::new(outcomes),
+            witnesses: Arc::new(Witnesses::open(home.state_dir)),
+            long_tasks: Arc::default(),
+            ledger: ledger.reader().clone(),
+            progress: ledger.progress(),
+            agreed: watch::Sender::new(()),
+            colleagues,
+            only_reads: false,
+            long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),
+            heartbeat_ms: behaviour.vote.liveness.unwrap_or_default().heartbeat_ms(),
+            sessions: Arc::default(),
+            proofs: Arc::default(),
+            stop: stop.clone(),
+        };
+        Ok((shared, queue))
+    }
+
     /// The last durable head of the ledger, as it is handed out.
     pub(crate) fn head(&self) -> Blob {
         Blob::Memory(self.progress.borrow().head.to_bytes().into())
@@ -181,12 +218,12 @@ pub fn start(
     let address = listener.local_address();
     let home = Home { key, state_dir, durability };
     let disk = Disk::open(home)?;
-    let life = Life::begin(home, behaviour, None, stop, || Ok(Box::new(disk.clone())))?;
+    let life = Leader::begin(home, behaviour, None, stop, Box::new(disk))?;
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
     let (_, duty) = watch::channel(Duty { serves: Some(Arc::clone(&life.shared)), ..Duty::default() });
     tasks.spawn(task::boxed(end(life.live(), failure, stop.clone())));
-    let doors = Doors { duty, colleagues: None, reading: None, tasks: tasks.clone(), stop: stop.clone() };
+    let doors = Doors { duty, colleagues: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
     tasks.spawn(task::boxed(doors.open(listener)));
     tasks.close();
     Ok(Server { address, tasks, failed })

@@ -179,6 +179,11 @@ impl AcceptedOutcomes {
         is_here
     }
 
+    /// A follower counts no holders, so the disk is asked too.
+    fn is_file(&self, digest: &Digest) -> bool {
+        self.is_long(digest) || self.long.path(digest).is_some_and(|path| path.exists())
+    }
+
     fn read_long(&self, digest: &Digest) -> Option<Bytes> {
         self.long.get(digest, OUTCOME_BYTES_MAX).ok()?
     }
@@ -274,7 +279,7 @@ impl AcceptedOutcomes {
 
     fn find(&self, digest: &Digest) -> Option<Found> {
         let kept = self.kept.read().unwrap_or_else(PoisonError::into_inner);
-        let Some(known) = kept.get(digest) else { return self.is_long(digest).then_some(Found::Long) };
+        let Some(known) = kept.get(digest) else { return self.is_file(digest).then_some(Found::Long) };
         Some(match &known.place {
             Place::Memory(bytes) | Place::Row { bytes: Some(bytes), .. } => Found::Memory(bytes.clone()),
             Place::Row { rows, bytes: None } => Found::Row(rows.clone()),

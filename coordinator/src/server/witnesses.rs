@@ -18,14 +18,9 @@ fn key(outcome: Digest, prover: NodeId) -> Digest {
 }
 
 impl Witnesses {
-    /// Uses the folder `witnesses` of a state directory as it is.
-    pub fn of(state_dir: &Path) -> Self {
-        Self(BlobStore::spilling(state_dir.join("witnesses"), MEMORY_BYTES_MAX))
-    }
-
-    /// As [`Witnesses::of`], and removes what an earlier run left.
+    /// Opens the folder `witnesses` of a state directory, and removes what an earlier leader left.
     pub fn open(state_dir: &Path) -> Self {
-        let witnesses = Self::of(state_dir);
+        let witnesses = Self(BlobStore::spilling(state_dir.join("witnesses"), MEMORY_BYTES_MAX));
         witnesses.0.remove_unheld();
         witnesses
     }

@@ -332,13 +332,7 @@ async fn what_a_coordinator_remembers_of_its_ledger_is_what_the_ledger_says() {
     other.restart().await;
     other.stop_coordinator().await;
     cluster.stop_coordinator().await;
-    let foreign = Reader::open(&other.folder.path().join("coordinator")).expect("a ledger").0.memory();
-    let memory = foreign.expect("readable");
-    assert!(memory.is_some());
-    let state_dir = cluster.folder.path().join("coordinator");
-    let mut ledger = Ledger::open(&state_dir, &cluster.key, Durability::Synced).expect("it was closed");
-    ledger.append(&Batch { memory, ..Batch::default() }).expect("room");
-    drop(ledger);
+    copy_snapshot(&other, &cluster);
     cluster.restart().await;
     assert_eq!(cluster.client().await.jobs().await.expect("a list").len(), 302);
     cluster.client().await.ask(Request::Forget(long)).await.expect("it is over");
@@ -495,4 +489,17 @@ async fn a_long_outcome_that_comes_after_the_coordinator_was_stopped_is_there_af
         cluster.restart().await;
     }
     cluster.assert_sound().await;
+}
+
+fn copy_snapshot(from: &Cluster, to: &Cluster) {
+    let open = |cluster: &Cluster| {
+        redb::Database::open(cluster.folder.path().join("coordinator/ledger.redb")).expect("it was closed")
+    };
+    let (from, to, table) = (open(from), open(to), redb::TableDefinition::<&str, &[u8]>::new("memory"));
+    let snapshots =
+        redb::ReadableDatabase::begin_read(&from).expect("readable").open_table(table).expect("a table");
+    let snapshot = snapshots.get("last").expect("readable").expect("a snapshot");
+    let transaction = to.begin_write().expect("writable");
+    transaction.open_table(table).expect("a table").insert("last", snapshot.value()).expect("room");
+    transaction.commit().expect("room");
 }

@@ -3,9 +3,12 @@
 //! The simulator's tests put a decider with a planted bug here, to see that its invariants find it; nothing else has a
 //! second one.
 
-use record::ledger::{Entry, Submitted};
-use vote::{Input, Machine, Output, Rejected, ReplayError, Tasks};
-use wire::{ballot::Ballot, bundle::Said, digest::Digest, names::JobId};
+use record::{
+    ledger::Entry,
+    state::{RuleViolation, State},
+};
+use vote::{Input, Machine, Output, Rejected};
+use wire::{ballot::Ballot, bundle::Said};
 
 /// Takes facts and gives orders, as [`Machine`] does.
 pub trait Decider {
@@ -23,21 +26,13 @@ pub trait Decider {
     fn next_timeout_ms(&self) -> Option<u64>;
     /// See [`Machine::poll_output`].
     fn poll_output(&mut self) -> Option<Output>;
-    /// See [`Machine::replay`].
-    ///
-    /// # Errors
-    /// [`ReplayError`] when the entry cannot follow those before it.
-    fn replay(
-        &mut self,
-        entry: &Entry,
-        tasks: impl FnOnce(&Submitted) -> Option<Box<dyn Tasks>>,
-        holds: impl Fn(JobId, &Digest) -> bool,
-    ) -> Result<(), ReplayError>;
-    /// See [`Machine::resume`].
-    fn resume(&mut self, now_ms: u64);
+    /// See [`State::apply`].
+    fn apply(&self, state: &mut State, entry: &Entry) -> Vec<RuleViolation> {
+        state.apply(entry)
+    }
     /// The machine itself, to look at.
     fn machine(&self) -> &Machine;
-    /// The machine itself, to be made again.
+    /// The machine itself, to take over or to record.
     fn machine_mut(&mut self) -> &mut Machine;
 }
 
@@ -56,19 +51,6 @@ impl Decider for Machine {
 
     fn poll_output(&mut self) -> Option<Output> {
         Self::poll_output(self)
-    }
-
-    fn replay(
-        &mut self,
-        entry: &Entry,
-        tasks: impl FnOnce(&Submitted) -> Option<Box<dyn Tasks>>,
-        holds: impl Fn(JobId, &Digest) -> bool,
-    ) -> Result<(), ReplayError> {
-        Self::replay(self, entry, tasks, holds)
-    }
-
-    fn resume(&mut self, now_ms: u64) {
-        Self::resume(self, now_ms);
     }
 
     fn machine(&self) -> &Machine {

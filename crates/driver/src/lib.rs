@@ -14,27 +14,22 @@
 //! - *Not who computes what.* Leases, cancels and requests for outcomes go out at once, for they tell nobody that anything
 //!   is decided. The next life leases anew what is open.
 //!
-//! The next life begins with [`Driver::replay`] for each entry, from the first on, and [`Driver::resume`]. Its clock must
-//! not be earlier than the last entry.
+//! The next leader begins with [`Driver::take_over`]. Its clock must not be earlier than the last entry.
 #![forbid(unsafe_code)]
 
 mod decider;
 mod gate;
-mod memory;
 mod orders;
 
-use job::policy::Policy;
-use record::ledger::{Entry, Record, Submitted};
-use vote::{Input, Machine, Output, Rejected, ReplayError, Tasks};
-use wire::{digest::Digest, identity::NodeId, names::JobId};
+use record::ledger::{Entry, Record};
+use vote::{Input, Machine, Output, Rejected, Takeover};
+use wire::identity::NodeId;
 
 pub use decider::Decider;
 pub use gate::{Batch, Log};
-pub use memory::Memory;
 pub use orders::{Order, Orders, Peers};
 
 use gate::{Gate, Haste};
-use memory::Places;
 use orders::Outboxes;
 
 /// Something to do now.
@@ -53,21 +48,12 @@ pub struct Driver<D, Answer, Lease, Beside> {
     decider: D,
     gate: Gate<Step<Answer>, Beside>,
     outboxes: Outboxes<Lease>,
-    /// Whether a log was read that holds more than its founding.
-    has_past: bool,
-    places: Places,
 }
 
 impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside> {
     /// Runs this vote, which has heard nothing yet.
     pub fn new(decider: D) -> Self {
-        Self {
-            decider,
-            gate: Gate::default(),
-            outboxes: Outboxes::default(),
-            has_past: false,
-            places: Places::default(),
-        }
+        Self { decider, gate: Gate::default(), outboxes: Outboxes::default() }
     }
 
     /// The machine that decides, to look at. It may be ahead of what is durable.
@@ -133,7 +119,6 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
 
     /// Writes an entry down; whatever is told from now on waits for it.
     pub fn write_down(&mut self, entry: Entry) {
-        self.places.note(&entry, self.decider.machine());
         self.gate.write_down(entry);
     }
 
@@ -194,74 +179,13 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
         true
     }
 
-    /// Reads an entry of an earlier life. `tasks` plans a job again, none where that cannot be done any more; `holds` says
-    /// whether an accepted outcome is still there.
-    ///
-    /// # Errors
-    /// [`ReplayError`] when the entry cannot follow those before it.
-    pub fn replay(
-        &mut self,
-        entry: &Entry,
-        tasks: impl FnOnce(&Submitted) -> Option<Box<dyn Tasks>>,
-        holds: impl Fn(JobId, &Digest) -> bool,
-    ) -> Result<(), ReplayError> {
-        self.has_past |= !matches!(entry.record, Record::Founded { .. });
-        self.decider.replay(entry, tasks, holds)?;
-        self.places.note(entry, self.decider.machine());
-        Ok(())
+    /// See [`Machine::record`].
+    pub fn record(&mut self, record: Record, now_ms: u64) {
+        self.decider.machine_mut().record(record, now_ms);
     }
 
-    /// How many entries the log has with all that was written down.
-    pub fn size(&self) -> u64 {
-        self.places.size()
-    }
-
-    /// What follows from all that was written down. To be asked between two turns, when there is no step to do, and to be kept with
-    /// the next batch.
-    pub fn remember(&mut self) -> Memory {
-        self.places.remember(self.decider.machine())
-    }
-
-    /// Begins where an earlier life remembered to be. `plan` gives the jobs that the vote knew, and `entry` reads the few entries
-    /// that are needed again. [`Driver::replay`] follows for those that came after.
-    ///
-    /// # Errors
-    /// Those of `plan` and `entry`, and [`ReplayError`] when what is read does not fit.
-    pub fn recall<E: From<ReplayError>>(
-        &mut self,
-        memory: Memory,
-        mut plan: impl FnMut(JobId) -> Result<Option<(Policy, Box<dyn Tasks>)>, E>,
-        mut entry: impl FnMut(u64) -> Result<Entry, E>,
-        holds: impl Fn(JobId, &Digest) -> bool,
-    ) -> Result<(), E> {
-        let Memory { size, summary, unsettled } = memory;
-        let mut failed = None;
-        let planned = self.decider.machine_mut().recall(&summary, |job| match plan(job) {
-            Ok(planned) => planned,
-            Err(error) => {
-                failed = Some(error);
-                None
-            }
-        });
-        match failed {
-            Some(error) => return Err(error),
-            None => planned?,
-        }
-        for position in unsettled {
-            let entry = entry(position)?;
-            self.decider.replay(&entry, |_| None, &holds)?;
-            self.places.note_again(position, &entry, self.decider.machine());
-        }
-        self.decider.machine_mut().recalled(summary);
-        self.places.go_on_from(size);
-        self.has_past = true;
-        Ok(())
-    }
-
-    /// Everything was read: goes on where the earlier life ended, if there was one.
-    pub fn resume(&mut self, now_ms: u64) {
-        if self.has_past {
-            self.decider.resume(now_ms);
-        }
+    /// See [`Machine::take_over`].
+    pub fn take_over(&mut self, takeover: Takeover, now_ms: u64) {
+        self.decider.machine_mut().take_over(takeover, now_ms);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Entries are the leaves of a Merkle tree ([`wire::merkle`]), so a head names everything that was ever written, and two
 //! heads show whether one log continues the other. An entry is what happened, with the signatures that prove it; what
-//! follows from it is worked out again when the log is read.
+//! follows from it is in [`crate::state`].
 
 use std::sync::Arc;
 
@@ -172,6 +172,15 @@ pub struct Submitted {
 }
 
 impl Submitted {
+    /// The name in the job file; none if the text is not a job.
+    pub fn name(&self) -> Option<String> {
+        // Most jobs are questions, which need no parsing.
+        if job::is_question(&self.text) {
+            return Some("ask".to_owned());
+        }
+        JobSpec::parse_recorded(&self.text).ok().map(|spec| spec.name)
+    }
+
     /// Whether the id is that of the text, the file and the nonce.
     #[must_use]
     pub fn is_sound(&self) -> bool {

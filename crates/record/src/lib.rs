@@ -11,5 +11,6 @@ pub mod report;
 pub mod rule;
 pub mod setting;
 pub mod standing;
+pub mod state;
 pub mod stretch;
 pub mod verdict;

@@ -27,6 +27,15 @@ pub enum Verdict {
     Failed(String),
 }
 
+impl Verdict {
+    pub fn accepted(&self) -> Option<Digest> {
+        match self {
+            Self::Accepted(digest) => Some(*digest),
+            Self::Undecided | Self::Failed(_) => None,
+        }
+    }
+}
+
 /// The ballots that prove an accepted verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {

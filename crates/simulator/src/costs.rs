@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use job::policy::MAX_REPLICAS_DEFAULT;
-use vote::standing::{Finding, Standings};
+use record::state::standings::{Finding, Standings};
 use wire::domain::Engine;
 
 use crate::{

@@ -257,7 +257,8 @@ impl Scenario {
                     && replicas - faulty >= quorum
                     && self.has_enough_honest_auditors(honest)
             }
-            Electorate::All => 2 * honest > nodes.max(replicas) && honest >= quorum,
+            // A task that opens while most workers are away has only `replicas` seats, and the faulty may take them.
+            Electorate::All => 2 * honest > nodes.max(replicas) && honest >= quorum && replicas > 2 * faulty,
         }
     }
 

@@ -8,7 +8,11 @@ use job::{
     policy::{Policy, Ways},
     task::{Audits, Task, Weight},
 };
-use record::{ledger::Record, standing::QuarantineReason, verdict::Verdict};
+use record::{
+    ledger::{Entry, Submitted},
+    standing::QuarantineReason,
+    verdict::Verdict,
+};
 use wire::{
     ballot::{AuthenticBallot, ReplicaId},
     digest::Digest,
@@ -26,19 +30,11 @@ pub(crate) type TaskKey = (JobId, u64);
 /// What was ordered, and not polled yet.
 pub(crate) type Outputs = VecDeque<Output>;
 
-/// In place of a number of tasks: as many as were decided.
-pub const TASKS_UNKNOWN: u64 = u64::MAX;
-
 /// The tasks of a job, by number, made when they are asked for.
 pub trait Tasks: Send {
-    /// How many there are; [`TASKS_UNKNOWN`] of a job that was over before a restart, where only the ledger knows it.
     fn count(&self) -> u64;
     /// The task with this number, below [`Tasks::count`]; the same at every call.
     fn terms(&self, index: u64) -> TaskTerms;
-    /// The terms of a task that was decided before a restart; none where the job has no task with this id in this place.
-    fn decided(&self, index: u64, id: TaskId) -> Option<TaskTerms> {
-        (index < self.count()).then(|| self.terms(index)).filter(|terms| terms.id == id)
-    }
     /// So many tasks, from the first on, are decided, and their outcomes held, before this one begins: it rests on them.
     fn after(&self, _index: u64) -> u64 {
         0
@@ -155,13 +151,7 @@ pub enum Input {
     /// A worker's connection is gone.
     WorkerLost { worker: NodeId },
     /// A job was submitted.
-    JobSubmitted {
-        job: JobId,
-        /// The rules of its vote.
-        policy: Policy,
-        /// Its tasks.
-        tasks: Box<dyn Tasks>,
-    },
+    JobSubmitted { submitted: Box<Submitted>, tasks: Box<dyn Tasks> },
     /// Nobody wants the job any more.
     JobAbandoned { job: JobId },
     /// A worker cast a ballot.
@@ -226,6 +216,23 @@ pub enum Input {
     ShareSet { account: [u8; 16], share: u32 },
 }
 
+impl Input {
+    /// The submission of a job that has no job file, in a simulation or a benchmark.
+    pub fn synthetic_job(job: JobId, policy: Policy, tasks: Box<dyn Tasks>) -> Self {
+        let text = if tasks.is_question() { job::ask_job_text("0") } else { String::new() };
+        let submitted = Submitted {
+            job,
+            nonce: [0; 16],
+            submitter: NodeId([0; 32]),
+            policy,
+            text,
+            file: None,
+            answers: Version::First,
+        };
+        Self::JobSubmitted { submitted: Box::new(submitted), tasks }
+    }
+}
+
 /// Something to be done.
 ///
 /// Outputs come in order, and what follows a [`Output::Record`] rests on it: whatever tells anybody anything waits until
@@ -234,7 +241,7 @@ pub enum Input {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
     /// Write this down, so that it survives a crash, before what follows is done.
-    Record(Box<Record>),
+    Record(Box<Entry>),
     /// Send a lease.
     Lease {
         worker: NodeId,

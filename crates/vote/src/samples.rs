@@ -7,6 +7,7 @@ use job::{
     policy::Policy,
     task::Task,
 };
+use record::state::standings::Shut;
 use wire::{
     ballot::{Ballot, ReplicaId},
     digest::{Digest, Domain},
@@ -46,10 +47,16 @@ pub(crate) fn worker(number: u8) -> NodeId {
 
 /// So many workers, each of an operator of its own.
 pub(crate) fn roster(workers: u8) -> Roster {
-    let mut roster = Roster::new(None, true);
+    let mut roster = Roster::new(None);
     for number in 0..workers {
         let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: format!("processor {number}") }];
-        roster.join(worker(number), format!("operator {number}"), engines, (2, Abilities::default()), 0);
+        roster.join(
+            worker(number),
+            format!("operator {number}"),
+            engines,
+            (2, Abilities::default(), Shut::default()),
+            0,
+        );
     }
     roster
 }

@@ -231,10 +231,8 @@ impl Settlement {
         };
         let is_held = decision.held;
         decision.corrections.insert(worker, Correction::Waiting);
-        job.dissents += 1;
         job.correcting += 1;
         self.owe(worker, task, jobs, roster);
-        roster.note_dissent(&worker);
         if is_held {
             self.correct(task, worker, jobs, roster, outputs, now_ms);
         }
@@ -262,22 +260,10 @@ impl Settlement {
             Some(Correction::Acknowledged(_)) => return Ok(false),
             Some(_) => {}
         }
-        self.acknowledged(task, &worker, jobs, roster, now_ms);
+        set_correction(jobs, roster, task, &worker, Correction::Acknowledged(now_ms));
+        self.forget_debt(&worker, &task);
         jobs.reconcile(task);
         Ok(true)
-    }
-
-    /// That a worker acknowledged is known.
-    pub(crate) fn acknowledged(
-        &mut self,
-        task: TaskKey,
-        worker: &NodeId,
-        jobs: &mut Jobs,
-        roster: &mut Roster,
-        at_ms: u64,
-    ) {
-        set_correction(jobs, roster, task, worker, Correction::Acknowledged(at_ms));
-        self.forget_debt(worker, &task);
     }
 
     /// The time of a worker to acknowledge is over; whether the job waits for it no longer.
@@ -393,7 +379,7 @@ mod tests {
             cast(&mut jobs, &mut roster, number, replicas[usize::from(number)], digest(said));
         }
         let job = jobs.get_mut(&JOB).unwrap();
-        (job.accepted, job.dissents, job.correcting) = (1, 1, 1);
+        (job.decided, job.correcting) = (1, 1);
         job.unheld.insert(0);
         jobs.tally_mut(TASK).unwrap().state = State::Decided(Decision {
             accepted: digest("right"),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::standing::QuarantineReason;
+use record::{standing::QuarantineReason, state::standings::Standings};
 use wire::{
     domain::{Axis, Engine},
     names::JobId,
@@ -48,7 +48,7 @@ pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &Roster, now_ms: u64) ->
     let (job, workers) = workers.into_iter().max_by_key(|(_, workers)| *workers)?;
     let running = jobs.get(&job)?;
     let left_ms = if running.submitter == waiting.submitter && running.priority > waiting.priority {
-        left_ms(now_ms.saturating_sub(running.submitted_ms), running.progress(None).permille)
+        left_ms(now_ms.saturating_sub(running.submitted_ms), running.permille())
     } else {
         let leases = roster.iter().flat_map(|(_, worker)| &worker.leases).filter(|lease| lease.job == job);
         let issued = leases.filter_map(|lease| running.tally(lease.index)?.replica(lease.number));
@@ -58,7 +58,7 @@ pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &Roster, now_ms: u64) ->
 }
 
 /// Why the first task of a job that has a vacancy waits, when it is not only for a busy worker.
-pub(crate) fn waiting_reason(job: &Job, roster: &Roster) -> Option<String> {
+pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) -> Option<String> {
     if job.is_paused && !job.state().is_over() {
         return Some("it is paused; `coordinator resume` lets it go on".to_owned());
     }
@@ -107,7 +107,7 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster) -> Option<String> {
         return tally.outstanding().next().is_none().then(|| waits_for_drained(draining, alive.len()));
     }
     let workers: Vec<&Worker> = alive.into_iter().map(|(_, worker)| worker).collect();
-    let first_shut = shut.first().and_then(|id| roster.standings().get(id));
+    let first_shut = shut.first().and_then(|id| standings.get(id));
     let reason = first_shut.and_then(|standing| {
         let mut records = [Engine::Cpu, Engine::Gpu].into_iter().map(|engine| standing.with(engine));
         records.find_map(|record| record.quarantine).map(|quarantine| quarantine.reason)

@@ -1,7 +1,6 @@
-//! Who was let in, and as what: every ballot is of a worker that was enrolled before, with the operator and an engine of
-//! that worker's, and who was locked out stays out.
+//! Checks that every ballot is of an enrolled worker, with an operator and an engine that this worker once had.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use record::ledger::{Enrolment, Record};
 use wire::{ballot::SignedBallot, domain::FailureDomain, identity::NodeId, message::EngineIntroduction};
@@ -11,7 +10,6 @@ use wire::{ballot::SignedBallot, domain::FailureDomain, identity::NodeId, messag
 pub(super) struct Enrolled {
     /// As what each of them ever came.
     workers: BTreeMap<NodeId, Vec<(String, Vec<EngineIntroduction>)>>,
-    revoked: BTreeSet<NodeId>,
 }
 
 impl Enrolled {
@@ -19,13 +17,7 @@ impl Enrolled {
     pub(super) fn take(&mut self, record: &Record, faults: &mut Vec<String>) {
         match record {
             Record::Enrolled(enrolment) => self.enrol(enrolment, faults),
-            Record::Revoked { node } => {
-                self.revoked.insert(*node);
-            }
-            Record::ClientEnrolled { client, .. } => self.check_key("client", client, faults),
-            Record::Removed { worker } if !self.workers.contains_key(worker) => {
-                faults.push(format!("worker {} is removed, and it was not enrolled", worker.short()));
-            }
+            Record::ClientEnrolled { client, .. } => Self::check_key("client", client, faults),
             _ => {}
         }
         for signed in ballots_in(record) {
@@ -38,7 +30,7 @@ impl Enrolled {
 
     fn enrol(&mut self, enrolment: &Enrolment, faults: &mut Vec<String>) {
         let Enrolment { worker, operator, engines, .. } = enrolment;
-        self.check_key("worker", worker, faults);
+        Self::check_key("worker", worker, faults);
         if engines.is_empty() {
             faults.push(format!("worker {} is enrolled without an engine", worker.short()));
         }
@@ -49,15 +41,12 @@ impl Enrolled {
     }
 
     /// Whether this key could be enrolled.
-    fn check_key(&self, role: &str, key: &NodeId, faults: &mut Vec<String>) {
+    fn check_key(role: &str, key: &NodeId, faults: &mut Vec<String>) {
         let who = key.short();
         if !key.is_sound() {
             faults.push(format!(
                 "{role} {who} is enrolled, and its key is none that only its owner can sign with"
             ));
-        }
-        if self.revoked.contains(key) {
-            faults.push(format!("{role} {who} is enrolled, and its key was revoked before"));
         }
     }
 

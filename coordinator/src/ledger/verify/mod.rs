@@ -7,7 +7,6 @@
 mod ballots;
 mod enrolled;
 mod rules;
-mod standing;
 
 use std::collections::VecDeque;
 
@@ -125,7 +124,7 @@ pub fn verify(
         found,
         frontier: Frontier::default(),
         heads: VecDeque::new(),
-        rules: Rules::default(),
+        rules: Rules::new(),
         signatures: Signatures::default(),
         unchecked: Vec::new(),
         missing_files: Vec::new(),
@@ -237,7 +236,7 @@ impl Walk<'_> {
             self.found.fault(position, what);
         }
         if let Some(job) = entry.record.job()
-            && let Some(number) = self.rules.number_in_job(job)
+            && let Some(number) = self.rules.state.job(job).map(|job| job.entries - 1)
         {
             match self.snapshot.job_position(job, number) {
                 Ok(indexed) if indexed == position => {}
@@ -295,7 +294,7 @@ impl Walk<'_> {
             self.found.fault(None, "the last head is not that of the last entry");
         }
         for (position, job, file) in std::mem::take(&mut self.missing_files) {
-            if !self.rules.is_forgotten(job) {
+            if self.rules.state.job(job).is_none_or(|job| job.removal.is_none()) {
                 self.found.fault(position, format!("its expression file {file} is missing"));
             }
         }
@@ -304,8 +303,12 @@ impl Walk<'_> {
     }
 
     fn check_index(&mut self) {
-        let expected: Vec<_> =
-            self.rules.rows().map(|(job, entries, over)| (job, JobRow { entries, over })).collect();
+        let expected: Vec<_> = self
+            .rules
+            .state
+            .jobs()
+            .map(|(id, job)| (id, JobRow { entries: job.entries, over: job.end.is_some() }))
+            .collect();
         match self.snapshot.job_rows() {
             Ok(rows) if rows == expected => {}
             Ok(_) => self.found.fault(None, "the index of jobs is not that of the entries"),
@@ -315,7 +318,11 @@ impl Walk<'_> {
         let above = self.found.nodes.saturating_sub(self.found.entries);
         for (what, held, expected) in [
             ("nodes", self.snapshot.nodes_count(), above),
-            ("rows of the index", self.snapshot.job_entries_count(), self.rules.job_entries()),
+            (
+                "rows of the index",
+                self.snapshot.job_entries_count(),
+                expected.iter().map(|(_, row)| row.entries).sum(),
+            ),
         ] {
             match held {
                 Ok(held) if held == expected => {}
@@ -350,9 +357,9 @@ impl Walk<'_> {
     fn summary(mut self) -> Verified {
         self.found.ballots = self.signatures.ballots;
         self.found.signatures = self.signatures.verified;
-        self.found.jobs = self.rules.jobs() as u64;
-        self.found.verdicts = [self.rules.accepted, self.rules.undecided, self.rules.failed];
-        self.found.corrections = self.rules.corrections;
+        self.found.jobs = self.rules.state.jobs().count() as u64;
+        self.found.verdicts = self.rules.verdicts;
+        self.found.corrections = self.rules.state.jobs().map(|(_, job)| job.corrections).sum();
         self.found
     }
 }

@@ -24,7 +24,7 @@ pub(super) async fn follow(
     connection: &Connection,
     shared: &Shared,
 ) -> Result<(), Unanswered> {
-    let (mut changes, mut position) = (shared.agreed.clone(), 0);
+    let (mut changes, mut position) = (shared.agreed.subscribe(), 0);
     loop {
         changes.borrow_and_update();
         loop {

@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 use record::{
     ledger::{Decided, Record},
-    stretch::{MEMORY_BYTES_MAX, Stretch},
+    stretch::Stretch,
     verdict::Verdict,
 };
 use serde_bytes::ByteBuf;
@@ -21,7 +21,7 @@ use wire::{codec, digest::Digest, merkle::TreeRoot, message::Response, names::Jo
 use super::{STALL, Unanswered};
 use crate::{
     ledger::{JobRows, LedgerError, Progress, Reader},
-    server::{core::REMEMBERED_EVERY, outcomes::AcceptedOutcomes},
+    server::outcomes::AcceptedOutcomes,
 };
 
 /// About so many bytes go together.
@@ -64,8 +64,7 @@ pub(crate) async fn follow(
         stream.writer.send(&Response::Error(reason.to_owned())).await?;
         return Ok(stream.writer.finish().await?);
     }
-    let mut following =
-        Following { ledger, outcomes, next: copy.size, awaited, remembered: None, is_current: true };
+    let mut following = Following { ledger, outcomes, next: copy.size, awaited, is_current: true };
     let nothing = Stretch { is_last: true, ..Stretch::default() };
     let mut is_told_all = false;
     loop {
@@ -107,8 +106,6 @@ struct Following {
     next: u64,
     /// The accepted outcomes that it lacks of jobs that are not over for it: the coordinator fetches long ones after the verdict.
     awaited: BTreeMap<JobId, VecDeque<Digest>>,
-    /// How many entries it had when it got what the coordinator remembers.
-    remembered: Option<u64>,
     /// Whether it had everything a moment ago.
     is_current: bool,
 }
@@ -116,11 +113,6 @@ struct Following {
 impl Following {
     /// Reads what comes next. Blocks on the disk.
     fn read(&mut self) -> Result<Stretch, LedgerError> {
-        // It follows from entries that are there, so it is read before them.
-        let is_due =
-            self.is_current && self.remembered.is_none_or(|size| self.next >= size + REMEMBERED_EVERY);
-        let memory = if is_due { self.ledger.memory()? } else { None };
-        let memory = memory.filter(|memory| memory.len() <= MEMORY_BYTES_MAX);
         let entries = self.ledger.entries(self.next..)?;
         // Newer than the entries, so that it has every outcome that was written with one of them.
         let rows = self.ledger.job_rows()?;
@@ -167,10 +159,6 @@ impl Following {
         self.is_current = !gathered.is_full();
         let mut stretch = gathered.stretch;
         stretch.is_last = self.is_current;
-        if self.is_current && is_due {
-            self.remembered = Some(self.next);
-            stretch.memory = memory.map(ByteBuf::from);
-        }
         Ok(stretch)
     }
 

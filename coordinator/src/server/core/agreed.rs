@@ -1,12 +1,10 @@
 //! Small values that the cluster agrees on, and its settings among them.
 
 use record::{
-    agreed::{Agreed, SETTINGS},
-    ledger::{Entry, Record},
+    agreed::SETTINGS,
+    ledger::Record,
     setting::{ON, Setting},
 };
-use tokio::sync::watch;
-use tracing::warn;
 use wire::{agreed::AgreedValue, identity::NodeId, limits::SHARE_MAX};
 
 use super::{Answer, Core};
@@ -21,41 +19,21 @@ impl Core {
         (by, is_owner): (NodeId, bool),
     ) -> Result<AgreedValue, String> {
         let setting = self.check_setting(&proposed, (!is_owner).then_some(by))?;
-        let agreed = self.agreed.propose(proposed, if_version, by).map_err(|error| error.to_string())?;
+        let agreed =
+            self.state().agreed().propose(proposed, if_version, by).map_err(|error| error.to_string())?;
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));
         self.driver.when_durable_by_itself(Answer::Agreed);
         if let Some(setting) = setting {
             self.apply_setting(&setting);
         }
-        self.agreed.get(&key).cloned().ok_or_else(|| "the ledger has no room for it".to_owned())
-    }
-
-    /// Takes in what an entry says, as it is written and when the ledger is read again.
-    pub(super) fn note_agreed(&mut self, position: u64, entry: &Entry) {
-        let Record::Agreed(agreed) = &entry.record else { return };
-        if let Err(error) = self.agreed.take(agreed, position, entry.at_ms) {
-            let Agreed { key, version, .. } = agreed;
-            warn!(%key, version, %error, "an agreed value is passed over; run `coordinator ledger verify`");
-        }
+        self.state().agreed().get(&key).cloned().ok_or_else(|| "the ledger has no room for it".to_owned())
     }
 
     /// What was agreed on is durable: those who follow it are told, and settings count.
     pub(super) fn heed_agreed(&mut self) {
         self.agreed_changes.send_replace(());
-        let keep = self.setting(&Setting::Keep).parse().ok();
-        self.shelf.agree_on_room(keep.map(|Room(bytes)| bytes));
         self.make_room();
-    }
-
-    /// Changes whenever another value has become durable.
-    pub fn agreed_changes(&self) -> watch::Receiver<()> {
-        self.agreed_changes.subscribe()
-    }
-
-    /// The value of a setting; empty if it is not set.
-    pub(super) fn setting(&self, setting: &Setting) -> &str {
-        self.agreed.get(&setting.key()).map_or("", |agreed| &agreed.value)
     }
 
     /// The setting that a proposal changes, if it changes one. `client` is none for the operator.
@@ -70,7 +48,7 @@ impl Core {
         let setting = Setting::of(key);
         if let Some(Setting::Paused(job)) = setting {
             self.check_may(job, client, "pause and resume it")?;
-            if self.shelf.get(job).is_some() {
+            if self.state().end_of(job).is_some() {
                 return Err(format!("job {job} is over"));
             }
         } else if client.is_some() {

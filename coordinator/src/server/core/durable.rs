@@ -32,8 +32,6 @@ pub(super) struct Beside {
     pub(super) outcomes: Vec<ShortOutcome>,
     /// Jobs whose outcomes are needed no longer.
     pub(super) forget: Vec<JobId>,
-    /// What follows from all entries so far.
-    pub(super) memory: Option<Vec<u8>>,
 }
 
 /// Outcomes that are rows of the ledger, and whose.
@@ -60,18 +58,11 @@ impl Journal {
 
 impl Log<Beside> for Journal {
     fn append(&mut self, batch: driver::Batch<Beside>) -> Result<(), driver::Batch<Beside>> {
-        let driver::Batch { entries, beside: Beside { outcomes, forget, memory } } = batch;
+        let driver::Batch { entries, beside: Beside { outcomes, forget } } = batch;
         let is_row = |outcome: &&ShortOutcome| outcome.bytes.len() > INLINE_OUTCOME_BYTES_MAX;
         let rows: Rows =
             outcomes.iter().filter(is_row).map(|outcome| (outcome.job, outcome.digest)).collect();
-        match self.writer.try_submit(Batch {
-            entries,
-            outcomes,
-            forget,
-            memory,
-            comes_again: false,
-            then: None,
-        }) {
+        match self.writer.try_submit(Batch { entries, outcomes, forget, comes_again: false, then: None }) {
             Ok(number) => {
                 if !rows.is_empty() {
                     self.rows.push_back((number, rows));
@@ -80,8 +71,8 @@ impl Log<Beside> for Journal {
             }
             // That it has stopped is seen where its progress is watched.
             Err(Refused::Full(batch) | Refused::Stopped(batch)) => {
-                let Batch { entries, outcomes, forget, memory, .. } = *batch;
-                Err(driver::Batch { entries, beside: Beside { outcomes, forget, memory } })
+                let Batch { entries, outcomes, forget, .. } = *batch;
+                Err(driver::Batch { entries, beside: Beside { outcomes, forget } })
             }
         }
     }
@@ -90,7 +81,13 @@ impl Log<Beside> for Journal {
 impl Core {
     /// Writes something down; what is told from now on waits for it.
     pub(super) fn record(&mut self, record: Record) {
-        if let Record::Decided(decided) = &record {
+        self.driver.record(record, self.now_ms());
+        self.obey();
+    }
+
+    /// Adds an entry that the machine has applied to the next commit, with the outcome that it accepts.
+    pub(super) fn write_entry(&mut self, entry: Entry) {
+        if let Record::Decided(decided) = &entry.record {
             self.note_stderr(decided);
             match decided.verdict {
                 Verdict::Accepted(accepted) => self.keep_inline(decided.job, decided.index, accepted),
@@ -101,24 +98,16 @@ impl Core {
                 }
             }
         }
-        self.note_in_job(&record);
-        if let Record::Over { job, .. } = record {
-            self.shelve(job);
+        if let Record::Over { job, .. } = entry.record {
+            self.retain_value(job);
         }
-        let mut at_ms = self.now_ms();
-        if let Some(job) = record.job().and_then(|job| self.jobs.get_mut(&job)) {
-            at_ms = at_ms.max(job.noted_ms);
-            job.noted_ms = at_ms;
-        }
-        let entry = Entry { at_ms, record };
         self.watched.extend(entry.record.job());
-        self.note_member(&entry);
+        self.admission.note(&entry);
         if let Some(past) = entry.record.job().and_then(|job| self.jobs.get_mut(&job)?.past.as_mut())
             && past.last().is_none_or(|last| !matches!(last.record, Record::Over { .. }))
         {
             past.push(entry.clone());
         }
-        self.note_agreed(self.driver.size(), &entry);
         self.driver.write_down(entry);
     }
 
@@ -157,13 +146,14 @@ impl Core {
 
     /// Keeps the accepted outcome of a task, where it came along with a ballot.
     pub(super) fn keep_inline(&mut self, job: JobId, index: u64, accepted: Digest) {
+        let is_removed = self.is_removed(job);
         let Some(record) = self.jobs.get_mut(&job) else { return };
         let Some(held) = record.inline.get_mut(&index) else { return };
         let bytes = held.remove(&accepted);
         if held.is_empty() {
             record.inline.remove(&index);
         }
-        if self.shelf.is_removed(job) {
+        if is_removed {
             return;
         }
         let Some(bytes) = bytes.filter(|_| record.kept.insert(accepted)) else { return };
@@ -181,8 +171,8 @@ impl Core {
 
     /// An errand has kept an outcome for a job, which may have had it already, or be gone.
     pub(super) fn keep_fetched(&mut self, job: JobId, digest: Digest) {
-        let is_wanted =
-            |record: &&mut JobRecord| !record.kept.contains(&digest) && !self.shelf.is_removed(job);
+        let is_removed = self.is_removed(job);
+        let is_wanted = |record: &&mut JobRecord| !record.kept.contains(&digest) && !is_removed;
         let Some(record) = self.jobs.get_mut(&job).filter(is_wanted) else {
             return self.outcomes.remove(&digest, None);
         };
@@ -190,8 +180,6 @@ impl Core {
         if let Some(bytes) = self.outcomes.for_the_ledger(&digest) {
             record.short_bytes += bytes.len() as u64;
             self.driver.beside().outcomes.push(ShortOutcome { job, digest, bytes: bytes.to_vec() });
-        } else {
-            record.long.insert(digest);
         }
     }
 

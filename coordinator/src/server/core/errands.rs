@@ -4,10 +4,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use driver::Order;
 use job::{outcome::Outcome, plan::Plan};
+use record::state::NOTES_MAX;
 use transport::{Connection, blob, task};
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, message::BlobName, names::JobId};
 
-use super::{Core, Event, notes::NOTED_MAX};
+use super::{Core, Event};
 use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
@@ -45,8 +46,11 @@ impl Core {
             record.inline.remove(&index);
         }
         let connection = self.peers.get(&worker).map(|peer| peer.connection.clone());
-        let told = record.notes.places.range((worker, 0)..=(worker, u64::MAX)).count();
-        let known = told >= NOTED_MAX || record.notes.places.contains_key(&(worker, index));
+        let known = self.driver.machine().state().job(replica.job).is_none_or(|job| {
+            let places = &job.notes.places;
+            places.range((worker, 0)..=(worker, u64::MAX)).count() >= NOTES_MAX
+                || places.contains_key(&(worker, index))
+        });
         // Whoever dissents when the job is over is told without that.
         let plan = record.work.as_ref().filter(|_| !known).map(|work| Arc::clone(&work.plan));
         let outcomes = Arc::clone(&self.outcomes);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::server::queries::PastJob;
 use job::{JobSpec, plan::Plan};
 use record::{ledger::Submitted, verdict::Certificate};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -17,10 +18,7 @@ use wire::{
     status::{ClientStatus, JobProgress, JobStatus, ResultsRoom, WorkerStatus},
 };
 
-use super::{
-    auditing::Obtained,
-    result::{JobResult, PastJob},
-};
+use super::{auditing::Obtained, result::JobResult};
 
 /// Something for the owner.
 #[derive(Debug)]

@@ -3,35 +3,19 @@
 //! All of it stands in the ledger. The machine that decides knows nothing of it: a worker that was taken off the list keeps its
 //! record there, and what it still owes.
 
-use std::collections::BTreeSet;
-
-use record::ledger::{Entry, Record};
+use record::ledger::Record;
 use tokio::sync::oneshot;
 use tracing::info;
 use transport::{CloseCode, Connection};
 use wire::{identity::NodeId, status::ClientStatus};
 
 use super::{Answer, Core};
-use crate::server::admission::Client;
+use crate::server::queries;
 
 /// What a node is told whose key was revoked while it was connected.
 const REVOKED: &str = "the key is revoked; ask the coordinator's operator";
 
 impl Core {
-    /// Takes in what an entry says of members, as it is written and when the ledger is read again.
-    pub(super) fn note_member(&mut self, entry: &Entry) {
-        self.admission.note(entry);
-        match &entry.record {
-            Record::Enrolled(enrolment) => {
-                self.unlisted.remove(&enrolment.worker);
-            }
-            Record::Removed { worker } => {
-                self.unlisted.insert(*worker);
-            }
-            _ => {}
-        }
-    }
-
     /// Takes over the keys that an earlier version revoked without the ledger.
     pub(crate) fn take_over_revoked(&mut self, keys: Vec<NodeId>) {
         for node in keys {
@@ -57,7 +41,7 @@ impl Core {
             return;
         }
         let client = connection.peer();
-        if self.admission.client(&client).is_none_or(|known| known.operator != operator) {
+        if self.state().members().clients.get(&client).is_none_or(|known| known.operator != operator) {
             info!(client = %client.short(), %operator, "client enrolled");
             self.record(Record::ClientEnrolled { client, operator });
         }
@@ -65,15 +49,7 @@ impl Core {
     }
 
     pub(super) fn client_statuses(&self) -> Vec<ClientStatus> {
-        let connected: BTreeSet<NodeId> = self.clients.values().map(Connection::peer).collect();
-        let status = |(client, known): (NodeId, Client)| ClientStatus {
-            client,
-            share: self.share_of(&known.operator),
-            operator: known.operator,
-            since_ms: known.since_ms,
-            connected: connected.contains(&client),
-        };
-        self.admission.clients().into_iter().map(status).collect()
+        queries::clients(self.state(), &self.clients.values().map(Connection::peer).collect())
     }
 
     /// Locks a key out, and drops its connections once that is durable.
@@ -96,15 +72,14 @@ impl Core {
 
     /// Takes workers off the list, all of them or none.
     pub(super) fn remove(&mut self, workers: Vec<NodeId>) -> Result<(), String> {
-        let name = |worker: &NodeId| self.known.get(worker).map(|known| known.name.clone());
         if let Some(present) = workers.iter().find(|worker| self.peers.contains_key(worker)) {
-            let name = name(present).unwrap_or_else(|| present.short());
+            let name = self.state().name_of(present);
             return Err(format!(
                 "worker {name} is connected, and only workers that are gone are taken off the list; stop it first"
             ));
         }
         for worker in workers {
-            if self.known.contains_key(&worker) && !self.unlisted.contains(&worker) {
+            if queries::worker(self.state(), worker).is_some() {
                 self.record(Record::Removed { worker });
             }
         }

@@ -3,7 +3,7 @@
 //! Everything that waits happens elsewhere. Connections check what peers say and put it in the owner's queue; what the
 //! machine orders is either a message that fits a peer's queue now, or an errand in a task of its own whose end comes back as
 //! an event. What must survive a crash goes to the ledger first: the [`driver`] holds back whatever would tell of it, and
-//! `restore` makes the owner again from the ledger.
+//! `takeover` starts the next leader from the committed state.
 
 mod agreed;
 mod auditing;
@@ -15,14 +15,12 @@ mod notes;
 mod noting;
 mod orders;
 mod past;
-mod reading;
-mod remember;
 mod report;
 mod reporting;
-mod restore;
 mod result;
-mod shelf;
+mod retention;
 mod submission;
+mod takeover;
 mod turns;
 mod undecided;
 mod work;
@@ -35,41 +33,38 @@ use std::{
 
 use driver::{Driver, Order, Step};
 use record::{
-    agreed::AgreedValues,
     ledger::{Enrolment, Record, Topic},
     setting::Setting,
+    state::State,
     verdict::Verdict,
 };
-use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{CloseCode, Connection};
-use vote::{Abilities, Config, Input, Machine, Output, Rejected};
+use vote::{Abilities, Input, Machine, Output, Rejected};
 use wire::{
     ballot::AuthenticBallot,
     bundle::Said,
     digest::Digest,
     identity::NodeId,
-    message::{CoordinatorMessage, EngineIntroduction, Lease},
+    message::{CoordinatorMessage, Lease},
     names::JobId,
 };
 
 pub use auditing::Obtained;
 pub use event::{Asked, Event, Received, Submission, Taken, Word, WorkerIn};
 pub(super) use past::certificate_of;
-pub(super) use remember::REMEMBERED_EVERY;
-pub use remember::entries_behind;
-pub use restore::RestoreError;
-pub use result::{AcceptedDigests, Draft, JobResult, Part, PastJob, ResultError, TaskBallots, WrittenResult};
+pub use result::{AcceptedDigests, Draft, JobResult, Part, ResultError, TaskBallots, WrittenResult};
+pub use takeover::RestoreError;
 pub use undecided::Side;
 
 use crate::{
-    ledger::{LedgerError, Progress},
+    ledger::LedgerError,
     server::{admission::Admission, long_tasks::LongTasks, outcomes::AcceptedOutcomes, witnesses::Witnesses},
 };
 use durable::{Answer, Beside, Journal};
-use shelf::Shelf;
+use retention::Retention;
 use submission::JobRecord;
 
 /// Most events that are handled before watchers are told.
@@ -90,23 +85,12 @@ pub struct Core {
     peers: BTreeMap<NodeId, Peer>,
     /// The connections of clients, by their sessions.
     clients: BTreeMap<u64, Connection>,
-    /// The workers that were taken off the list and have not come back.
-    unlisted: BTreeSet<NodeId>,
-    /// Everybody who was ever here, for reports.
-    known: Arc<BTreeMap<NodeId, Known>>,
     /// The jobs that the machine knows.
     jobs: BTreeMap<JobId, JobRecord>,
-    /// Those that are over.
-    shelf: Shelf,
-    /// What the cluster agreed on.
-    agreed: AgreedValues,
+    /// The state knows only how many of these tasks were decided.
+    abandoned_task_counts: BTreeMap<JobId, u64>,
+    retention: Retention,
     agreed_changes: watch::Sender<()>,
-    /// Whether the ledger is being read again.
-    is_restoring: bool,
-    /// From how many entries what follows is remembered.
-    remembered: u64,
-    /// How many of them a start reads all the same, because their votes were not settled.
-    read_again: u64,
     /// The jobs that somebody watches, and those of which something was written down since it was told last how far they are.
     watched: BTreeSet<JobId>,
     events: mpsc::Receiver<Event>,
@@ -133,15 +117,6 @@ struct Peer {
     is_leaving: bool,
 }
 
-/// What reports say of a worker.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Known {
-    name: String,
-    operator: String,
-    engines: Vec<EngineIntroduction>,
-    build: String,
-}
-
 impl Core {
     /// Owns the vote until `stop` is cancelled or nobody can send events any more.
     ///
@@ -149,7 +124,7 @@ impl Core {
     /// [`LedgerError`] when what happens cannot be written down any more; nothing that was not written was told.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), Arc<LedgerError>> {
         let mut batch = Vec::with_capacity(EVENTS_PER_TURN);
-        let mut progress = self.ledger_progress();
+        let mut progress = self.journal.writer.progress();
         let mut alarm = std::pin::pin!(tokio::time::sleep(NO_ALARM));
         loop {
             // An alarm that comes early makes a turn in which nothing is due, which costs less than setting it anew each time.
@@ -178,19 +153,17 @@ impl Core {
                 }
             }
             self.tell_watchers();
-            self.remember_now_and_then();
             self.write_down();
             self.send_orders();
         }
-        self.remember_for_a_start();
         self.driver.hurry();
         self.write_down();
         Ok(())
     }
 
-    /// How far the ledger is, now and as it goes on.
-    pub fn ledger_progress(&self) -> watch::Receiver<Progress> {
-        self.journal.writer.progress()
+    /// The state with the entries that are not committed yet.
+    fn state(&self) -> &State {
+        self.driver.machine().state()
     }
 
     /// When something is to be done though nothing comes.
@@ -272,16 +245,13 @@ impl Core {
             return;
         }
         let engines = introduction.engines.clone();
-        if self.known.len() >= 2 * Config::default().workers_known_max {
-            let known: BTreeSet<NodeId> = self.driver.machine().workers().map(|(id, _)| id).collect();
-            Arc::make_mut(&mut self.known).retain(|id, _| known.contains(id));
-        }
         info!(worker = %worker.short(), name = %introduction.name, %operator, "worker joined");
         let (name, build) = (introduction.name, introduction.build);
-        let known = Known { name, operator: operator.clone(), engines: introduction.engines, build };
-        if self.known.get(&worker) != Some(&known) || self.unlisted.contains(&worker) {
-            self.record(Record::Enrolled(known.enrolment(worker)));
-            Arc::make_mut(&mut self.known).insert(worker, known);
+        let enrolment =
+            Enrolment { worker, name, operator: operator.clone(), engines: introduction.engines, build };
+        let members = self.state().members();
+        if members.workers.get(&worker) != Some(&enrolment) || members.unlisted.contains(&worker) {
+            self.record(Record::Enrolled(enrolment));
         }
         let memory_bytes = introduction.memory_bytes;
         let peer =
@@ -375,7 +345,7 @@ impl Core {
 
     fn execute(&mut self, output: Output) {
         match output {
-            Output::Record(record) => self.record(*record),
+            Output::Record(entry) => self.write_entry(*entry),
             Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness } => {
                 let question =
                     self.driver.machine().job(replica.job).is_some_and(vote::Job::is_light_question);
@@ -407,12 +377,14 @@ impl Core {
             Output::Readmit { worker, engine } => self.note_readmission(worker, engine),
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
+                self.give_result(job);
                 if let Some(record) = self.jobs.get_mut(&job) {
                     record.inline.clear();
+                    record.work = None;
                 }
                 self.long_tasks.release_all(job);
-                self.lay_down(job);
-                self.forget_what_the_machine_forgot();
+                self.make_room();
+                self.drop_old_jobs();
             }
         }
     }
@@ -450,17 +422,5 @@ impl Core {
             }
         }
         self.obey();
-    }
-}
-
-impl Known {
-    fn enrolment(&self, worker: NodeId) -> Enrolment {
-        Enrolment {
-            worker,
-            name: self.name.clone(),
-            operator: self.operator.clone(),
-            engines: self.engines.clone(),
-            build: self.build.clone(),
-        }
     }
 }

@@ -9,7 +9,7 @@ use super::Core;
 
 impl Core {
     pub(super) fn note(&self, worker: NodeId, liveness: Liveness) {
-        let name = self.known.get(&worker).map_or("", |known| known.name.as_str());
+        let name = self.state().name_of(&worker);
         let worker = worker.short();
         match liveness {
             Liveness::Alive => info!(%worker, %name, "a worker is alive again"),
@@ -23,7 +23,7 @@ impl Core {
     }
 
     pub(super) fn note_quarantine(&self, worker: NodeId, engine: Engine, reason: &QuarantineReason) {
-        let name = self.known.get(&worker).map_or("", |known| known.name.as_str());
+        let name = self.state().name_of(&worker);
         let worker = worker.short();
         warn!(
             %worker, %name, %engine, %reason,
@@ -32,7 +32,7 @@ impl Core {
     }
 
     pub(super) fn note_readmission(&self, worker: NodeId, engine: Engine) {
-        let name = self.known.get(&worker).map_or("", |known| known.name.as_str());
+        let name = self.state().name_of(&worker);
         let worker = worker.short();
         info!(%worker, %name, %engine, "an engine of a worker is let out of its quarantine");
     }

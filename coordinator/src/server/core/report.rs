@@ -8,11 +8,12 @@ use std::{
 use job::programs::RefusedRun;
 use record::{
     report::{AuditsReport, BallotReport, Dissent, DissenterReport, JobReport, TaskReport},
+    state::NOTES_MAX,
     verdict::Verdict,
 };
 use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId, limits::REFUSED_RUNS_NAMED_MAX};
 
-use super::{JobResult, notes::NOTED_MAX, past::PastTask};
+use super::{JobResult, past::PastTask};
 
 /// What the audits of all tasks come to.
 #[derive(Debug, Default)]
@@ -106,7 +107,7 @@ impl ReportSums {
         let report = self.dissenter(job, worker);
         report.dissents += 1;
         report.corrected += u64::from(acknowledged_ms.is_some());
-        if report.where_first.len() < NOTED_MAX {
+        if report.where_first.len() < NOTES_MAX {
             report.where_first.push(Dissent {
                 task_index: index,
                 domain: Some(cast.ballot.ballot.domain.clone()),
@@ -121,7 +122,7 @@ impl ReportSums {
         self.dissenters.entry(worker).or_insert_with(|| DissenterReport {
             name: job.name_of(worker),
             worker: worker.to_string(),
-            operator: job.known.get(&worker).map(|known| known.operator.clone()).unwrap_or_default(),
+            operator: job.known.workers.get(&worker).map(|known| known.operator.clone()).unwrap_or_default(),
             dissents: 0,
             corrected: 0,
             equivocations: 0,
@@ -216,7 +217,7 @@ impl JobResult {
     }
 
     fn name_of(&self, worker: NodeId) -> String {
-        self.known.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
+        self.known.workers.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
     }
 }
 

@@ -1,17 +1,15 @@
 //! What the owner tells clients: progress, workers, and what it knows of a job that is over.
 
-use std::collections::BTreeSet;
-
 use tokio::sync::{oneshot, watch};
 use vote::{Input, Job};
 use wire::{
-    domain::Engine,
     identity::NodeId,
     names::JobId,
-    status::{EngineStanding, JobProgress, JobStatus, QuarantineStatus, WorkerStatus},
+    status::{JobProgress, JobStatus, WorkerStatus},
 };
 
-use super::{Answer, Asked, Core, Known, PastJob};
+use super::{Answer, Asked, Core};
+use crate::server::queries::{self, PastJob, unknown};
 
 impl Core {
     pub(super) fn asked(&mut self, asked: Asked) {
@@ -36,7 +34,7 @@ impl Core {
                         Some(record.progress.subscribe())
                     }
                     // It is over, and nothing more happens to it.
-                    None => self.shelf.get(job).map(|past| watch::channel(past.progress.clone()).1),
+                    None => self.progress(job).map(|progress| watch::channel(progress).1),
                 };
                 self.reply(reply, receiver);
             }
@@ -62,7 +60,7 @@ impl Core {
             }
             Asked::Running { job, reply } => {
                 let work = self.jobs.get(&job).and_then(|record| record.work.clone());
-                let running = work.and_then(|work| Some(Box::new(self.open(job)?.with(work))));
+                let running = work.and_then(|work| Some(Box::new(self.past(job)?.with(work))));
                 // Nobody hears of it before the job is decided, which is told when it is durable.
                 drop(reply.send(running));
             }
@@ -102,11 +100,11 @@ impl Core {
                 self.reply(reply, agreed);
             }
             Asked::Agreed { key, reply } => {
-                let value = self.agreed.get(&key).cloned();
+                let value = self.state().agreed().get(&key).cloned();
                 self.reply(reply, value);
             }
             Asked::AgreedFrom { prefix, position, reply } => {
-                let values = self.agreed.from(&prefix, position);
+                let values = self.state().agreed().from(&prefix, position);
                 self.reply(reply, values);
             }
             Asked::Revoke { node, reply } => self.revoke(node, reply),
@@ -127,7 +125,7 @@ impl Core {
     /// Stops a job for its submitter, or for the operator (`by` is none).
     fn abandon(&mut self, job: JobId, by: Option<NodeId>) -> Result<(), String> {
         self.check_may(job, by, "stop it")?;
-        if self.shelf.get(job).is_some() {
+        if self.state().end_of(job).is_some() {
             return Ok(());
         }
         self.tell(Input::JobAbandoned { job }).map_err(|_| unknown(job))
@@ -135,9 +133,7 @@ impl Core {
 
     /// Whether this client (none is the operator) may do something with a job.
     pub(super) fn check_may(&self, job: JobId, by: Option<NodeId>, what: &str) -> Result<(), String> {
-        let submitter = self.jobs.get(&job).map(|record| record.submitter);
-        let submitter = submitter.or_else(|| Some(self.shelf.get(job)?.submitter));
-        let submitter = submitter.ok_or_else(|| unknown(job))?;
+        let submitter = self.state().job(job).ok_or_else(|| unknown(job))?.submitter;
         if by.is_some_and(|by| by != submitter) {
             return Err(format!("job {job} is another client's: only that one and the operator may {what}"));
         }
@@ -145,93 +141,50 @@ impl Core {
     }
 
     fn status(&self) -> Vec<JobStatus> {
-        let now_ms = self.now_ms();
-        let status = |(id, job): (JobId, &Job)| {
-            let record = self.jobs.get(&id)?;
-            let told = record.progress.borrow().clone();
-            let JobProgress { waiting, permille, paused, .. } = self.progress(id)?;
-            // Else it is not durable yet that the job was taken.
-            (told != JobProgress::starting()).then(|| JobStatus {
-                job: id,
-                name: record.name.clone(),
-                progress: JobProgress { waiting, permille, paused, ..told },
-                age_ms: now_ms.saturating_sub(job.submitted_ms()),
-                outvoted: self.outvoted(&record.notes),
+        queries::jobs(self.state(), self.now_ms(), |id, _| {
+            let now = self.progress(id)?;
+            let Some(record) = self.jobs.get(&id) else { return Some(now) };
+            // Counts are told once they are committed, and so is the job itself.
+            let committed = record.progress.borrow().clone();
+            let JobProgress { waiting, permille, paused, .. } = now;
+            (committed != JobProgress::starting()).then_some(JobProgress {
+                waiting,
+                permille,
+                paused,
+                ..committed
             })
-        };
-        let mut jobs = self.status_of_shelved(now_ms);
-        jobs.extend(self.driver.machine().jobs().filter_map(status));
-        jobs
+        })
     }
 
     fn workers(&self) -> Vec<WorkerStatus> {
         let status = |(worker, record): (NodeId, vote::WorkerRecord)| {
-            let known = self.known.get(&worker)?;
-            let engines = known.engines.iter().map(|e| format!("{} ({})", e.engine, e.device)).collect();
             let peer = self.peers.get(&worker);
             let traffic = peer.map(|peer| peer.connection.traffic()).unwrap_or_default();
             Some(WorkerStatus {
-                worker,
-                name: known.name.clone(),
-                operator: known.operator.clone(),
-                engines,
-                build: known.build.clone(),
                 memory_bytes: peer.and_then(|peer| peer.memory_bytes),
                 connected: record.connected,
                 liveness: record.liveness,
                 draining: record.draining,
                 leases: record.leases,
                 ballots: record.ballots,
-                dissents: record.dissents,
-                equivocations: record.equivocations,
-                broken_seals: 0,
                 bundles: peer.map_or(0, |peer| peer.bundles),
                 sent_bytes: traffic.sent_bytes,
                 received_bytes: traffic.received_bytes,
-                standing: self.standing_of(&worker, known),
+                ..queries::worker(self.state(), worker)?
             })
         };
-        let is_listed = |(worker, _): &(NodeId, _)| !self.unlisted.contains(worker);
-        self.driver.machine().workers().filter(is_listed).filter_map(status).collect()
+        self.driver.machine().workers().filter_map(status).collect()
     }
 
-    fn standing_of(&self, worker: &NodeId, known: &Known) -> Vec<EngineStanding> {
-        let standing = self.driver.machine().standing(worker).copied().unwrap_or_default();
-        let engines: BTreeSet<Engine> = known.engines.iter().map(|introduced| introduced.engine).collect();
-        let told = |engine: Engine| {
-            let record = standing.with(engine);
-            EngineStanding {
-                engine,
-                confirmed: record.total.right,
-                dissents: record.total.wrong,
-                failed_audits: record.failed_audits,
-                equivocations: record.equivocations,
-                broken_seals: 0,
-                error_ppm: record.total.mean_ppm(),
-                error_ppm_max: record.total.above_ppm(),
-                quarantine: record.quarantine.map(|quarantine| QuarantineStatus {
-                    reason: quarantine.reason.to_string(),
-                    right_in_a_row: 0,
-                    needed: 0,
-                }),
-                awaits_test: None,
-            }
-        };
-        engines.into_iter().map(told).collect()
+    /// What the report of a job needs, as it stands now.
+    pub(super) fn past(&self, id: JobId) -> Option<PastJob> {
+        let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
+        queries::result(self.state(), id, status, self.retention.missing.contains(&id))
     }
 
-    /// A job of which every task is decided, for whoever writes its result.
+    /// The same, once every task is decided.
     fn result(&self, id: JobId) -> Result<Box<PastJob>, String> {
-        if let Some(past) = self.past(id).or_else(|| self.decided(id)) {
-            return Ok(Box::new(past));
-        }
-        Err(match self.jobs.get(&id) {
-            Some(_) => format!("job {id} is still running; `coordinator status` tells how far it is"),
-            None => unknown(id),
-        })
+        let past = self.past(id).filter(|past| past.state != wire::status::JobState::Running);
+        past.map(Box::new).ok_or_else(|| queries::no_result(self.state(), id))
     }
-}
-
-fn unknown(job: JobId) -> String {
-    format!("job {job} is not known here; `coordinator status` lists those that are")
 }

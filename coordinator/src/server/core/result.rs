@@ -13,14 +13,13 @@ use job::{Priority, outcome::Outcome, plan::Plan, policy::Policy};
 use record::{
     ledger::Entry,
     report::{JobReport, TaskReport},
+    state::{Members, Notes},
     verdict::{Certificate, Verdict},
 };
 use serde::Serialize;
-use wire::{ballot::SignedBallot, digest::Digest, identity::NodeId, names::JobId, status::JobState};
+use wire::{ballot::SignedBallot, digest::Digest, names::JobId, status::JobState};
 
 use super::{
-    Known,
-    notes::Notes,
     past::{PastTask, Source, Strays, Window},
     report::ReportSums,
     undecided::Side,
@@ -29,6 +28,7 @@ use super::{
 use crate::{
     ledger::{LedgerError, Reader},
     server::outcomes::AcceptedOutcomes,
+    server::queries::PastJob,
 };
 
 /// Most tasks of a job whose report is for reading by eye.
@@ -40,21 +40,6 @@ const BRIEF_VERDICTS_MAX: usize = 16;
 const BALLOTS_TASKS_MAX: u64 = 10_000;
 /// Room for the report of a job of one task, so that it is not moved again and again while it is written.
 const SHORT_JSON_BYTES: usize = 4 * 1024;
-
-/// What the owner knows of a job of which every task is decided, beside what the ledger says of it.
-#[derive(Debug)]
-pub struct PastJob {
-    pub(super) job: JobId,
-    pub(super) name: String,
-    pub(super) state: JobState,
-    pub(super) submitted_ms: u64,
-    pub(super) over_ms: u64,
-    /// Everybody who was ever here.
-    pub(super) known: Arc<BTreeMap<NodeId, Known>>,
-    pub(super) notes: Notes,
-    /// When and why its value was removed, where it was.
-    pub(super) removed: Option<String>,
-}
 
 impl PastJob {
     /// Puts it together with what the ledger says. Blocks on the disk.
@@ -107,7 +92,7 @@ pub struct JobResult {
     pub(super) submitted_ms: u64,
     pub(super) over_ms: u64,
     /// Everybody who was ever here.
-    pub(super) known: Arc<BTreeMap<NodeId, Known>>,
+    pub(super) known: Arc<Members>,
     pub(super) notes: Notes,
     /// When and why its value was removed, where it was.
     pub(super) removed: Option<String>,
@@ -362,8 +347,8 @@ impl JobResult {
     /// The same job as it is known now.
     #[must_use]
     pub fn renewed(self, past: PastJob) -> Self {
-        let Self { text, file, name, plan, policy, .. } = self;
-        past.with(Work { name, text, file, plan, policy, priority: Priority::default() })
+        let Self { text, file, plan, policy, .. } = self;
+        past.with(Work { text, file, plan, policy, priority: Priority::default() })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::ledger::{Entry, Record, Submitted};
+use record::ledger::Entry;
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 use vote::Input;
@@ -17,17 +17,13 @@ use wire::{
 use super::{
     Answer, Core, JobResult, Submission,
     event::{Received, Taken},
-    notes::Notes,
     result::SHORT_TASKS_MAX,
+    turns::submitter,
     work::{PlannedTasks, Work},
 };
 
 /// A job, beside what the machine knows of it.
 pub(super) struct JobRecord {
-    pub(super) submitter: NodeId,
-    pub(super) name: String,
-    /// The time of its last entry in the ledger: in a certificate no time goes back, whatever became of the clock.
-    pub(super) noted_ms: u64,
     /// What it is, while it is open.
     pub(super) work: Option<Work>,
     pub(super) progress: watch::Sender<JobProgress>,
@@ -35,14 +31,10 @@ pub(super) struct JobRecord {
     pub(super) progress_queued: Option<JobProgress>,
     /// Short outcomes that came with ballots of tasks that are not settled, by task number.
     pub(super) inline: BTreeMap<u64, BTreeMap<Digest, Vec<u8>>>,
-    /// For its report.
-    pub(super) notes: Notes,
     /// The standard error of failed runs whose task is not decided yet: by task, worker and position.
     pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
     /// The accepted digests that are kept, and those that are or were audited.
     pub(super) kept: BTreeSet<Digest>,
-    /// The long ones among them.
-    pub(super) long: BTreeSet<Digest>,
     /// How many bytes the ledger has of them.
     pub(super) short_bytes: u64,
     /// What was obtained for audits, by task number: of which outcome, and from whom.
@@ -56,7 +48,7 @@ pub(super) struct JobRecord {
 impl Core {
     pub(super) fn submit(&mut self, submission: Submission, follow: bool) -> Result<Received, String> {
         let job = submission.submitted.job;
-        if self.jobs.contains_key(&job) || self.shelf.get(job).is_some() {
+        if self.state().job(job).is_some() {
             return Ok(Received::Again(job));
         }
         let open = self.driver.machine().open_jobs();
@@ -75,20 +67,13 @@ impl Core {
             ));
         }
         let Submission { submitted, file, spec, plan, user } = submission;
-        let policy = spec.policy.clone();
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = job::is_question(&submitted.text);
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
-        let work = Work {
-            name: spec.name,
-            text: submitted.text.clone(),
-            file,
-            plan,
-            policy: spec.policy,
-            priority: spec.priority,
-        };
-        let tasks = Box::new(PlannedTasks::new(&work, self.submitter(submitted.submitter, user)));
-        let mut record = JobRecord::new(&submitted, work.name.clone(), Some(work));
+        let work =
+            Work { text: submitted.text.clone(), file, plan, policy: spec.policy, priority: spec.priority };
+        let tasks = Box::new(PlannedTasks::new(&work, submitter(self.state(), submitted.submitter, user)));
+        let mut record = JobRecord::new(Some(work));
         let progress = record.progress.subscribe();
         let (follower, result) = oneshot::channel();
         let (durably, is_durable) = oneshot::channel();
@@ -98,8 +83,7 @@ impl Core {
         }
         self.jobs.insert(job, record);
         self.watched.insert(job);
-        self.record(Record::Submitted(submitted));
-        if let Err(rejected) = self.tell(Input::JobSubmitted { job, policy, tasks }) {
+        if let Err(rejected) = self.tell(Input::JobSubmitted { submitted: Box::new(submitted), tasks }) {
             self.jobs.remove(&job);
             return Err(rejected.to_string());
         }
@@ -122,19 +106,14 @@ impl Core {
 }
 
 impl JobRecord {
-    pub(super) fn new(submitted: &Submitted, name: String, work: Option<Work>) -> Self {
+    pub(super) fn new(work: Option<Work>) -> Self {
         Self {
-            submitter: submitted.submitter,
-            name,
-            noted_ms: 0,
             work,
             progress: watch::Sender::new(JobProgress::starting()),
             progress_queued: None,
             inline: BTreeMap::new(),
-            notes: Notes::default(),
             stderr: BTreeMap::new(),
             kept: BTreeSet::new(),
-            long: BTreeSet::new(),
             short_bytes: 0,
             witnesses: BTreeMap::new(),
             past: None,

@@ -1,6 +1,9 @@
 //! Tells the schedule who submitted a job, which shares apply, and what is paused or drained; explains why a job waits.
 
-use record::setting::{ON, Setting, account_name};
+use record::{
+    setting::{ON, Setting, account_name},
+    state::State,
+};
 use vote::{Busy, Input, Submitter};
 use wire::{
     identity::NodeId,
@@ -9,35 +12,30 @@ use wire::{
 };
 
 use super::Core;
-use crate::server::admission::OWNER;
+use crate::server::{admission::OWNER, queries};
 
 fn id_of(name: &[u8]) -> [u8; 16] {
     let hash = blake3::hash(name);
     std::array::from_fn(|at| hash.as_bytes()[at])
 }
 
+/// All clients of one operator share an account: a token admits any number of keys, and more keys must gain nothing.
+pub(super) fn submitter(state: &State, client: NodeId, user: u64) -> Submitter {
+    let account = account_name(state.members().clients.get(&client).map_or(OWNER, |known| &known.operator));
+    Submitter {
+        account: id_of(account.as_bytes()),
+        user: id_of(&[&client.0[..], &user.to_be_bytes()].concat()),
+    }
+}
+
 impl Core {
-    /// All clients of one operator share an account: a token admits any number of keys, and more keys must gain nothing.
-    pub(super) fn submitter(&self, client: NodeId, user: u64) -> Submitter {
-        let known = self.admission.client(&client);
-        let account = account_name(known.as_ref().map_or(OWNER, |known| &known.operator));
-        Submitter {
-            account: id_of(account.as_bytes()),
-            user: id_of(&[&client.0[..], &user.to_be_bytes()].concat()),
-        }
-    }
-
-    pub(super) fn share_of(&self, operator: &str) -> u32 {
-        self.setting(&Setting::Share(account_name(operator))).parse().unwrap_or(1)
-    }
-
     /// Hands the current value of a setting to the schedule.
     pub(super) fn apply_setting(&mut self, setting: &Setting) {
-        let is_on = self.setting(setting) == ON;
+        let is_on = self.state().setting(setting) == ON;
         let input = match *setting {
             Setting::Keep => return,
             Setting::Share(ref name) => {
-                Input::ShareSet { account: id_of(name.as_bytes()), share: self.share_of(name) }
+                Input::ShareSet { account: id_of(name.as_bytes()), share: queries::share(self.state(), name) }
             }
             Setting::Paused(job) => {
                 self.watched.insert(job);
@@ -53,7 +51,7 @@ impl Core {
 
     /// Applies the settings that the ledger holds.
     pub(super) fn restore_settings(&mut self) {
-        let settings: Vec<Setting> = self.agreed.settings().filter_map(Setting::of).collect();
+        let settings: Vec<Setting> = self.state().agreed().settings().filter_map(Setting::of).collect();
         for setting in &settings {
             self.apply_setting(setting);
         }
@@ -80,10 +78,14 @@ impl Core {
     /// The progress of a job, with the name of the job behind which it waits.
     pub(super) fn progress(&self, id: JobId) -> Option<JobProgress> {
         let machine = self.driver.machine();
+        let facts = self.state().job(id)?;
+        if let Some(tasks) = facts.task_count().or_else(|| self.abandoned_task_counts.get(&id).copied()) {
+            return Some(facts.progress(tasks));
+        }
         let mut progress = machine.progress(id)?;
         if progress.waiting.is_none()
             && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.now_ms())
-            && let Some(busy) = self.jobs.get(&job)
+            && let Some(busy) = self.state().job(job)
         {
             let who = if workers == 1 { "worker is" } else { "workers are" };
             let left = left_ms.map(|ms| format!(", {} left", roughly(ms))).unwrap_or_default();

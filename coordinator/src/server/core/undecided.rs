@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use job::{outcome::Outcome, policy::Ways};
+use record::state::NOTES_MAX;
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, status::JobState};
 
-use super::{JobResult, notes::NOTED_MAX, past::PastTask};
+use super::{JobResult, past::PastTask};
 
 /// An answer, and the workers that gave it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +41,7 @@ impl JobResult {
             Some(Parted { axis, values: [one, other], sides }) => {
                 *told += 1;
                 let answers = || obtain(sides, self.plan.outcome_bytes_max(index));
-                let place = if *told <= NOTED_MAX { answers() } else { None };
+                let place = if *told <= NOTES_MAX { answers() } else { None };
                 let place = place.and_then(|answers| self.place_of_parting(index, &answers));
                 let place = place.map(|place| format!(", first at {place}")).unwrap_or_default();
                 // Formulas are for numbers.

@@ -3,29 +3,16 @@
 
 use std::sync::Arc;
 
-use job::{
-    Priority,
-    answers::Version,
-    is_question,
-    plan::Plan,
-    policy::Policy,
-    task::{Audits, Weight},
-};
+use job::{Priority, is_question, plan::Plan, policy::Policy};
 use record::ledger::{Record, Submitted};
-use vote::{Submitter, TaskTerms, Tasks, input::TASKS_UNKNOWN};
-use wire::{
-    domain::Engine,
-    formula::Formula,
-    names::{JobId, TaskId},
-};
+use vote::{Submitter, TaskTerms, Tasks};
+use wire::names::JobId;
 
 use crate::ledger::{LedgerError, Reader};
 
 /// What a job is.
 #[derive(Debug, Clone)]
 pub(super) struct Work {
-    /// The name from the job file.
-    pub(super) name: String,
     /// The job file's text.
     pub(super) text: String,
     /// The expression file's text, where the job names one.
@@ -52,8 +39,8 @@ impl Work {
             }
         };
         let Ok((spec, plan)) = submitted.plan(file.clone()) else { return Ok(None) };
-        let (name, text, policy) = (spec.name, submitted.text.clone(), submitted.policy.clone());
-        Ok(Some(Self { name, text, file, plan: Arc::new(plan), policy, priority: spec.priority }))
+        let (text, policy) = (submitted.text.clone(), submitted.policy.clone());
+        Ok(Some(Self { text, file, plan: Arc::new(plan), policy, priority: spec.priority }))
     }
 
     /// As [`Work::of`], of a job that the ledger knows.
@@ -114,26 +101,5 @@ impl Tasks for PlannedTasks {
 
     fn priority(&self) -> Priority {
         self.priority
-    }
-}
-
-/// The tasks of a job that was over before a restart, and whose expression file is not read again, or is gone.
-pub(super) struct DecidedTasks;
-
-impl Tasks for DecidedTasks {
-    fn count(&self) -> u64 {
-        TASKS_UNKNOWN
-    }
-
-    fn terms(&self, _: u64) -> TaskTerms {
-        TaskTerms::impossible()
-    }
-
-    fn decided(&self, _: u64, id: TaskId) -> Option<TaskTerms> {
-        const NOBODY: &[Formula] = &[];
-        let (engines, weight): (&'static [Engine], _) = (&[Engine::Cpu], Weight::Light);
-        // All tasks of an expression file are audited so, and nobody is given them again.
-        let (audits, answers, rules) = (Audits::Members, Version::First, 0);
-        Some(TaskTerms { id, formulas: NOBODY, engines, weight, audits, answers, rules })
     }
 }

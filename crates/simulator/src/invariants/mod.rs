@@ -11,7 +11,7 @@
 //! | `decided.rs` | With enough honest workers every task is decided. |
 //! | `one_verdict.rs` | There is one verdict per task over the whole life of the log, and nobody hears of it twice. |
 //! | `durable.rs` | Whatever anybody is told is synced when it is told, and decided the same way after each crash. |
-//! | `replayable.rs` | A coordinator can read the log that it wrote. |
+//! | `replayable.rs` | A follower that applies the log reaches the leader's state. |
 //! | `no_rerun.rs` | A decided task is not leased again, unless its outcome is lost. |
 //! | `corrected.rs` | Every dissenter of a decided task is corrected or on standby. |
 //! | `refused.rs` | A ballot is refused for what it says itself, never for those that came with it. |
@@ -32,7 +32,7 @@ mod no_rerun;
 mod one_verdict;
 mod presence;
 mod refused;
-mod replayable;
+pub(crate) mod replayable;
 mod seen;
 mod standing;
 mod truth;
@@ -41,7 +41,7 @@ use record::{
     ledger::{Decided, Entry, Record as Written},
     verdict::Verdict,
 };
-use vote::{Machine, ReplayError};
+use vote::Machine;
 use wire::{
     audited::Audited,
     ballot::ReplicaId,
@@ -302,12 +302,7 @@ impl Invariants {
     ///
     /// # Errors
     /// The [`Violation`] that this is.
-    pub fn restarted(
-        &self,
-        machine: &Machine,
-        replayed: Result<(), (usize, ReplayError)>,
-    ) -> Result<(), Violation> {
-        replayable::check(replayed)?;
+    pub fn restarted(&self, machine: &Machine) -> Result<(), Violation> {
         durable::check_restarted(&self.record, machine)
     }
 

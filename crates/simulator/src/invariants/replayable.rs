@@ -1,12 +1,36 @@
-//! A log that a coordinator wrote can be read by it: no entry contradicts those before it.
+//! A follower that applies the log finds no broken rule, survives a snapshot, and reaches the leader's state.
 
-use vote::ReplayError;
+use record::state::{RuleViolation, State};
+use vote::TakeoverError;
+use wire::codec;
 
 use super::Violation;
 
-pub(super) fn check(replayed: Result<(), (usize, ReplayError)>) -> Result<(), Violation> {
-    replayed.map_err(|(position, error)| Violation {
-        invariant: "a log can be replayed",
-        what: format!("entry {position}: {error}"),
-    })
+fn violation(what: String) -> Violation {
+    Violation { invariant: "a log can be replayed", what }
+}
+
+impl From<TakeoverError> for Violation {
+    fn from(error: TakeoverError) -> Self {
+        violation(error.to_string())
+    }
+}
+
+pub(crate) fn check_entry(position: u64, broken: &[RuleViolation]) -> Result<(), Violation> {
+    broken.first().map_or(Ok(()), |rule| Err(violation(format!("entry {position}: {rule}"))))
+}
+
+pub(crate) fn through_snapshot(state: &State) -> Result<State, Violation> {
+    let bytes = codec::encode(state);
+    let read =
+        codec::decode("snapshot", &bytes, bytes.len()).map_err(|error| violation(error.to_string()))?;
+    check_same(state, &read)?;
+    Ok(read)
+}
+
+pub(crate) fn check_same(one: &State, other: &State) -> Result<(), Violation> {
+    if one == other {
+        return Ok(());
+    }
+    Err(violation(format!("the states after {} and {} entries of one log differ", one.size(), other.size())))
 }

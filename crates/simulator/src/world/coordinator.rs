@@ -6,7 +6,6 @@ use job::{
     answers::Version,
     task::{Audits, Weight},
 };
-use record::ledger::{Record, Submitted};
 use vote::{Abilities, Input, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{AuthenticBallot, Ballot, SignedBallot},
@@ -99,18 +98,11 @@ impl<D: Decider> World<D> {
         }
         let policy = self.scenario.policy.clone();
         let tasks = tasks(&self.scenario, job);
-        let record = Record::Submitted(Submitted {
-            job,
-            nonce: [0; 16],
-            submitter: values::node_id(u32::MAX),
-            policy: policy.clone(),
-            text: String::new(),
-            file: None,
-            answers: Version::First,
-        });
-        self.write_down(record)?;
-        self.tell(Input::JobSubmitted { job, policy, tasks })?;
-        self.driver.when_durable_by_itself(job);
+        self.tell(Input::synthetic_job(job, policy, tasks))?;
+        // It may have crashed before it wrote the submission down.
+        if self.up {
+            self.driver.when_durable_by_itself(job);
+        }
         self.obey()
     }
 
@@ -324,7 +316,7 @@ impl<D: Decider> World<D> {
     /// Does what the decider has ordered.
     pub(super) fn execute(&mut self, output: Output) -> Result<(), Stopped> {
         match output {
-            Output::Record(record) => self.write_down(*record)?,
+            Output::Record(entry) => self.write_down(*entry)?,
             Output::Lease { worker, replica, engine, formula, audit, .. } => {
                 let audit = audit.map(|order| self.test(TaskKey::of(&replica), &order));
                 let work = Work { replica, engine, formula, audit };

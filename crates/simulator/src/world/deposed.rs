@@ -5,7 +5,6 @@
 //! must have been decided before. It acts when a worker speaks to it, and asks for no outcomes and no audits.
 
 use driver::{Batch, Decider, Log, Order, Step};
-use record::ledger::Entry;
 use vote::{Input, Output};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
@@ -63,7 +62,7 @@ impl<D: Decider> World<D> {
         deposed.driver.handle_timeout(now_ms);
         while let Some(step) = deposed.driver.next_step() {
             match step {
-                Step::Output(output) => self.execute_deposed(&mut deposed.driver, output, now_ms)?,
+                Step::Output(output) => self.execute_deposed(&mut deposed.driver, output)?,
                 Step::Answer(job) => self.invariants.taken(job)?,
             }
         }
@@ -75,14 +74,9 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    fn execute_deposed(
-        &mut self,
-        driver: &mut WorldDriver<D>,
-        output: Output,
-        now_ms: u64,
-    ) -> Result<(), Stopped> {
+    fn execute_deposed(&mut self, driver: &mut WorldDriver<D>, output: Output) -> Result<(), Stopped> {
         match output {
-            Output::Record(record) => driver.write_down(Entry { at_ms: now_ms, record: *record }),
+            Output::Record(entry) => driver.write_down(*entry),
             Output::Lease { worker, replica, engine, formula, audit: None, .. } => {
                 self.counts.deposed_leases += 1;
                 driver.order(worker, Order::Lease(Work { replica, engine, formula, audit: None }));

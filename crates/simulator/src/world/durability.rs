@@ -1,39 +1,36 @@
 //! The coordinator's disk and its crashes: what is written down, what waits for it, and how a new life begins.
 //!
 //! The coordinator may crash between any two things that it does: where is drawn, counted in things done. What was not
-//! synced is lost, or a part of it; connections, leases and whatever waited to be told are gone. The next life reads the
-//! log into a new machine, and workers and clients come again.
+//! synced is lost, or a part of it; connections, leases and whatever waited to be told are gone. The next leader takes
+//! over from a follower's state, and workers and clients come again.
 
 use std::collections::BTreeSet;
 
 use driver::{Decider, Driver};
-use job::policy::Policy;
 use record::{
-    ledger::{Enrolment, Entry, Record, Submitted},
+    ledger::{Enrolment, Entry, Record},
     verdict::Verdict,
 };
-use vote::ReplayError;
-use wire::{digest::Digest, names::JobId};
+use vote::Takeover;
+use wire::names::JobId;
 
 use super::{Counts, Stopped, World, config, coordinator, deposed::Deposed, message::Event};
 use crate::{
     chance::machine_seed,
-    invariants::{TaskKey, is_wrong},
+    invariants::{TaskKey, Violation, is_wrong, replayable},
     scenario::CoordinatorCrash,
     values,
 };
 
 /// The version of every worker's program: an empty one takes no memory in a ballot.
 pub(super) const BUILD: &str = "";
-/// After so many entries the coordinator remembers what follows from them. (The real one: after many more.)
-const REMEMBERED_EVERY: u64 = 40;
 /// How far ahead of the world's the coordinator's clock may be after a restart, in milliseconds.
 const CLOCK_AHEAD_MS_MAX: u64 = 120_000;
 
 impl<D: Decider> World<D> {
     /// Writes a record down; a sync that makes it durable comes later.
-    pub(super) fn write_down(&mut self, record: Record) -> Result<(), Stopped> {
-        if let Record::Decided(decided) = &record {
+    pub(super) fn write_down(&mut self, entry: Entry) -> Result<(), Stopped> {
+        if let Record::Decided(decided) = &entry.record {
             let task = TaskKey { job: decided.job, index: decided.index };
             let machine = self.driver.machine();
             let held = match &decided.verdict {
@@ -47,22 +44,15 @@ impl<D: Decider> World<D> {
                 story.verdict(task, &decided.verdict, machine, self.network.now_us());
             }
         }
-        let at_ms = self.coordinator_ms();
-        self.invariants.written(&record, at_ms)?;
+        self.invariants.written(&entry.record, entry.at_ms)?;
         self.counts.records += 1;
-        self.driver.write_down(Entry { at_ms, record });
+        self.driver.write_down(entry);
         Ok(())
     }
 
     /// Syncs what has gathered, as soon as the driver wants that.
     pub(super) fn sync(&mut self) {
         let now_ms = self.coordinator_ms();
-        let remembered = self.memory.as_ref().map_or(0, |memory| memory.size);
-        // Without a crash to come nobody would read it.
-        let is_needed = self.up && !self.crashes.is_empty();
-        if is_needed && self.driver.size() >= remembered + REMEMBERED_EVERY {
-            self.memory = Some(self.driver.remember());
-        }
         if self.up && self.driver.commit(&mut self.disk, now_ms) {
             let (shortest_us, longest_us) = self.scenario.sync_us;
             let at_us = self.network.now_us() + self.disk_chance.among(shortest_us..=longest_us);
@@ -96,7 +86,8 @@ impl<D: Decider> World<D> {
             engines: worker.engines(),
             build: BUILD.to_owned(),
         };
-        self.write_down(Record::Enrolled(enrolment))
+        self.driver.record(Record::Enrolled(enrolment), self.coordinator_ms());
+        self.obey()
     }
 
     /// Whether the coordinator knows the job.
@@ -128,9 +119,6 @@ impl<D: Decider> World<D> {
         let kept = if crash.loses_all { 0 } else { self.disk_chance.among(0..=unsynced) };
         let lost = self.disk.crash(usize::try_from(kept).unwrap_or(usize::MAX));
         self.counts.records_lost += lost as u64;
-        // It is kept with the entries that it follows from, or lost with them.
-        let size = self.disk.entries().len() as u64;
-        self.memory = self.memory.take().filter(|memory| memory.size <= size);
         let kept = self.disk.entries().get(synced..).unwrap_or_default();
         count_verdicts(&mut self.counts, kept);
         let outcomes = &self.outcomes_kept;
@@ -199,26 +187,22 @@ impl<D: Decider> World<D> {
         }
         let mut driver =
             Driver::new((self.make)(config(&self.scenario), machine_seed(self.scenario.seed, life)));
-        let (scenario, outcomes) = (&self.scenario, &self.outcomes_kept);
-        let holds = |_, digest: &Digest| outcomes.contains(digest);
+        self.counts.replayed += self.apply_committed()?;
         let entries = self.disk.entries();
-        // Every other life reads all of it.
-        let memory = self.memory.clone().filter(|_| life.is_multiple_of(2));
-        let known = memory.as_ref().map_or(0, |memory| usize::try_from(memory.size).unwrap_or(usize::MAX));
-        let recalled = memory.map_or(Ok(()), |memory| {
-            let plan =
-                |job| Ok(policy_of(job, entries).map(|policy| (policy, coordinator::tasks(scenario, job))));
-            let entry = |position| Ok(entries[usize::try_from(position).unwrap_or(usize::MAX)].clone());
-            driver.recall(memory, plan, entry, holds).map_err(|error: ReplayError| (0, error))
-        });
-        let replayed = recalled.and_then(|()| {
-            entries.iter().enumerate().skip(known).try_for_each(|(position, entry)| {
-                let plan = |submitted: &Submitted| Some(coordinator::tasks(scenario, submitted.job));
-                driver.replay(entry, plan, holds).map_err(|error| (position, error))
-            })
-        });
-        self.counts.replayed += (entries.len() - known) as u64;
-        driver.resume(at_ms + self.clock_ahead_ms);
+        let is_unheld = |entry: &Entry| match &entry.record {
+            Record::Decided(decided) => {
+                decided.verdict.accepted().is_some_and(|digest| !self.outcomes_kept.contains(&digest))
+            }
+            _ => false,
+        };
+        let unheld = (0..).zip(entries).filter(|(_, entry)| is_unheld(entry)).map(|(position, _)| position);
+        let takeover = Takeover::read::<Violation>(
+            replayable::through_snapshot(&self.follower)?,
+            &unheld.collect(),
+            |job| Ok(coordinator::tasks(&self.scenario, job)),
+            |position| Ok(entries[usize::try_from(position).unwrap_or(usize::MAX)].clone()),
+        )?;
+        driver.take_over(takeover, at_ms + self.clock_ahead_ms);
         let before = std::mem::replace(&mut self.driver, driver);
         let workers = &self.workers;
         // Who has noticed meanwhile is gone.
@@ -231,7 +215,7 @@ impl<D: Decider> World<D> {
         if let Some(story) = &mut self.story {
             story.elected(self.leader, life, at_ms * 1000);
         }
-        self.invariants.restarted(self.driver.machine(), replayed)?;
+        self.invariants.restarted(self.driver.machine())?;
         self.up = true;
         self.acts = 0;
         self.obey()?;
@@ -240,6 +224,16 @@ impl<D: Decider> World<D> {
         }
         self.clients_look();
         Ok(())
+    }
+
+    /// Brings the follower's state up to the end of the log. Returns the number of applied entries.
+    pub(super) fn apply_committed(&mut self) -> Result<u64, Violation> {
+        let first = self.follower.size();
+        for (position, entry) in (0..).zip(self.disk.entries()).skip_while(|(position, _)| *position < first)
+        {
+            replayable::check_entry(position, &self.driver.decider().apply(&mut self.follower, entry))?;
+        }
+        Ok(self.follower.size() - first)
     }
 
     /// Clients submit again what the log does not know.
@@ -263,14 +257,6 @@ impl<D: Decider> World<D> {
             self.submit_next();
         }
     }
-}
-
-/// The rules of the vote on a job, as the log has them.
-fn policy_of(job: JobId, entries: &[Entry]) -> Option<Policy> {
-    entries.iter().find_map(|entry| match &entry.record {
-        Record::Submitted(submitted) if submitted.job == job => Some(submitted.policy.clone()),
-        _ => None,
-    })
 }
 
 fn count_verdicts(counts: &mut Counts, entries: &[Entry]) {

@@ -15,7 +15,7 @@ mod worker;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use driver::{Decider, Driver, Memory};
+use driver::{Decider, Driver};
 use vote::{Config, Machine};
 use wire::{digest::Digest, names::JobId, status::Liveness};
 
@@ -175,8 +175,8 @@ pub struct World<D> {
     /// The crashes that are to come, the next one last.
     crashes: Vec<CoordinatorCrash>,
     disk: Disk,
-    /// What it remembered last of its log.
-    memory: Option<Memory>,
+    /// The state of a coordinator that only applies the log.
+    follower: record::state::State,
     /// The workers whose enrolment is written down.
     enrolled: BTreeSet<u32>,
     /// The accepted outcomes that it still had after the last crash.
@@ -283,7 +283,7 @@ impl<D: Decider> World<D> {
             acts: 0,
             crashes: scenario.coordinator_crashes.iter().rev().copied().collect(),
             disk: Disk::default(),
-            memory: None,
+            follower: record::state::State::default(),
             enrolled: BTreeSet::new(),
             outcomes_kept: BTreeSet::new(),
             disk_chance: Chance::new(scenario.seed, Purpose::Disk),
@@ -338,6 +338,8 @@ impl<D: Decider> World<D> {
         }
         let crew = Crew::new(self);
         self.invariants.at_rest(self.driver.machine(), &self.scenario, &crew)?;
+        self.apply_committed()?;
+        crate::invariants::replayable::check_same(&self.follower, self.driver.machine().state())?;
         Ok(())
     }
 

@@ -7,17 +7,19 @@ use job::{
     policy::{Electorate, Policy},
     task::Weight,
 };
-use record::rule::Bar;
+use record::{
+    rule::Bar,
+    state::{JobFacts, TaskSet},
+};
 use wire::{
     identity::NodeId,
-    names::TaskId,
     status::{JobProgress, JobState},
 };
 
-use super::{settled::Settled, vacancies::Vacancies};
+use super::vacancies::Vacancies;
 use crate::{
     dispatch,
-    input::{Submitter, TASKS_UNKNOWN, TaskTerms, Tasks},
+    input::{Submitter, TaskTerms, Tasks},
     lots::Lots,
     roster::Worker,
     tally::{Placement, Rules, Tally},
@@ -53,7 +55,7 @@ pub struct Job {
     /// The first task that was not opened yet.
     next_unopened: u64,
     /// The tasks to which nothing more happens, and of which nothing is kept.
-    settled: Settled,
+    settled: TaskSet,
     /// How many tasks must be decided, and their outcomes held, before the next one is opened.
     after: u64,
     /// The terms of the next task, once somebody has asked for them.
@@ -68,11 +70,10 @@ pub struct Job {
     pub(crate) last_used_us: Option<u64>,
     /// When a worker was last known to compute for it.
     pub(crate) served_ms: u64,
-    pub(crate) accepted: u64,
-    pub(crate) unaccepted: u64,
-    pub(crate) disputes: u64,
-    pub(crate) dissents: u64,
-    pub(crate) corrections: u64,
+    /// How many tallies have ended.
+    pub(crate) decided: u64,
+    /// How many open tallies are disputed.
+    pub(crate) open_disputes: u64,
     /// Accepted tasks whose outcome the driver does not hold yet.
     pub(crate) unheld: BTreeSet<u64>,
     /// Accepted tasks whose outcome nobody has.
@@ -91,11 +92,10 @@ pub struct Job {
     pub(crate) tail_watched: bool,
     pub(crate) state: JobState,
     pub(crate) submitted_ms: u64,
-    pub(crate) over_ms: Option<u64>,
 }
 
 impl Job {
-    pub(super) fn new(policy: Policy, tasks: Box<dyn Tasks>, now_ms: u64) -> Self {
+    pub(super) fn new(policy: Policy, tasks: Box<dyn Tasks>, first_number: u32, now_ms: u64) -> Self {
         let only_task = (tasks.is_question() && tasks.count() == 1).then(|| tasks.terms(0));
         let light_question = only_task.filter(|terms| terms.weight == Weight::Light);
         Self {
@@ -112,32 +112,22 @@ impl Job {
             tasks: Some(tasks),
             tallies: BTreeMap::new(),
             next_unopened: 0,
-            settled: Settled::default(),
+            settled: TaskSet::default(),
             next_terms: light_question,
             vacancies: Vacancies::default(),
-            accepted: 0,
-            unaccepted: 0,
-            disputes: 0,
-            dissents: 0,
-            corrections: 0,
+            decided: 0,
+            open_disputes: 0,
             unheld: BTreeSet::new(),
             lost: BTreeSet::new(),
             correcting: 0,
             late: BTreeSet::new(),
             asks_everybody: false,
-            first_number: 0,
+            first_number,
             usual_ms: None,
             tail_watched: false,
             state: JobState::Running,
             submitted_ms: now_ms,
-            over_ms: None,
         }
-    }
-
-    /// Numbers every task's first replica so, except for tasks that have one.
-    pub(super) fn number_from(&mut self, first_number: u32) {
-        self.first_number = first_number;
-        self.tallies.values_mut().for_each(|tally| tally.number_from(first_number));
     }
 
     /// How many tasks it has.
@@ -190,18 +180,13 @@ impl Job {
         self.submitted_ms
     }
 
-    /// When it was over, in milliseconds.
-    pub fn over_ms(&self) -> Option<u64> {
-        self.over_ms
-    }
-
     pub(crate) fn has_unopened(&self) -> bool {
         self.state == JobState::Running && self.next_unopened < self.task_count && self.is_ready()
     }
 
     /// Whether what the next task rests on is there. All tasks before it are opened, so that it is enough to count.
     fn is_ready(&self) -> bool {
-        self.after == 0 || self.accepted + self.unaccepted >= self.after && self.unheld.is_empty()
+        self.after == 0 || self.decided >= self.after && self.unheld.is_empty()
     }
 
     /// Whether the next task is the first of those that rest on what is there now.
@@ -320,36 +305,23 @@ impl Job {
         dispatch::place(self.tally(index)?, id, worker).ok()
     }
 
-    /// The terms of a task that was decided before a restart.
-    pub(crate) fn decided_terms(&self, index: u64, id: TaskId) -> Option<TaskTerms> {
-        self.tasks.as_ref()?.decided(index, id)
-    }
-
     /// Nothing more is to be decided.
-    pub(crate) fn end(&mut self, state: JobState, at_ms: u64) {
-        if self.task_count == TASKS_UNKNOWN {
-            self.task_count = self.accepted + self.unaccepted;
-        }
-        (self.state, self.over_ms) = (state, Some(at_ms));
+    pub(crate) fn end(&mut self, state: JobState) {
+        self.state = state;
         (self.tasks, self.next_terms) = (None, None);
         self.vacancies.clear();
     }
 
-    /// Puts a tally in its place that ended before a restart.
-    pub(crate) fn restore(&mut self, index: u64, tally: Tally) {
+    /// Skips the `count` tasks that earlier leaders decided.
+    pub(crate) fn restore(&mut self, decided: TaskSet, count: u64) {
+        (self.settled, self.decided) = (decided, count);
+        self.skip_opened();
+    }
+
+    /// Gives one of these tasks its tally back.
+    pub(crate) fn unsettle(&mut self, index: u64, tally: Tally) {
+        self.settled.remove(index);
         self.tallies.insert(index, Box::new(tally));
-        self.skip_opened();
-    }
-
-    /// The tasks to which nothing more happens.
-    pub(super) fn settled(&self) -> &Settled {
-        &self.settled
-    }
-
-    /// To these tasks nothing more happens.
-    pub(super) fn recall_settled(&mut self, settled: Settled) {
-        self.settled = settled;
-        self.skip_opened();
     }
 
     fn skip_opened(&mut self) {
@@ -406,12 +378,11 @@ impl Job {
 
     /// Whether every task is decided one way or the other.
     pub(crate) fn all_decided(&self) -> bool {
-        self.accepted + self.unaccepted == self.task_count
+        self.decided == self.task_count
     }
 
-    /// How far it is.
-    pub(crate) fn progress(&self, waiting: Option<String>) -> JobProgress {
-        let decided = self.accepted + self.unaccepted;
+    /// How far it is in thousandths, open tallies included.
+    pub(crate) fn permille(&self) -> u16 {
         let under_way: u64 = self
             .tallies
             .values()
@@ -420,18 +391,19 @@ impl Job {
             .filter(|tally| tally.is_open())
             .map(|tally| u64::from(tally.permille()))
             .sum();
-        let permille = (decided * 1000 + under_way) / self.task_count.max(1);
+        let permille = (self.decided * 1000 + under_way) / self.task_count.max(1);
+        u16::try_from(permille.min(1000)).unwrap_or(1000)
+    }
+
+    /// The recorded progress, plus that of the open tallies.
+    pub(crate) fn progress(&self, facts: &JobFacts, waiting: Option<String>) -> JobProgress {
         JobProgress {
             state: self.state,
-            tasks: self.task_count,
-            accepted: self.accepted,
-            unaccepted: self.unaccepted,
-            disputes: self.disputes,
-            dissenting_ballots: self.dissents,
-            corrections: self.corrections,
-            permille: u16::try_from(permille.min(1000)).unwrap_or(1000),
+            disputes: facts.disputes + self.open_disputes,
+            permille: self.permille(),
             waiting,
             paused: self.is_paused && !self.state.is_over(),
+            ..facts.progress(self.task_count)
         }
     }
 }

@@ -6,26 +6,22 @@
 mod job;
 mod leases;
 mod parting;
-mod settled;
-mod summary;
 mod tail;
 mod vacancies;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ::job::policy::Policy;
-use wire::{domain::Engine, identity::NodeId, names::JobId};
+use wire::{identity::NodeId, names::JobId};
 
 pub use job::Job;
 pub(crate) use job::{Search, VACANCIES_MAX};
 pub(crate) use leases::{LeaseEnd, task_of};
-use parting::{CLOSING_MAX, Parting};
-pub(crate) use summary::JobsSummary;
+use parting::Parting;
 
 use crate::{
     input::{TaskKey, Tasks},
-    standing::Finding,
-    tally::{Correction, Effect, State, Tally},
+    tally::{Correction, State, Tally},
 };
 
 /// Something that happens to a job when time passes.
@@ -50,8 +46,6 @@ pub(crate) struct Jobs {
     questions_over: VecDeque<JobId>,
     /// How many of either are kept.
     kept_max: usize,
-    /// How many tasks were ever decided.
-    decided: u64,
     /// The number of every task's first replica.
     first_number: u32,
     /// When leases may end. These are by far the most of all timers, and mostly taken back early, so they have a set of their
@@ -70,7 +64,6 @@ impl Jobs {
             over: VecDeque::new(),
             questions_over: VecDeque::new(),
             kept_max,
-            decided: 0,
             first_number: 0,
             lease_ends: BTreeSet::new(),
             timers: BTreeSet::new(),
@@ -86,12 +79,11 @@ impl Jobs {
         tasks: Box<dyn Tasks>,
         asks_everybody: bool,
         now_ms: u64,
-    ) {
-        let mut job = Job::new(policy, tasks, now_ms);
-        job.number_from(self.first_number);
+    ) -> &mut Job {
+        let mut job = Job::new(policy, tasks, self.first_number, now_ms);
         job.asks_everybody = asks_everybody;
-        self.known.insert(id, job);
         self.queue.push(id);
+        self.known.entry(id).or_insert(job)
     }
 
     /// A worker has changed: tasks that did not fit it may fit now.
@@ -99,10 +91,9 @@ impl Jobs {
         self.known.values_mut().for_each(|job| job.vacancies.look_again(worker));
     }
 
-    /// From now on every task's first replica has this number, except for tasks that have one.
+    /// Sets the number of each task's first replica, before any job is added.
     pub(crate) fn number_from(&mut self, first_number: u32) {
         self.first_number = first_number;
-        self.known.values_mut().for_each(|job| job.number_from(first_number));
     }
 
     pub(crate) fn get(&self, id: &JobId) -> Option<&Job> {
@@ -180,33 +171,19 @@ impl Jobs {
         self.timers.pop_first().map(|(_, due)| due)
     }
 
-    /// A task is decided and written down: what its vote says of those who took part.
-    pub(crate) fn note_decided(&mut self, task: TaskKey) -> Vec<(NodeId, Engine, Finding)> {
-        self.decided += 1;
-        let number = self.decided;
-        let Some(tally) = self.tally_mut(task) else { return Vec::new() };
-        tally.decided_number = number;
-        tally.findings()
-    }
-
-    /// What a ballot says of its worker that came after the verdict and was written down. It says something while its task is
-    /// among the last ones that were decided: of older ones a machine that is made again knows no more what was accepted.
-    pub(crate) fn late_finding(
-        &self,
-        task: TaskKey,
-        digest: wire::digest::Digest,
-        effect: Effect,
-    ) -> Option<Finding> {
-        let tally = self.tally(task)?;
-        let is_recent = self.decided.saturating_sub(tally.decided_number) < CLOSING_MAX as u64;
-        tally.late_finding(digest, effect).filter(|_| is_recent)
+    /// The tallies that have no verdict yet.
+    pub(crate) fn open_tallies(&self) -> impl Iterator<Item = &Tally> {
+        self.known
+            .values()
+            .flat_map(|job| job.tallies.values())
+            .map(AsRef::as_ref)
+            .filter(|tally| tally.is_open())
     }
 
     /// Moves a correction on, and the job's counters with it; whether the worker is waited for no more.
     pub(crate) fn set_correction(&mut self, (id, index): TaskKey, worker: &NodeId, next: Correction) -> bool {
         let is_pending =
             |correction: &Correction| matches!(correction, Correction::Waiting | Correction::Sent { .. });
-        let is_acknowledged = |correction: &Correction| matches!(correction, Correction::Acknowledged(_));
         let Some(job) = self.known.get_mut(&id) else { return false };
         let tally = job.tallies.get_mut(&index);
         let decision = tally.and_then(|tally| tally.decision_mut());
@@ -219,7 +196,6 @@ impl Jobs {
             (false, true) => job.correcting += 1,
             (true, true) | (false, false) => {}
         }
-        job.corrections += u64::from(is_acknowledged(&next) && !is_acknowledged(&before));
         !is_pending(&next)
     }
 

@@ -4,19 +4,18 @@
 //! A tally is needed while its vote is open, while its accepted outcome is fetched, and while a dissenter has not
 //! acknowledged what was accepted. Beyond that it waits for the workers that were asked and have not answered, for as long as
 //! [`Tally::closes_at_ms`] says: their ballots are evidence, and may call for a correction. Of those whose replicas are
-//! cancelled a ballot may be under way, and is waited for on the last [`CLOSING_MAX`] tasks that were decided. Whoever speaks
+//! cancelled a ballot may be under way, and is waited for on the last [`RECENT_TASKS_MAX`] tasks that were decided. Whoever speaks
 //! later about the task hears that nobody waits for its answer.
 //!
 //! So a machine holds a tally for each task that is open or about to be settled, some thousand others at most, those that
 //! stubborn dissenters owe an acknowledgement for, and a few numbers for all the rest.
 
+use record::state::RECENT_TASKS_MAX;
 use std::collections::VecDeque;
 
 use super::{Due, Jobs};
 use crate::input::TaskKey;
 
-/// On how many of the tasks that were decided last ballots are waited for.
-pub(super) const CLOSING_MAX: usize = 16 * 1024;
 /// How many tasks are looked at after one input.
 const LOOKED_AT_MAX: usize = 4096;
 
@@ -91,7 +90,7 @@ impl Jobs {
     /// there are too many.
     pub(crate) fn close_later(&mut self, task: TaskKey) {
         self.parting.closing.push_back(task);
-        if self.parting.closing.len() > CLOSING_MAX
+        if self.parting.closing.len() > RECENT_TASKS_MAX
             && let Some(task) = self.parting.closing.pop_front()
         {
             self.close(task);

@@ -161,7 +161,7 @@ impl Machine {
 
     /// A worker that came back keeps the leases that nobody took over meanwhile; the others are cancelled.
     pub(super) fn resume_leases(&mut self, worker: NodeId, resumes: &[ReplicaId], now_ms: u64) {
-        let shut = self.roster.standings().shut(&worker);
+        let shut = self.standings().shut(&worker);
         for replica in resumes {
             let is_paused = self.jobs.get(&replica.job).is_some_and(|job| job.is_paused);
             let Ok(tally) = self.jobs.leased_tally(&worker, replica) else {
@@ -239,7 +239,7 @@ impl Machine {
         let is_answered = tally.outstanding().next().is_none();
         if !tally.is_open() {
             if is_answered {
-                self.lose_outcome(task, now_ms);
+                self.lose_outcome(task);
             }
             // Else whoever is under way may still bring it.
             return self.jobs.fill(task);
@@ -252,7 +252,7 @@ impl Machine {
         if is_answered && !is_won {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
-            return self.end_if_done(task.0, now_ms);
+            return self.end_if_done(task.0);
         }
         self.jobs.fill(task);
         if is_won {

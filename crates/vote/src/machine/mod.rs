@@ -7,20 +7,26 @@
 //!
 //! An input is either taken whole or rejected with nothing changed. What follows from it is worked out at once: `voting` goes
 //! from a ballot to a verdict, `auditing` through the tests before it, `settling` through what comes after it, `leasing`
-//! carries out what the schedule says, and `presence` what it means that a worker comes, goes or is shut out. After a crash,
-//! `replay` makes the machine again from what it had recorded.
+//! carries out what the schedule says, and `presence` what it means that a worker comes, goes or is shut out. `takeover`
+//! starts a new leader's machine from the committed state.
 
 mod auditing;
 mod charging;
 mod leasing;
 mod presence;
-mod replay;
 mod settling;
-mod summary;
+mod takeover;
 mod voting;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use record::{
+    ledger::Record,
+    state::{
+        RECENT_JOBS_MAX, State,
+        standings::{Standing, Standings},
+    },
+};
 use wire::{ballot::ReplicaId, identity::NodeId, limits::WORKERS_MAX, names::JobId, status::JobProgress};
 
 use crate::{
@@ -31,11 +37,9 @@ use crate::{
     roster::{self, Roster, WorkerRecord},
     schedule::Schedule,
     settlement::{self, Settlement},
-    standing::{Standing, Standings},
     waiting::{Busy, busy_with, waiting_reason},
 };
-pub use replay::ReplayError;
-pub use summary::Summary;
+pub use takeover::{Takeover, TakeoverError};
 
 /// How a machine behaves for all its jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,7 +67,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             electorate_closed: false,
-            jobs_kept_max: 256,
+            jobs_kept_max: RECENT_JOBS_MAX,
             workers_known_max: 4 * WORKERS_MAX,
             liveness: None,
             relets_late: true,
@@ -127,6 +131,12 @@ fn spoken_of(input: &Input) -> Option<(NodeId, ReplicaId)> {
 /// The sans-I/O machine that decides.
 pub struct Machine {
     config: Config,
+    /// The state with every entry that this machine has made, committed or not.
+    state: State,
+    /// The time of the current input.
+    now_ms: u64,
+    /// Workers whose standing may call for a quarantine, with the job that caused it.
+    suspects: BTreeSet<(NodeId, Option<JobId>)>,
     roster: Roster,
     jobs: Jobs,
     schedule: Schedule,
@@ -142,8 +152,11 @@ impl Machine {
     #[must_use]
     pub fn new(config: Config, seed: [u8; 32]) -> Self {
         Self {
-            roster: Roster::new(config.liveness, config.quarantines),
-            jobs: Jobs::new(config.jobs_kept_max),
+            state: State::default(),
+            now_ms: 0,
+            suspects: BTreeSet::new(),
+            roster: Roster::new(config.liveness),
+            jobs: Jobs::new(config.jobs_kept_max.min(RECENT_JOBS_MAX)),
             schedule: Schedule::new(Lots::new(seed), config.electorate_closed),
             settlement: Settlement::default(),
             outputs: VecDeque::new(),
@@ -157,6 +170,7 @@ impl Machine {
     /// # Errors
     /// [`Rejected`] when it cannot be; then nothing has changed.
     pub fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
+        self.now_ms = now_ms;
         self.part(now_ms);
         let speaker = speaker(&input);
         if !self.is_about_settled(&input)? {
@@ -169,6 +183,24 @@ impl Machine {
         Ok(())
     }
 
+    /// Records something that the vote has no say in, such as an enrolment. The entry comes back as an [`Output::Record`].
+    pub fn record(&mut self, record: Record, now_ms: u64) {
+        self.now_ms = now_ms;
+        self.append(record);
+    }
+
+    fn append(&mut self, record: Record) {
+        let entry = self.state.stamp(record, self.now_ms);
+        // The simulator checks that these entries break no rule.
+        self.state.apply(&entry);
+        self.outputs.push_back(Output::Record(Box::new(entry)));
+    }
+
+    /// The lasting state, including the entries that are not committed yet.
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+
     fn take(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match input {
             Input::WorkerJoined { worker, operator, engines, slots, abilities, resumes } => {
@@ -179,17 +211,19 @@ impl Machine {
                 self.roster.lose(&worker)?;
                 self.stand_by(worker, now_ms);
             }
-            Input::JobSubmitted { job, policy, tasks } => {
-                if self.jobs.get(&job).is_some() {
+            Input::JobSubmitted { submitted, tasks } => {
+                let job = submitted.job;
+                if self.state.job(job).is_some() {
                     return Err(Rejected::DuplicateJob(job));
                 }
                 if tasks.count() == 0 {
                     return Err(Rejected::EmptyJob(job));
                 }
-                self.jobs.add(job, policy, tasks, self.config.hears_everybody, now_ms);
+                self.jobs.add(job, submitted.policy.clone(), tasks, self.config.hears_everybody, now_ms);
+                self.append(Record::Submitted(*submitted));
                 self.schedule.add(job, &self.jobs);
             }
-            Input::JobAbandoned { job } => self.abandon(job, now_ms)?,
+            Input::JobAbandoned { job } => self.abandon(job)?,
             Input::BallotCast { ballot, outcome_held, compute_us } => {
                 self.ballot_cast(ballot, outcome_held, compute_us, now_ms)?;
             }
@@ -199,7 +233,7 @@ impl Machine {
             Input::Heartbeat { worker, under_way } => self.heartbeat(worker, &under_way, now_ms)?,
             Input::OutcomeHeld { job, index } => self.outcome_held((job, index), now_ms)?,
             Input::OutcomeWithheld { job, index, worker } => {
-                self.outcome_withheld((job, index), worker, now_ms)?;
+                self.outcome_withheld((job, index), worker)?;
             }
             Input::EvidenceHeld { job, index, prover } => self.evidence_held((job, index), prover, now_ms)?,
             Input::EvidenceWithheld { job, index, prover } => {
@@ -249,19 +283,20 @@ impl Machine {
     /// Does what follows for the other workers and tasks: a bounded part of it at a time, the rest at the next wake-up.
     fn follow_up(&mut self, now_ms: u64) {
         self.shut_out_faulty(now_ms);
-        let is_behind = self.lease_out(now_ms) || self.roster.has_noted();
+        let is_behind = self.lease_out(now_ms) || !self.suspects.is_empty();
         self.behind_ms = is_behind.then_some(now_ms);
     }
 
     /// Lets time pass: what was due until `now_ms` happens.
     pub fn handle_timeout(&mut self, now_ms: u64) {
+        self.now_ms = now_ms;
         self.part(now_ms);
         while let Some(at_ms) = self.next_timer_ms().filter(|at_ms| *at_ms <= now_ms) {
             if self.jobs.next_timer_ms() == Some(at_ms) {
                 match self.jobs.take_timer() {
                     Some(jobs::Due::Lease(end)) => self.lease_due(end, now_ms),
                     Some(jobs::Due::Tail(job)) => self.tail_due(job, now_ms),
-                    Some(jobs::Due::Close(task)) => self.closing_due(task, now_ms),
+                    Some(jobs::Due::Close(task)) => self.closing_due(task),
                     None => break,
                 }
             } else if self.settlement.next_timer_ms() == Some(at_ms) {
@@ -269,7 +304,7 @@ impl Machine {
                     Some(settlement::Due::Correction(task, worker)) => {
                         self.correction_due(task, &worker, now_ms);
                     }
-                    Some(settlement::Due::Outcome(task)) => self.outcome_due(task, now_ms),
+                    Some(settlement::Due::Outcome(task)) => self.outcome_due(task),
                     None => break,
                 }
             } else {
@@ -325,8 +360,8 @@ impl Machine {
 
     /// How far a job is.
     pub fn progress(&self, job: JobId) -> Option<JobProgress> {
-        let job = self.jobs.get(&job)?;
-        Some(job.progress(waiting_reason(job, &self.roster)))
+        let (facts, job) = (self.state.job(job)?, self.jobs.get(&job)?);
+        Some(job.progress(facts, waiting_reason(job, &self.roster, self.standings())))
     }
 
     /// What occupies the workers, if this job has waited a second or more for its turn.
@@ -336,17 +371,24 @@ impl Machine {
 
     /// The record of every worker that ever joined.
     pub fn workers(&self) -> impl Iterator<Item = (NodeId, WorkerRecord)> {
-        self.roster.iter().map(|(id, worker)| (*id, worker.record()))
+        let mut open_ballots: BTreeMap<&NodeId, u64> = BTreeMap::new();
+        for worker in self.jobs.open_tallies().flat_map(|tally| tally.ballots().keys()) {
+            *open_ballots.entry(worker).or_default() += 1;
+        }
+        self.roster.iter().map(move |(id, worker)| {
+            let standing = self.standing(id).copied().unwrap_or_default();
+            (*id, worker.record(&standing, open_ballots.get(id).copied().unwrap_or(0)))
+        })
     }
 
     /// What is known of how often a worker is right.
     pub fn standing(&self, worker: &NodeId) -> Option<&Standing> {
-        self.roster.standings().get(worker)
+        self.state.standings().get(worker)
     }
 
     /// What is known of how often each worker is right.
     pub fn standings(&self) -> &Standings {
-        self.roster.standings()
+        self.state.standings()
     }
 
     /// How much it holds.

@@ -1,14 +1,15 @@
-//! Workers come, go and fall silent, and their engines are shut out and let back: what that means for the votes.
+//! Handles workers that join, leave or fall silent, and engines that enter or leave quarantine.
 //!
-//! Counts follow from verdicts and late ballots; that an engine is in quarantine, or back, is written down itself. So the
-//! replay of a ledger gives the same standings, and a later version of the rules judges nobody anew for what is past. What
-//! a crash cut off (a verdict is durable, the quarantine that followed is not) is made up for when the log was read.
+//! A quarantine has an entry of its own, so a later version with other rules judges nobody again for the past.
 
-use record::ledger::Record;
+use record::{ledger::Record, standing::Quarantined};
 use wire::{domain::Engine, identity::NodeId, message::EngineIntroduction};
 
 use super::Machine;
-use crate::input::{Abilities, Output, Rejected};
+use crate::{
+    input::{Abilities, Output, Rejected},
+    roster::ENGINES,
+};
 
 impl Machine {
     pub(super) fn worker_joined(
@@ -24,7 +25,7 @@ impl Machine {
         if self.roster.get(&id).is_none() {
             self.roster.forget_absent(self.config.workers_known_max, |worker| self.settlement.owes(worker));
         }
-        self.roster.join(id, operator, engines, (slots, abilities), now_ms);
+        self.roster.join(id, operator, engines, (slots, abilities, self.state.standings().shut(&id)), now_ms);
         self.settle_debts(id, now_ms);
         self.schedule.look_anew(id, &mut self.jobs, &self.roster);
     }
@@ -41,35 +42,42 @@ impl Machine {
         self.roster.expect_inventory(&id);
         self.free_leases_of(id, now_ms);
         for (job, _) in self.settlement.leave(&id, &mut self.jobs, &mut self.roster) {
-            self.end_if_done(job, now_ms);
+            self.end_if_done(job);
         }
         self.schedule.pardon_where_nobody_is_left();
     }
 
-    /// Puts those engines in quarantine that are to be, for what was noted of them.
+    /// Quarantines the suspects' engines that are at fault.
     pub(super) fn shut_out_faulty(&mut self, now_ms: u64) {
-        while let Some(quarantined) = self.roster.next_fault() {
-            let (worker, engine, reason) = (quarantined.worker, quarantined.engine, quarantined.reason);
-            self.outputs.push_back(Output::Record(Box::new(Record::Quarantined(quarantined))));
-            self.outputs.push_back(Output::Quarantine { worker, engine, reason });
-            if self.roster.shut_out(worker, engine, reason, now_ms) {
-                self.standing_changed(worker);
+        while let Some((worker, job)) = self.suspects.pop_first() {
+            for engine in ENGINES {
+                let fault = self.standing(&worker).and_then(|standing| standing.with(engine).fault());
+                let Some(reason) = fault.filter(|_| self.config.quarantines) else { continue };
+                self.append(Record::Quarantined(Quarantined { worker, engine, reason, job }));
+                self.outputs.push_back(Output::Quarantine { worker, engine, reason });
+                self.follow_standing(worker);
+                self.free_leases_on(worker, engine, now_ms);
             }
-            self.free_leases_on(worker, engine, now_ms);
         }
     }
 
-    /// An engine gets leases again.
+    /// Ends the quarantine of an engine.
     pub(super) fn let_back(&mut self, worker: NodeId, engine: Engine) {
-        self.outputs.push_back(Output::Record(Box::new(Record::Readmitted { worker, engine })));
+        self.append(Record::Readmitted { worker, engine });
         self.outputs.push_back(Output::Readmit { worker, engine });
-        if self.roster.end_quarantine(worker, engine) {
+        self.follow_standing(worker);
+    }
+
+    fn follow_standing(&mut self, worker: NodeId) {
+        let standing = self.state.standings().get(&worker);
+        if standing.is_some_and(|standing| self.roster.follow_standing(worker, standing, self.now_ms)) {
             self.standing_changed(worker);
         }
     }
 
     pub(super) fn readmitted(&mut self, worker: NodeId) -> Result<(), Rejected> {
-        let shut: Vec<Engine> = self.roster.shut_engines(&worker).collect();
+        let shut: Vec<Engine> =
+            ENGINES.into_iter().filter(|engine| self.standings().shut(&worker).has(*engine)).collect();
         if shut.is_empty() {
             return Err(Rejected::NotQuarantined(worker));
         }

@@ -5,7 +5,7 @@ use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId};
 
 use super::Machine;
 use crate::{
-    input::{Output, Rejected, TaskKey},
+    input::{Rejected, TaskKey},
     jobs::task_of,
     settlement::Settlement,
     tally::Tally,
@@ -13,36 +13,36 @@ use crate::{
 
 impl Machine {
     /// Asks a winner for the accepted outcome, or has another replica run to get it.
-    pub(super) fn fetch_outcome(&mut self, task: TaskKey, now_ms: u64) {
+    pub(super) fn fetch_outcome(&mut self, task: TaskKey) {
         if !self.settlement.fetch(task, &mut self.jobs, &self.roster, &mut self.outputs) {
-            self.look_for_outcome(task, now_ms);
+            self.look_for_outcome(task);
         }
     }
 
     /// Keeps a decided task whose outcome is missing among those that want a worker, until every try is spent.
-    pub(super) fn look_for_outcome(&mut self, task: TaskKey, now_ms: u64) {
+    pub(super) fn look_for_outcome(&mut self, task: TaskKey) {
         let Some(job) = self.jobs.get(&task.0) else { return };
         let Some(tally) = job.tally(task.1) else { return };
         let is_missing = tally.decision().is_some_and(|decision| decision.rerun && !decision.held);
         if is_missing && tally.vacant_seats() > 0 && !job.state().is_over() {
             self.schedule.post(task, &mut self.jobs);
         } else if is_missing && tally.outstanding().next().is_none() {
-            self.lose_outcome(task, now_ms);
+            self.lose_outcome(task);
         } else {
             self.jobs.fill(task);
         }
     }
 
     /// Nobody can give the accepted outcome any more.
-    pub(super) fn lose_outcome(&mut self, task: TaskKey, now_ms: u64) {
+    pub(super) fn lose_outcome(&mut self, task: TaskKey) {
         self.settlement.lose(task, &mut self.jobs, &mut self.roster);
-        self.end_if_done(task.0, now_ms);
+        self.end_if_done(task.0);
     }
 
     pub(super) fn outcome_held(&mut self, task: TaskKey, now_ms: u64) -> Result<(), Rejected> {
         self.check_decided(task)?;
         self.hold(task, now_ms);
-        self.end_if_done(task.0, now_ms);
+        self.end_if_done(task.0);
         Ok(())
     }
 
@@ -61,18 +61,13 @@ impl Machine {
         }
     }
 
-    pub(super) fn outcome_withheld(
-        &mut self,
-        task: TaskKey,
-        worker: NodeId,
-        now_ms: u64,
-    ) -> Result<(), Rejected> {
+    pub(super) fn outcome_withheld(&mut self, task: TaskKey, worker: NodeId) -> Result<(), Rejected> {
         self.check_decided(task)?;
         if self.is_unheld(task)
             && let Some(decision) = self.jobs.tally_mut(task).and_then(Tally::decision_mut)
         {
             decision.asked.insert(worker);
-            self.fetch_outcome(task, now_ms);
+            self.fetch_outcome(task);
         }
         Ok(())
     }
@@ -95,9 +90,9 @@ impl Machine {
             self.settlement.dissent(task, worker, jobs, roster, outputs, now_ms);
         } else if !decision.held && outcome_held {
             self.hold(task, now_ms);
-            self.end_if_done(task.0, now_ms);
+            self.end_if_done(task.0);
         } else if !decision.held {
-            self.fetch_outcome(task, now_ms);
+            self.fetch_outcome(task);
         }
     }
 
@@ -112,8 +107,8 @@ impl Machine {
         let (task, said) = (task_of(&replica), (worker, digest));
         if self.settlement.acknowledge(task, said, &mut self.jobs, &mut self.roster, now_ms)? {
             let record = Record::Corrected { job: task.0, index: task.1, worker, accepted: digest };
-            self.outputs.push_back(Output::Record(Box::new(record)));
-            self.end_if_done(task.0, now_ms);
+            self.append(record);
+            self.end_if_done(task.0);
         }
         Ok(())
     }
@@ -121,15 +116,15 @@ impl Machine {
     /// A correction may not have been acknowledged in time: the job does not wait for it any longer.
     pub(super) fn correction_due(&mut self, task: TaskKey, worker: &NodeId, now_ms: u64) {
         if Settlement::give_up(task, worker, &mut self.jobs, &mut self.roster, now_ms) {
-            self.end_if_done(task.0, now_ms);
+            self.end_if_done(task.0);
         }
     }
 
     /// Nobody who held the accepted outcome gave it in time: whoever is here now is asked once more, or another replica
     /// is run.
-    pub(super) fn outcome_due(&mut self, task: TaskKey, now_ms: u64) {
+    pub(super) fn outcome_due(&mut self, task: TaskKey) {
         if self.is_unheld(task) && self.jobs.get(&task.0).is_some_and(|job| !job.state().is_over()) {
-            self.fetch_outcome(task, now_ms);
+            self.fetch_outcome(task);
         }
     }
 
@@ -144,7 +139,7 @@ impl Machine {
             match self.jobs.tally_mut(task).and_then(Tally::decision_mut) {
                 Some(decision) if !decision.held => {
                     decision.asked.remove(&worker);
-                    self.fetch_outcome(task, now_ms);
+                    self.fetch_outcome(task);
                 }
                 _ => self.settlement.expect_no_more(worker, task),
             }

@@ -18,7 +18,7 @@ use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     jobs::{Job, task_of},
-    tally::{Correction, Count, Decision, Effect, State},
+    tally::{Correction, Count, Decision, Effect, State, Tally},
 };
 
 impl Machine {
@@ -60,20 +60,15 @@ impl Machine {
         let weight = tally.terms().weight;
         let late = (!was_open).then(|| CountedBallot { ballot: ballot.signed().clone(), compute_us });
         let effect = tally.cast(ballot, outcome_held, compute_us);
-        job.disputes += u64::from(tally.was_disputed() && !was_disputed);
-        self.roster.note_ballot(&worker, effect);
+        job.open_disputes += u64::from(was_open && tally.was_disputed() && !was_disputed);
         self.roster.note_pace(&worker, weight, compute_us);
         if self.config.relets_late {
             self.jobs.note_age(task.0, age_ms, now_ms);
         }
         if let Some(late) = late {
             if effect != Effect::Repeated {
-                self.outputs.push_back(Output::Record(Box::new(Record::Late(late))));
-                let is_of_value = order.is_none() || effect == Effect::Equivocated;
-                let finding = self.jobs.late_finding(task, digest, effect).filter(|_| is_of_value);
-                if let Some(finding) = finding {
-                    self.roster.note_finding((worker, engine, finding), Some(task.0));
-                }
+                self.append(Record::Late(late));
+                self.suspects.insert((worker, Some(task.0)));
             }
             self.outputs.push_back(Output::Counted { worker, replica });
         }
@@ -88,14 +83,14 @@ impl Machine {
     pub(super) fn evaluate(&mut self, task: TaskKey, now_ms: u64) {
         let Some(tally) = self.jobs.tally(task) else { return };
         if !tally.is_open() {
-            self.look_for_outcome(task, now_ms);
-            return self.end_if_done(task.0, now_ms);
+            self.look_for_outcome(task);
+            return self.end_if_done(task.0);
         }
         match self.count(task) {
             Count::Won(digest) => return self.decide(task, digest, now_ms),
             Count::Hopeless => {
                 self.exhaust(task, Verdict::Undecided);
-                return self.end_if_done(task.0, now_ms);
+                return self.end_if_done(task.0);
             }
             Count::NeedsSeats(more) => {
                 if let Some(tally) = self.jobs.tally_mut(task) {
@@ -108,7 +103,7 @@ impl Machine {
         if tally.is_spent() {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
-            return self.end_if_done(task.0, now_ms);
+            return self.end_if_done(task.0);
         }
         if tally.vacant_seats() > 0 {
             self.schedule.pardon_if_nobody_is_left(task, &mut self.jobs, &self.roster);
@@ -144,12 +139,9 @@ impl Machine {
             rerun: false,
         });
         job.vacancies.remove(index);
-        job.accepted += 1;
-        job.dissents += dissenters.len() as u64;
         job.correcting += dissenters.len() as u64;
         job.unheld.insert(index);
         for worker in dissenters {
-            self.roster.note_dissent(&worker);
             self.settlement.owe(worker, task, &mut self.jobs, &mut self.roster);
         }
         self.let_finish(task, now_ms);
@@ -157,9 +149,9 @@ impl Machine {
         if held {
             self.hold(task, now_ms);
         } else {
-            self.fetch_outcome(task, now_ms);
+            self.fetch_outcome(task);
         }
-        self.end_if_done(id, now_ms);
+        self.end_if_done(id);
     }
 
     /// A task ends without a winner.
@@ -171,7 +163,6 @@ impl Machine {
         self.settlement.forget_givers(task, tally);
         tally.state = State::Exhausted(verdict.clone());
         job.vacancies.remove(index);
-        job.unaccepted += 1;
         self.write_verdict(task, verdict);
         self.jobs.may_part(task);
     }
@@ -179,14 +170,18 @@ impl Machine {
     /// Writes a verdict down, and announces it.
     fn write_verdict(&mut self, task: TaskKey, verdict: Verdict) {
         let (id, index) = task;
-        let Some(job) = self.jobs.get(&id) else { return };
+        let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tally(index) else { return };
-        let record = Record::Decided(tally.to_record(task, job.policy(), verdict.clone()));
-        self.outputs.push_back(Output::Record(Box::new(record)));
-        // From here on the ballots are safe: their workers need not offer them again.
-        self.outputs.extend(tally.voters().map(|(worker, replica)| Output::Counted { worker, replica }));
-        for finding in self.jobs.note_decided(task) {
-            self.roster.note_finding(finding, Some(id));
+        let decided = tally.to_record(task, job.policy(), verdict.clone());
+        job.decided += 1;
+        job.open_disputes -= u64::from(decided.disputed);
+        // Where all agree, nobody's standing gets worse.
+        let is_unanimous = !decided.disputed && decided.equivocations.is_empty();
+        self.append(Record::Decided(decided));
+        for (worker, replica) in self.jobs.tally(task).into_iter().flat_map(Tally::voters) {
+            // The ballot is safe now, so its worker need not offer it again.
+            self.outputs.push_back(Output::Counted { worker, replica });
+            self.suspects.extend((!is_unanimous).then_some((worker, Some(id))));
         }
         self.jobs.close_later(task);
         self.outputs.push_back(Output::Announce { job: id, index, verdict });
@@ -216,18 +211,18 @@ impl Machine {
     }
 
     /// Whoever was asked about a decided task has had time to answer.
-    pub(super) fn closing_due(&mut self, task: TaskKey, now_ms: u64) {
+    pub(super) fn closing_due(&mut self, task: TaskKey) {
         let decision = self.jobs.tally(task).and_then(|tally| tally.decision());
         // Where the accepted outcome is lost, replicas are run for it, and are waited for.
         if !decision.is_some_and(|decision| decision.rerun && !decision.held) {
             self.cancel_outstanding(task);
         }
         self.jobs.close(task);
-        self.end_if_done(task.0, now_ms);
+        self.end_if_done(task.0);
     }
 
     /// Ends a job when every task is decided, every outcome held, nothing under way and every correction settled.
-    pub(super) fn end_if_done(&mut self, id: JobId, now_ms: u64) {
+    pub(super) fn end_if_done(&mut self, id: JobId) {
         if self.jobs.get(&id).is_some_and(Job::begins_stage) {
             self.schedule.add(id, &self.jobs);
         }
@@ -243,24 +238,24 @@ impl Machine {
             job.state = JobState::Correcting;
             return;
         }
-        let state = if job.unaccepted == 0 && job.lost.is_empty() {
+        let state = if self.state.job(id).is_some_and(|facts| facts.unaccepted == 0) && job.lost.is_empty() {
             JobState::Reconciled
         } else {
             JobState::Incomplete
         };
-        self.end_job(id, state, now_ms);
+        self.end_job(id, state);
     }
 
-    fn end_job(&mut self, id: JobId, state: JobState, now_ms: u64) {
+    fn end_job(&mut self, id: JobId, state: JobState) {
         let Some(job) = self.jobs.get_mut(&id) else { return };
-        job.end(state, now_ms);
-        self.outputs.push_back(Output::Record(Box::new(Record::Over { job: id, state })));
+        job.end(state);
+        self.append(Record::Over { job: id, state });
         self.outputs.push_back(Output::JobOver { job: id, state });
         self.keep_for_a_while(id);
     }
 
     /// Nobody waits for a job any more.
-    pub(super) fn abandon(&mut self, id: JobId, now_ms: u64) -> Result<(), Rejected> {
+    pub(super) fn abandon(&mut self, id: JobId) -> Result<(), Rejected> {
         let job = self.jobs.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
         if job.state.is_over() {
             return Ok(());
@@ -274,7 +269,7 @@ impl Machine {
                 self.cancel_outstanding((id, index));
             }
         }
-        self.end_job(id, JobState::Abandoned, now_ms);
+        self.end_job(id, JobState::Abandoned);
         Ok(())
     }
 

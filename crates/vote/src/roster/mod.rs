@@ -4,7 +4,6 @@
 //! move the timer, which would cost something at each ballot: a timer that goes off too early looks when it is due now, and
 //! is set again.
 
-mod summary;
 mod worker;
 
 use std::{
@@ -13,27 +12,23 @@ use std::{
 };
 
 use job::task::Weight;
-use record::standing::{QuarantineReason, Quarantined};
+use record::state::{
+    State,
+    standings::{Shut, Standing},
+};
 use wire::{
-    ballot::ReplicaId,
-    domain::Engine,
-    identity::NodeId,
-    message::EngineIntroduction,
-    names::{JobId, TaskId},
+    ballot::ReplicaId, domain::Engine, identity::NodeId, message::EngineIntroduction, names::TaskId,
     status::Liveness,
 };
 
 use crate::{
     input::{Abilities, Output, Outputs, Rejected, TaskKey},
     liveness::{Rhythm, Watch},
-    standing::{Finding, Standings},
-    tally::Effect,
 };
-pub(crate) use summary::RosterSummary;
 pub use worker::WorkerRecord;
 pub(crate) use worker::{Worker, smoothed};
 
-const ENGINES: [Engine; 2] = [Engine::Cpu, Engine::Gpu];
+pub(crate) const ENGINES: [Engine; 2] = [Engine::Cpu, Engine::Gpu];
 
 /// Something that happens to a worker when time passes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,29 +47,24 @@ pub(crate) struct Roster {
     electors: u32,
     /// How many replicas are under lease and computed.
     leased: usize,
-    standings: Standings,
     /// How workers are watched, where they are.
     rhythm: Option<Rhythm>,
-    /// Whether engines are put in quarantine.
-    quarantines: bool,
     timers: BTreeSet<(u64, Due)>,
-    /// Of whom something was noted, in which job: they may have to be put in quarantine.
-    noted: BTreeSet<(NodeId, Option<JobId>)>,
+    /// When the timer of each quarantine goes off.
+    quarantine_ends: BTreeMap<(NodeId, Engine), u64>,
     /// Those who may have more room than before, or less.
     stirred: Vec<NodeId>,
 }
 
 impl Roster {
-    pub(crate) fn new(rhythm: Option<Rhythm>, quarantines: bool) -> Self {
+    pub(crate) fn new(rhythm: Option<Rhythm>) -> Self {
         Self {
             workers: BTreeMap::new(),
             electors: 0,
             leased: 0,
-            standings: Standings::default(),
             rhythm,
-            quarantines,
             timers: BTreeSet::new(),
-            noted: BTreeSet::new(),
+            quarantine_ends: BTreeMap::new(),
             stirred: Vec::new(),
         }
     }
@@ -99,10 +89,6 @@ impl Roster {
     /// How many replicas are under lease and computed.
     pub(crate) fn leased(&self) -> usize {
         self.leased
-    }
-
-    pub(crate) fn standings(&self) -> &Standings {
-        &self.standings
     }
 
     /// Whether a worker is there, as far as anybody knows.
@@ -131,11 +117,18 @@ impl Roster {
         }
     }
 
-    /// A worker was here in an earlier life of the coordinator.
-    pub(crate) fn enrol(&mut self, id: NodeId, operator: String, engines: Vec<EngineIntroduction>) {
-        let worker = self.workers.entry(id).or_insert_with(Worker::unknown);
-        worker.introduce(operator, engines, 1);
-        worker.shut = self.standings.shut(&id);
+    /// Adds the enrolled workers as absent, and sets the timers of their quarantines.
+    pub(crate) fn restore(&mut self, state: &State, now_ms: u64) {
+        for (id, enrolment) in &state.members().workers {
+            self.enrol(*id, enrolment.operator.clone(), enrolment.engines.clone());
+        }
+        for (id, standing) in state.standings().iter() {
+            self.follow_standing(*id, standing, now_ms);
+        }
+    }
+
+    fn enrol(&mut self, id: NodeId, operator: String, engines: Vec<EngineIntroduction>) {
+        self.workers.entry(id).or_insert_with(Worker::unknown).introduce(operator, engines, 1);
     }
 
     /// A worker is here, perhaps with other engines than before.
@@ -144,10 +137,9 @@ impl Roster {
         id: NodeId,
         operator: String,
         engines: Vec<EngineIntroduction>,
-        (slots, abilities): (u32, Abilities),
+        (slots, abilities, shut): (u32, Abilities, Shut),
         now_ms: u64,
     ) {
-        let shut = self.standings.shut(&id);
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
@@ -229,11 +221,6 @@ impl Roster {
 
     pub(crate) fn timers(&self) -> usize {
         self.timers.len()
-    }
-
-    /// Whether something was noted since it was looked for faults.
-    pub(crate) fn has_noted(&self) -> bool {
-        !self.noted.is_empty()
     }
 
     pub(crate) fn take_timer(&mut self) -> Option<(u64, Due)> {
@@ -325,22 +312,6 @@ impl Roster {
         }
     }
 
-    pub(crate) fn note_ballot(&mut self, id: &NodeId, effect: Effect) {
-        if let Some(worker) = self.workers.get_mut(id) {
-            match effect {
-                Effect::Counted => worker.ballots += 1,
-                Effect::Equivocated => worker.equivocations += 1,
-                Effect::Repeated => {}
-            }
-        }
-    }
-
-    pub(crate) fn note_dissent(&mut self, id: &NodeId) {
-        if let Some(worker) = self.workers.get_mut(id) {
-            worker.dissents += 1;
-        }
-    }
-
     /// A ballot tells how long a light task takes this worker.
     pub(crate) fn note_pace(&mut self, id: &NodeId, weight: Weight, compute_us: u64) {
         if let Some(worker) = self.workers.get_mut(id).filter(|_| weight == Weight::Light) {
@@ -355,74 +326,21 @@ impl Roster {
         }
     }
 
-    /// A verdict says something of an engine; `job` is none while a ledger is read, which has what followed from it.
-    pub(crate) fn note_finding(
-        &mut self,
-        (worker, engine, finding): (NodeId, Engine, Finding),
-        job: Option<JobId>,
-    ) {
-        self.standings.note(worker, engine, finding);
-        if self.quarantines && job.is_some() {
-            self.noted.insert((worker, job));
-        }
-    }
-
-    /// The ledger was read: whoever is to be in quarantine and is not, because a crash came between, is looked at again.
-    pub(crate) fn look_at_all(&mut self) {
-        if self.quarantines {
-            self.noted.extend(self.standings.iter().map(|(worker, _)| (*worker, None)));
-        }
-    }
-
-    /// The next engine that is to be put in quarantine for what was noted.
-    pub(crate) fn next_fault(&mut self) -> Option<Quarantined> {
-        while let Some((worker, job)) = self.noted.first().copied() {
-            let standing = self.standings.get(&worker);
-            let fault = |engine| Some((engine, standing?.with(engine).fault()?));
-            if let Some((engine, reason)) = ENGINES.into_iter().find_map(fault) {
-                return Some(Quarantined { worker, engine, reason, job });
+    /// Matches a worker's open engines and quarantine timers to its standing. Returns whether its open engines changed.
+    pub(crate) fn follow_standing(&mut self, id: NodeId, standing: &Standing, now_ms: u64) -> bool {
+        for engine in ENGINES {
+            let (record, due) = (standing.with(engine), Due::Quarantine(id, engine));
+            if let Some(quarantine) = record.quarantine {
+                // The clock that began the quarantine may have been ahead.
+                let end_ms = quarantine.until_ms.min(now_ms.saturating_add(record.pause_ms()));
+                self.timers.insert((*self.quarantine_ends.entry((id, engine)).or_insert(end_ms), due));
+            } else if let Some(end_ms) = self.quarantine_ends.remove(&(id, engine)) {
+                self.timers.remove(&(end_ms, due));
             }
-            self.noted.pop_first();
         }
-        None
-    }
-
-    /// An engine is in quarantine; whether it was open before.
-    pub(crate) fn shut_out(
-        &mut self,
-        worker: NodeId,
-        engine: Engine,
-        reason: QuarantineReason,
-        now_ms: u64,
-    ) -> bool {
-        self.end_quarantine(worker, engine);
-        let until_ms = self.standings.quarantine(worker, engine, reason, now_ms);
-        self.timers.insert((until_ms, Due::Quarantine(worker, engine)));
-        self.take_standing(&worker)
-    }
-
-    /// An engine begins anew; whether it was in quarantine.
-    pub(crate) fn end_quarantine(&mut self, worker: NodeId, engine: Engine) -> bool {
-        let standing = self.standings.get(&worker);
-        let Some(quarantine) = standing.and_then(|standing| standing.with(engine).quarantine) else {
-            return false;
-        };
-        self.timers.remove(&(quarantine.until_ms, Due::Quarantine(worker, engine)));
-        self.standings.readmit(worker, engine);
-        self.take_standing(&worker)
-    }
-
-    /// The engines of a worker that are in quarantine.
-    pub(crate) fn shut_engines(&self, worker: &NodeId) -> impl Iterator<Item = Engine> + use<> {
-        let shut = self.standings.shut(worker);
-        ENGINES.into_iter().filter(move |engine| shut.has(*engine))
-    }
-
-    fn take_standing(&mut self, id: &NodeId) -> bool {
-        let shut = self.standings.shut(id);
-        let is_changed = self.workers.get(id).is_some_and(|worker| worker.shut != shut);
+        let is_changed = self.workers.get(&id).is_some_and(|worker| worker.shut != standing.shut());
         if is_changed {
-            self.change(id, |worker| worker.shut = shut);
+            self.change(&id, |worker| worker.shut = standing.shut());
         }
         is_changed
     }
@@ -430,6 +348,8 @@ impl Roster {
 
 #[cfg(test)]
 mod tests {
+    use record::state::standings::{Finding, Standings};
+
     use super::*;
 
     const WORKER: NodeId = NodeId([7; 32]);
@@ -439,8 +359,8 @@ mod tests {
     }
 
     fn joined(rhythm: Option<Rhythm>) -> Roster {
-        let mut roster = Roster::new(rhythm, true);
-        roster.join(WORKER, "alice".to_owned(), introduced(), (2, Abilities::default()), 0);
+        let mut roster = Roster::new(rhythm);
+        roster.join(WORKER, "alice".to_owned(), introduced(), (2, Abilities::default(), Shut::default()), 0);
         roster
     }
 
@@ -466,20 +386,22 @@ mod tests {
 
     #[test]
     fn an_engine_that_equivocated_is_to_be_shut_out_once_and_a_worker_without_open_engines_is_no_elector() {
-        let (mut roster, job) = (joined(None), Some(JobId([1; 16])));
-        roster.note_finding((WORKER, Engine::Cpu, Finding::Equivocated), job);
-        let mut shut = 0;
-        while let Some(Quarantined { worker, engine, reason, job: found }) = roster.next_fault() {
-            assert_eq!((worker, found), (WORKER, job));
-            assert!(roster.shut_out(worker, engine, reason, 0));
-            shut += 1;
+        let (mut roster, mut standings) = (joined(None), Standings::default());
+        standings.note(WORKER, Engine::Cpu, Finding::Equivocated);
+        for engine in ENGINES {
+            let reason =
+                standings.get(&WORKER).unwrap().with(engine).fault().expect("both engines are at fault");
+            standings.quarantine(WORKER, engine, reason, 0);
+            assert_eq!(standings.get(&WORKER).unwrap().with(engine).fault(), None);
+            assert!(roster.follow_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
         }
-        assert_eq!((shut, roster.electors()), (2, 0), "whoever runs it has both engines");
+        assert_eq!(roster.electors(), 0);
         let Some((_, Due::Quarantine(worker, engine))) = roster.take_timer() else {
             panic!("a quarantine ends by itself")
         };
-        assert!(roster.end_quarantine(worker, engine));
-        assert_eq!((roster.electors(), roster.shut_engines(&WORKER).count()), (1, 1));
+        standings.readmit(worker, engine);
+        assert!(roster.follow_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
+        assert_eq!((roster.electors(), roster.timers()), (1, 1));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use job::task::Weight;
+use record::state::standings::{Shut, Standing};
 use wire::{
     ballot::ReplicaId, domain::Engine, limits::SLOTS_MAX, message::EngineIntroduction, names::TaskId,
     status::Liveness,
@@ -11,7 +12,6 @@ use wire::{
 use crate::{
     input::{Abilities, TaskKey},
     liveness::Watch,
-    standing::Shut,
 };
 
 /// How many light tasks weigh as much as a heavy one.
@@ -65,10 +65,6 @@ pub(crate) struct Worker {
     pub(crate) is_draining: bool,
     /// How long light tasks take it, in microseconds, once a ballot has told.
     pace_us: Option<u64>,
-    /// Counted ballots, dissents among them, and equivocations.
-    pub(crate) ballots: u64,
-    pub(crate) dissents: u64,
-    pub(crate) equivocations: u64,
 }
 
 /// What a worker's record says.
@@ -118,9 +114,6 @@ impl Worker {
             is_draining: false,
             light: 0,
             pace_us: None,
-            ballots: 0,
-            dissents: 0,
-            equivocations: 0,
         }
     }
 
@@ -234,15 +227,15 @@ impl Worker {
         was_leased
     }
 
-    pub(crate) fn record(&self) -> WorkerRecord {
+    pub(crate) fn record(&self, standing: &Standing, open_ballots: u64) -> WorkerRecord {
         WorkerRecord {
             connected: self.connected,
             liveness: self.liveness,
             draining: self.is_draining,
             leases: self.leases.len() as u64,
-            ballots: self.ballots,
-            dissents: self.dissents,
-            equivocations: self.equivocations,
+            ballots: standing.ballots + open_ballots,
+            dissents: standing.dissents,
+            equivocations: standing.equivocations(),
         }
     }
 }

@@ -40,8 +40,14 @@ impl Tally {
         counted.chain(doubled.map(|(worker, [first, _])| (*worker, first.ballot.replica)))
     }
 
-    /// The vote that ended as `record` says. Its dissenters are still to be told.
-    pub(crate) fn restored(terms: TaskTerms, rules: Rules, record: &Decided, decided_ms: u64) -> Self {
+    /// The vote that ended as `record` says, with its late ballots and the dissenters that are still to be corrected.
+    pub(crate) fn restored(
+        terms: TaskTerms,
+        rules: Rules,
+        (record, decided_ms): (&Decided, u64),
+        late: Vec<CountedBallot>,
+        uncorrected: &[NodeId],
+    ) -> Self {
         // The ledger's hashes vouch for what was checked before it was written.
         let authentic = |counted: &CountedBallot| {
             let ballot = Box::new(AuthenticBallot::assume_authentic(counted.ballot.clone()));
@@ -57,17 +63,13 @@ impl Tally {
                 accepted: *accepted,
                 decided_ms,
                 held: false,
-                corrections: ballots
-                    .iter()
-                    .filter(|(_, cast)| cast.ballot.ballot().digest != *accepted)
-                    .map(|(worker, _)| (*worker, Correction::Unheard))
-                    .collect(),
+                corrections: uncorrected.iter().map(|worker| (*worker, Correction::Unheard)).collect(),
                 asked: BTreeSet::new(),
                 rerun: false,
             }),
             ended @ (Verdict::Undecided | Verdict::Failed(_)) => State::Exhausted(ended.clone()),
         };
-        Self {
+        let mut tally = Self {
             terms,
             trials,
             seats: u32::try_from(ballots.len()).unwrap_or(u32::MAX),
@@ -80,14 +82,16 @@ impl Tally {
             pardoned: 0,
             failures: Vec::new(),
             too_large: None,
-            // Who was asked in the former life is not known: late ballots may follow in the ledger.
-            closes_ms: Some(decided_ms),
+            closes_ms: None,
             is_closed: false,
-            decided_number: 0,
             disputed: record.disputed,
             permille: 0,
             opened_ms: record.opened_ms,
             state,
+        };
+        for CountedBallot { ballot, compute_us } in late {
+            tally.cast(AuthenticBallot::assume_authentic(ballot), false, compute_us);
         }
+        tally
     }
 }

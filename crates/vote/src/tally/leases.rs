@@ -34,13 +34,6 @@ impl Tally {
         self.issued.get_mut(place)
     }
 
-    /// Numbers the replicas from here on; only before the first one.
-    pub(crate) fn number_from(&mut self, first_number: u32) {
-        if self.issued.is_empty() {
-            self.rules.first_number = first_number;
-        }
-    }
-
     /// How many replicas were leased in this life.
     pub(super) fn issued_count(&self) -> u32 {
         u32::try_from(self.issued.len()).unwrap_or(u32::MAX)

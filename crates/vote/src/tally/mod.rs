@@ -6,7 +6,6 @@
 
 mod count;
 mod entry;
-mod findings;
 mod leases;
 mod trials;
 
@@ -205,8 +204,6 @@ pub struct Tally {
     pub(crate) closes_ms: Option<u64>,
     /// That was so, or there is nothing to wait for.
     pub(crate) is_closed: bool,
-    /// How many tasks were decided before and with it, of all jobs; 0 while its vote is open.
-    pub(crate) decided_number: u64,
     disputed: bool,
     /// How far the furthest replica ever was, in thousandths.
     permille: u16,
@@ -236,7 +233,6 @@ impl Tally {
             too_large: None,
             closes_ms: None,
             is_closed: false,
-            decided_number: 0,
             disputed: false,
             permille: 0,
             opened_ms: now_ms,
@@ -325,11 +321,8 @@ impl Tally {
         !self.is_open() && self.outstanding().next().is_none() && self.decision().is_none_or(is_settled)
     }
 
-    /// Whether everybody who was asked has answered, as far as it is known who was.
+    /// Whether everybody who was asked has answered.
     pub(crate) fn is_answered(&self) -> bool {
-        if self.issued.is_empty() && self.closes_ms.is_some() {
-            return false;
-        }
         let has_answered =
             |worker: &NodeId| self.ballots.contains_key(worker) || self.equivocations.contains_key(worker);
         self.issued.iter().all(|issued| self.has_audited(issued) || has_answered(&issued.worker))

@@ -11,10 +11,13 @@ use job::{
 
 pub(crate) use crate::behaviour::{AsAuditor, Behaviour};
 use record::{
-    ledger::{Enrolment, Entry, Record, Submitted},
+    ledger::{Enrolment, Entry, Record},
     verdict::{Certificate, Verdict},
 };
-use vote::{Abilities, Config, Input, Machine, Output, Rejected, TaskTerms, Tasks, liveness::Rhythm};
+use vote::{
+    Abilities, Config, Input, Machine, Output, Rejected, Takeover, TakeoverError, TaskTerms, Tasks,
+    liveness::Rhythm,
+};
 use wire::{
     audited::Audited,
     ballot::{Ballot, ReplicaId, SignedBallot},
@@ -83,6 +86,17 @@ pub(crate) fn lie(index: u64, liar: u8) -> Digest {
 }
 
 pub(crate) const JOB: JobId = JobId([7; 16]);
+
+/// What a follower of this log has when it is elected. `holds` says whether it has the accepted outcomes.
+pub(crate) fn takeover(log: &[Entry], holds: bool, plan: impl Fn(JobId) -> Box<dyn Tasks>) -> Takeover {
+    let mut state = record::state::State::default();
+    for entry in log {
+        assert_eq!(state.apply(entry), []);
+    }
+    let unheld = (0..state.size()).filter(|_| !holds).collect();
+    let entry = |position| Ok(log[usize::try_from(position).expect("the log is short")].clone());
+    Takeover::read::<TakeoverError>(state, &unheld, |job| Ok(plan(job)), entry).expect("the plans match")
+}
 
 pub(crate) struct Cluster {
     pub(crate) machine: Machine,
@@ -214,7 +228,7 @@ impl Cluster {
     }
 
     fn record(&mut self, record: Record) {
-        self.records.push(Entry { at_ms: self.now_ms, record });
+        self.machine.record(record, self.now_ms);
     }
 
     /// The coordinator crashes and starts again from its records; what was under way is lost. `holds` says whether it
@@ -225,11 +239,7 @@ impl Cluster {
         let config = Config { electorate_closed, liveness, relets_late: false, ..Config::default() };
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
         let sample = self.sample();
-        for entry in &self.records {
-            let tasks = |_: &Submitted| Some(Box::new(sample) as Box<dyn Tasks>);
-            self.machine.replay(entry, tasks, |_, _| holds).expect("its own records");
-        }
-        self.machine.resume(self.now_ms);
+        self.machine.take_over(takeover(&self.records, holds, |_| Box::new(sample)), self.now_ms);
         self.collect();
         let here: Vec<NodeId> = self
             .workers
@@ -253,17 +263,8 @@ impl Cluster {
 
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
-        self.record(Record::Submitted(Submitted {
-            job,
-            nonce: [0; 16],
-            submitter: SecretKey::from_seed(&[255; 32]).node_id(),
-            policy: policy.clone(),
-            text: String::new(),
-            file: None,
-            answers: Version::First,
-        }));
         let tasks = Box::new(self.sample());
-        self.tell(Input::JobSubmitted { job, policy, tasks }).expect("a new job is taken");
+        self.tell(Input::synthetic_job(job, policy, tasks)).expect("a new job is taken");
     }
 
     fn sample(&self) -> Sample {
@@ -409,7 +410,7 @@ impl Cluster {
                 Output::Cancel { replica, .. } => self.cancelled.push(replica),
                 Output::Note { worker, liveness } => self.notes.push((self.now_ms, worker, liveness)),
                 Output::Counted { .. } | Output::Quarantine { .. } | Output::Readmit { .. } => {}
-                Output::Record(record) => self.records.push(Entry { at_ms: self.now_ms, record: *record }),
+                Output::Record(entry) => self.records.push(*entry),
             }
         }
     }

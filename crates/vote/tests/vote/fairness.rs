@@ -101,7 +101,7 @@ impl Farm {
         self.loads.push(load);
         // Every task needs all three, so accepted tasks measure the time used.
         let policy = Policy { quorum: 3, ..Policy::default() };
-        self.tell(Input::JobSubmitted { job, policy, tasks: Box::new(load) });
+        self.tell(Input::synthetic_job(job, policy, Box::new(load)));
         job
     }
 

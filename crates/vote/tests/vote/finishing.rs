@@ -123,7 +123,7 @@ impl Tasks for Question {
 
 fn ask(cluster: &mut Cluster, job: JobId) {
     let policy = Policy::default();
-    cluster.tell(Input::JobSubmitted { job, policy, tasks: Box::new(Question) }).expect("it is new");
+    cluster.tell(Input::synthetic_job(job, policy, Box::new(Question))).expect("it is new");
 }
 
 #[test]

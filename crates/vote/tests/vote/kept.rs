@@ -1,11 +1,10 @@
 //! Which jobs that are over a machine still knows: so many questions, so many others, and the same ones after a restart.
 
-use job::{answers::Version, policy::Policy};
-use record::ledger::{Entry, Record, Submitted};
+use job::policy::Policy;
 use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
-use wire::{identity::SecretKey, names::JobId};
+use wire::names::JobId;
 
-use crate::cluster::task;
+use crate::cluster::{takeover, task};
 
 struct One {
     is_question: bool,
@@ -37,31 +36,19 @@ fn questions_push_out_questions_and_no_other_job_before_a_restart_and_after_it()
     let config = Config { jobs_kept_max: 2, ..Config::default() };
     let mut machine = Machine::new(config, [1; 32]);
     let mut log = Vec::new();
-    let mut write = |record| log.push(Entry { at_ms: 0, record });
     for number in 0..12 {
         let (job, policy) = (JobId([number; 16]), Policy::default());
-        write(Record::Submitted(Submitted {
-            job,
-            nonce: [0; 16],
-            submitter: SecretKey::from_seed(&[255; 32]).node_id(),
-            policy: policy.clone(),
-            text: String::new(),
-            file: None,
-            answers: Version::First,
-        }));
-        machine.handle(Input::JobSubmitted { job, policy, tasks: tasks_of(job) }, 0).expect("it is new");
+        machine.handle(Input::synthetic_job(job, policy, tasks_of(job)), 0).expect("it is new");
         machine.handle(Input::JobAbandoned { job }, 0).expect("it is known");
         while let Some(output) = machine.poll_output() {
-            if let Output::Record(record) = output {
-                write(*record);
+            if let Output::Record(entry) = output {
+                log.push(*entry);
             }
         }
     }
     assert_eq!(known(&machine), [6, 9, 10, 11]);
     let mut again = Machine::new(config, [2; 32]);
-    for entry in &log {
-        again.replay(entry, |submitted| Some(tasks_of(submitted.job)), |_, _| false).expect("it follows");
-    }
+    again.take_over(takeover(&log, false, tasks_of), 0);
     assert_eq!(known(&again), known(&machine));
     assert_eq!((again.open_jobs(), again.jobs_known()), (0, 4));
 }

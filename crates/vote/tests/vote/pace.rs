@@ -57,7 +57,7 @@ impl Crew {
             crew.tell(joined, 0);
         }
         let tasks = Box::new(Light(tasks));
-        crew.tell(Input::JobSubmitted { job: JOB, policy: Policy::default(), tasks }, 0);
+        crew.tell(Input::synthetic_job(JOB, Policy::default(), tasks), 0);
         crew
     }
 

@@ -4,6 +4,7 @@
 use job::policy::{Electorate, Policy};
 use record::{
     ledger::{Entry, Record},
+    state::RuleViolation,
     verdict::Verdict,
 };
 use wire::status::JobState;
@@ -136,7 +137,8 @@ fn a_record_that_ends_a_job_again_or_without_an_end_is_refused() {
     assert_eq!(cluster.machine.open_jobs(), 0, "it is over after a restart, too");
     for state in [JobState::Reconciled, JobState::Running] {
         let entry = Entry { at_ms: cluster.now_ms, record: Record::Over { job: JOB, state } };
-        let refused = cluster.machine.replay(&entry, |_| None, |_, _| true).expect_err("it was over before");
-        assert_eq!(refused.to_string(), format!("job {JOB} ends twice, or in a state that is no end"));
+        let broken = cluster.machine.state().clone().apply(&entry);
+        assert!(broken.contains(&RuleViolation::EndedAgain) && broken.iter().all(RuleViolation::is_fatal));
+        assert_eq!(broken.contains(&RuleViolation::NoEnd), state == JobState::Running);
     }
 }

@@ -193,8 +193,7 @@ fn a_light_task_avoids_a_busy_gpu_unless_the_policy_needs_its_ballot() {
         machine.handle(joined, 0).expect("a new worker");
         for (number, weight) in [(1, Weight::Heavy), (2, Weight::Light)] {
             let policy = Policy { distinct: distinct.clone(), ..Policy::default() };
-            let submitted =
-                Input::JobSubmitted { job: JobId([number; 16]), policy, tasks: Box::new(WithKernel(weight)) };
+            let submitted = Input::synthetic_job(JobId([number; 16]), policy, Box::new(WithKernel(weight)));
             machine.handle(submitted, 0).expect("a new job");
         }
         let leased = std::iter::from_fn(|| machine.poll_output()).filter_map(|output| match output {

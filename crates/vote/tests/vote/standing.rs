@@ -4,12 +4,10 @@ use job::policy::Policy;
 use record::{
     ledger::Record,
     standing::{QuarantineReason, Quarantined},
+    state::standings::{EngineRecord, FIRST_PAUSE_MS, WRONG_IN_A_ROW_MAX},
     verdict::Verdict,
 };
-use vote::{
-    Input, Rejected,
-    standing::{EngineRecord, FIRST_PAUSE_MS, WRONG_IN_A_ROW_MAX},
-};
+use vote::{Input, Rejected};
 use wire::{domain::Engine, identity::NodeId, names::JobId};
 
 use super::cluster::{Behaviour, Cluster, JOB, truth};

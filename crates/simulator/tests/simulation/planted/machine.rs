@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use driver::Decider;
 use job::policy::Policy;
 use record::{
-    ledger::{Decided, Entry, Record, Submitted},
+    ledger::{Decided, Entry, Record},
+    state::{RuleViolation, State},
     verdict::Verdict,
 };
-use vote::{Config, Input, Machine, Output, Rejected, ReplayError, Tasks, tally::Tally};
+use vote::{Config, Input, Machine, Output, Rejected, tally::Tally};
 use wire::{
     ballot::{Ballot, CountedBallot, ReplicaId, SignedBallot},
     bundle::Said,
@@ -174,7 +175,8 @@ impl Planted {
             audits: Vec::new(),
             ways: None,
         };
-        self.outputs.push_back(Output::Record(Box::new(Record::Decided(decided))));
+        self.outputs
+            .push_back(Output::Record(Box::new(self.machine.state().stamp(Record::Decided(decided), 0))));
         self.outputs.push_back(Output::Announce { job, index, verdict });
     }
 
@@ -182,7 +184,7 @@ impl Planted {
     fn pass_on(&mut self, output: Output) {
         let is_decided = match &output {
             Output::Announce { job, index, .. } => self.decided.contains(&(*job, *index)),
-            Output::Record(record) => match &**record {
+            Output::Record(entry) => match &entry.record {
                 Record::Decided(Decided { job, index, .. }) => self.decided.contains(&(*job, *index)),
                 _ => false,
             },
@@ -201,20 +203,22 @@ impl Planted {
                     return;
                 }
             }
-            (Bug::AnnouncesBeforeTheSync, Output::Record(record)) => {
-                if let Record::Decided(Decided { job, index, verdict, .. }) = &**record {
+            (Bug::AnnouncesBeforeTheSync, Output::Record(entry)) => {
+                if let Record::Decided(Decided { job, index, verdict, .. }) = &entry.record {
                     let (job, index, verdict) = (*job, *index, verdict.clone());
                     self.outputs.push_back(Output::Announce { job, index, verdict });
                 }
             }
-            (Bug::WritesNothing, Output::Record(record)) if matches!(**record, Record::Decided(_)) => return,
+            (Bug::WritesNothing, Output::Record(entry)) if matches!(entry.record, Record::Decided(_)) => {
+                return;
+            }
             (Bug::LeasesToTheSilent, Output::Note { worker, liveness: Liveness::Standby }) => {
                 self.standby = Some(*worker);
             }
             (Bug::LeasesToTheQuarantined, Output::Quarantine { worker, .. }) => self.standby = Some(*worker),
             (Bug::LetsBackAtOnce, Output::Quarantine { worker, engine, .. }) => {
                 let record = Record::Readmitted { worker: *worker, engine: *engine };
-                self.outputs.push_back(Output::Record(Box::new(record)));
+                self.outputs.push_back(Output::Record(Box::new(self.machine.state().stamp(record, 0))));
             }
             (
                 Bug::LeasesToTheSilent | Bug::LeasesToTheQuarantined,
@@ -246,8 +250,8 @@ impl Decider for Planted {
     fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         let mut counted = None;
         match &input {
-            Input::JobSubmitted { job, policy, .. } => {
-                self.policies.insert(*job, policy.clone());
+            Input::JobSubmitted { submitted, .. } => {
+                self.policies.insert(submitted.job, submitted.policy.clone());
             }
             Input::BallotCast { ballot, .. } => {
                 let said = ballot.ballot();
@@ -312,12 +316,7 @@ impl Decider for Planted {
         self.outputs.pop_front()
     }
 
-    fn replay(
-        &mut self,
-        entry: &Entry,
-        tasks: impl FnOnce(&Submitted) -> Option<Box<dyn Tasks>>,
-        holds: impl Fn(JobId, &Digest) -> bool,
-    ) -> Result<(), ReplayError> {
+    fn apply(&self, state: &mut State, entry: &Entry) -> Vec<RuleViolation> {
         let is_of_first_task = match &entry.record {
             Record::Decided(decided) => decided.index == 0,
             Record::Late(counted) => counted.ballot.ballot.replica.index == 0,
@@ -325,17 +324,14 @@ impl Decider for Planted {
             Record::Over { .. } => true,
             _ => false,
         };
-        if self.bug == Bug::ForgetsVerdicts && is_of_first_task {
-            return Ok(());
+        let is_of_quarantine = matches!(entry.record, Record::Quarantined(_) | Record::Readmitted { .. });
+        if self.bug == Bug::ForgetsVerdicts && is_of_first_task
+            || self.bug == Bug::ForgetsQuarantines && is_of_quarantine
+        {
+            let nothing = Record::Founded { coordinator: NodeId([0; 32]), version: 1 };
+            return state.apply(&Entry { at_ms: entry.at_ms, record: nothing });
         }
-        if self.bug == Bug::ForgetsQuarantines && matches!(entry.record, Record::Quarantined(_)) {
-            return Ok(());
-        }
-        self.machine.replay(entry, tasks, holds)
-    }
-
-    fn resume(&mut self, now_ms: u64) {
-        self.machine.resume(now_ms);
+        state.apply(entry)
     }
 
     fn machine(&self) -> &Machine {

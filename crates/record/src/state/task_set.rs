@@ -1,29 +1,27 @@
-//! Which tasks of a job are settled: nothing more happens to them, and nothing is kept of them here but their numbers.
-//!
-//! Tasks are opened in order and settle nearly in order, so what is kept is a few ranges, not a number for each task.
+//! Stores a set of task numbers as ranges. Tasks are decided nearly in order, so a few ranges describe millions of them.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 /// A set of task numbers, as ranges that do not touch.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Settled {
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TaskSet {
     /// The first number of each range, and the first one after it.
     ranges: BTreeMap<u64, u64>,
 }
 
-impl Settled {
-    pub(crate) fn contains(&self, index: u64) -> bool {
+impl TaskSet {
+    pub fn contains(&self, index: u64) -> bool {
         self.range_of(index).is_some()
     }
 
     /// The first number from `index` on that is not in the set.
-    pub(crate) fn first_gap(&self, index: u64) -> u64 {
+    pub fn first_gap(&self, index: u64) -> u64 {
         self.range_of(index).map_or(index, |(_, end)| end)
     }
 
-    pub(crate) fn insert(&mut self, index: u64) {
+    pub fn insert(&mut self, index: u64) {
         if self.contains(index) {
             return;
         }
@@ -32,6 +30,12 @@ impl Settled {
             Some((first, _)) => self.ranges.insert(first, end),
             None => self.ranges.insert(index, end),
         };
+    }
+
+    pub fn remove(&mut self, index: u64) {
+        let Some((first, end)) = self.range_of(index) else { return };
+        self.ranges.remove(&first);
+        self.ranges.extend([(first, index), (index + 1, end)].into_iter().filter(|(first, end)| first < end));
     }
 
     /// How many ranges it takes.
@@ -57,7 +61,7 @@ mod tests {
     proptest! {
         #[test]
         fn it_is_a_set_in_as_few_ranges_as_can_be(indices in prop::collection::vec(0u64..40, 0..60)) {
-            let (mut settled, mut plain) = (Settled::default(), BTreeSet::new());
+            let (mut settled, mut plain) = (TaskSet::default(), BTreeSet::new());
             for index in indices {
                 settled.insert(index);
                 plain.insert(index);

@@ -1,13 +1,11 @@
-//! Standing: what is known of how often a worker is wrong, for each of its engines, and what follows from that.
+//! Counts how often each engine of a worker was wrong.
 //!
-//! Every verdict says of each ballot whether it was right. An engine that is wrong several times in a row, or whose worker
-//! signed two different ballots for one replica, is put in quarantine: it gets no leases until a pause is over, which is
-//! twice as long each time. Everything follows from what is in the ledger, in its order, and nothing from who is heard when: a
-//! machine that is made again from its ledger has the same standings.
+//! An engine that is wrong several times in a row goes into quarantine, and so do both engines of a worker that signed two
+//! different ballots for one replica. An engine in quarantine gets no leases. Each quarantine lasts twice as long as the last.
 
 use std::collections::BTreeMap;
 
-use record::standing::QuarantineReason;
+use crate::standing::QuarantineReason;
 use serde::{Deserialize, Serialize};
 use wire::{domain::Engine, identity::NodeId};
 
@@ -103,6 +101,12 @@ pub struct Quarantine {
 }
 
 impl EngineRecord {
+    /// How long its latest quarantine lasts.
+    #[must_use]
+    pub fn pause_ms(&self) -> u64 {
+        FIRST_PAUSE_MS << self.quarantines.saturating_sub(1).min(DOUBLINGS_MAX)
+    }
+
     /// Why it is to be put in quarantine, if it is.
     #[must_use]
     pub fn fault(&self) -> Option<QuarantineReason> {
@@ -129,6 +133,10 @@ impl EngineRecord {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     engines: [EngineRecord; 2],
+    /// Its recorded ballots, audits included.
+    pub ballots: u64,
+    /// Those that differ from an accepted digest.
+    pub dissents: u64,
     /// Counts what was noted of anybody, up to the last time that it was of this one.
     noted: u64,
 }
@@ -141,6 +149,11 @@ fn place(engine: Engine) -> usize {
 }
 
 impl Standing {
+    #[must_use]
+    pub fn equivocations(&self) -> u64 {
+        self.engines.iter().map(|record| record.equivocations).sum()
+    }
+
     /// The record of one engine.
     #[must_use]
     pub fn with(&self, engine: Engine) -> &EngineRecord {
@@ -230,8 +243,8 @@ impl Standings {
         now_ms: u64,
     ) -> u64 {
         let record = self.engine_mut(worker, engine);
-        let until_ms = now_ms.saturating_add(FIRST_PAUSE_MS << record.quarantines.min(DOUBLINGS_MAX));
         record.quarantines = record.quarantines.saturating_add(1);
+        let until_ms = now_ms.saturating_add(record.pause_ms());
         record.has_equivocated = false;
         record.quarantine = Some(Quarantine { reason, until_ms });
         until_ms
@@ -245,14 +258,24 @@ impl Standings {
         record.has_equivocated = false;
     }
 
+    pub(super) fn count_ballot(&mut self, worker: NodeId, is_dissent: bool) {
+        let standing = self.worker_mut(worker);
+        standing.ballots += 1;
+        standing.dissents += u64::from(is_dissent);
+    }
+
     fn engine_mut(&mut self, worker: NodeId, engine: Engine) -> &mut EngineRecord {
-        if !self.of.contains_key(&worker) && self.of.len() >= STANDINGS_MAX {
+        &mut self.worker_mut(worker).engines[place(engine)]
+    }
+
+    fn worker_mut(&mut self, worker: NodeId) -> &mut Standing {
+        if self.of.len() >= STANDINGS_MAX && !self.of.contains_key(&worker) {
             self.forget_some();
         }
         self.noted += 1;
         let standing = self.of.entry(worker).or_default();
         standing.noted = self.noted;
-        &mut standing.engines[place(engine)]
+        standing
     }
 
     /// A sixteenth of the records goes: those of workers of which nothing was noted for longest, and before all others those

@@ -1,0 +1,167 @@
+//! Keeps the values of ended jobs until their owner removes them, or until the oldest must make room. A removal is an entry, and
+//! the bytes go when it is committed. The ballots of the job stay.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use record::ledger::Record;
+use tracing::info;
+use wire::{identity::NodeId, names::JobId, status::ResultsRoom};
+
+use super::{Answer, Core};
+use crate::{
+    ledger::{Applied, JobRows, LedgerError, StoredValue},
+    server::{outcomes::AcceptedOutcomes, queries},
+};
+
+/// The values that take room on the leader's disk.
+#[derive(Debug, Default)]
+pub(super) struct Retention {
+    /// The limit from this coordinator's settings.
+    keep_bytes: u64,
+    /// By the position of the job's end.
+    values: BTreeMap<u64, (JobId, StoredValue)>,
+    short_bytes: u64,
+    /// Values whose removal is not committed yet.
+    leaving: BTreeMap<JobId, StoredValue>,
+    /// Jobs whose value an old version removed without an entry.
+    pub(super) missing: BTreeSet<JobId>,
+}
+
+impl Retention {
+    pub(super) fn new(keep_bytes: u64) -> Self {
+        Self { keep_bytes, ..Self::default() }
+    }
+
+    /// Finds the values on the disk, and holds their files.
+    pub(super) fn restore(
+        &mut self,
+        applied: &Applied,
+        rows: &JobRows,
+        outcomes: &AcceptedOutcomes,
+    ) -> Result<(), LedgerError> {
+        let files = outcomes.left_behind();
+        for (position, id) in queries::kept_results(&applied.state) {
+            if let Some(mut value) = applied.stored_value(id, rows, &files)? {
+                value.long.retain(|digest| outcomes.adopt_unread(*digest));
+                self.add(position, id, value);
+            } else {
+                self.missing.insert(id);
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, position: u64, id: JobId, value: StoredValue) {
+        self.short_bytes += value.short_bytes;
+        self.values.insert(position, (id, value));
+    }
+}
+
+impl Core {
+    fn end_position(&self, id: JobId) -> Option<u64> {
+        Some(self.state().job(id)?.end?.position)
+    }
+
+    /// Whether the value of a job was removed. No late ballot brings it back.
+    pub(super) fn is_removed(&self, id: JobId) -> bool {
+        self.state().job(id).is_some_and(|job| job.removal.is_some())
+    }
+
+    /// Counts the value of a job that has just ended.
+    pub(super) fn retain_value(&mut self, id: JobId) {
+        let machine = self.driver.machine();
+        let (Some(record), Some(job), Some(position)) =
+            (self.jobs.get(&id), machine.job(id), self.end_position(id))
+        else {
+            return;
+        };
+        if job.state() == wire::status::JobState::Abandoned {
+            self.abandoned_task_counts.insert(id, job.task_count());
+            self.journal.writer.reader().note_task_count(id, job.task_count());
+        }
+        if !job.is_question() {
+            self.retention.add(
+                position,
+                id,
+                StoredValue { long: Vec::new(), short_bytes: record.short_bytes },
+            );
+        }
+    }
+
+    /// Frees the memory of the ended jobs that the machine has dropped. The value of a question leaves the disk too.
+    pub(super) fn drop_old_jobs(&mut self) {
+        let count = self.jobs.len().saturating_sub(self.driver.machine().jobs_known());
+        let is_gone = |job: &&JobId| self.driver.machine().job(**job).is_none();
+        for id in self.jobs.keys().filter(is_gone).take(count).copied().collect::<Vec<_>>() {
+            let Some(record) = self.jobs.remove(&id) else { continue };
+            for (outcome, prover) in record.witnesses.into_values().flatten() {
+                self.witnesses.remove(outcome, prover);
+            }
+            let position = self.end_position(id);
+            if let Some((_, value)) = position.and_then(|position| self.retention.values.get_mut(&position)) {
+                value.long.extend(self.outcomes.keep_long_of(id, record.kept));
+                continue;
+            }
+            if position.is_none() {
+                self.abandoned_task_counts.remove(&id);
+            }
+            for digest in &record.kept {
+                self.outcomes.remove(digest, Some(id));
+            }
+            self.driver.beside().forget.push(id);
+        }
+    }
+
+    /// Removes the value of a job for its submitter, or for the operator.
+    pub(super) fn forget(&mut self, id: JobId, by: NodeId, is_owner: bool) -> Result<(), String> {
+        self.check_may(id, (!is_owner).then_some(by), "remove its result")?;
+        let job = self.state().job(id).filter(|job| job.end.is_some());
+        let job =
+            job.ok_or_else(|| format!("job {id} is still running; `coordinator abandon {id}` stops it"))?;
+        if let Some(why) = queries::why_removed(job, self.retention.missing.contains(&id)) {
+            return Err(format!("job {id} has no value any more: {why}"));
+        }
+        self.remove_value(id, Some(by));
+        Ok(())
+    }
+
+    fn remove_value(&mut self, job: JobId, by: Option<NodeId>) {
+        info!(%job, for_room = by.is_none(), "a result is removed");
+        let value = self.end_position(job).and_then(|position| self.retention.values.remove(&position));
+        let value = value.map(|(_, value)| value).unwrap_or_default();
+        self.retention.short_bytes -= value.short_bytes;
+        self.retention.leaving.insert(job, value);
+        self.driver.beside().forget.push(job);
+        self.record(Record::Forgotten { job, by });
+        self.driver.when_durable_by_itself(Answer::Removed(job));
+    }
+
+    /// The removal of a value is committed.
+    pub(super) fn removed(&mut self, job: JobId) {
+        let kept = self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.kept)).unwrap_or_default();
+        for digest in kept.into_iter().chain(self.retention.leaving.remove(&job).unwrap_or_default().long) {
+            self.outcomes.remove(&digest, Some(job));
+        }
+        self.make_room();
+    }
+
+    /// Removes the oldest value if all together exceed their room. The newest always stays.
+    pub(super) fn make_room(&mut self) {
+        if self.retention.leaving.is_empty()
+            && self.retention.values.len() > 1
+            && let ResultsRoom { held_bytes, keep_bytes, .. } = self.room()
+            && held_bytes > keep_bytes
+            && let Some((oldest, _)) = self.retention.values.values().next()
+        {
+            self.remove_value(*oldest, None);
+        }
+    }
+
+    pub(super) fn room(&self) -> ResultsRoom {
+        queries::room(
+            self.state(),
+            self.retention.short_bytes + self.outcomes.long_bytes(),
+            self.retention.keep_bytes,
+        )
+    }
+}

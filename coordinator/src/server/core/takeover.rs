@@ -1,0 +1,149 @@
+//! Builds a new leader from a copy of the committed state: plans the open jobs, and finds their outcomes on the disk.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Instant,
+};
+
+use driver::Driver;
+use record::{ledger::may_follow, state::Votes};
+use tokio::sync::mpsc;
+use tracing::info;
+use vote::{Machine, Takeover, TakeoverError, Tasks};
+use wire::names::JobId;
+
+use super::{
+    Core, Event,
+    durable::Journal,
+    retention::Retention,
+    submission::JobRecord,
+    turns::submitter,
+    work::{PlannedTasks, Work},
+};
+use crate::{
+    ledger::{Applied, Committer, JobRows, LedgerError, Reader, ShortOutcome, unix_now_ms},
+    server::{Behaviour, Shared, outcomes::AcceptedOutcomes},
+};
+
+/// Why a coordinator cannot continue its ledger.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    #[error(transparent)]
+    Ledger(#[from] LedgerError),
+    #[error("the ledger cannot be continued: {0}; run `coordinator ledger verify`")]
+    Takeover(#[from] TakeoverError),
+    #[error("cannot start the thread that writes the ledger: {0}")]
+    Thread(std::io::Error),
+}
+
+impl Core {
+    /// `seed` is 32 secret random bytes, from which the machine draws who computes what.
+    pub(in crate::server) fn take_over(
+        behaviour: Behaviour,
+        seed: [u8; 32],
+        log: Box<dyn Committer>,
+        shared: &Shared,
+        events: mpsc::Receiver<Event>,
+    ) -> Result<Self, RestoreError> {
+        let (applied, rows) = (shared.ledger.applied()?, shared.ledger.job_rows()?);
+        let (last_ms, now_ms) = (shared.ledger.head()?.head.at_ms, unix_now_ms());
+        shared.admission.set_members((**applied.state.members()).clone());
+        let mut core = Self {
+            driver: Driver::new(Machine::new(behaviour.vote, seed)),
+            journal: Journal::new(log),
+            admission: Arc::clone(&shared.admission),
+            outcomes: Arc::clone(&shared.outcomes),
+            witnesses: Arc::clone(&shared.witnesses),
+            long_tasks: Arc::clone(&shared.long_tasks),
+            peers: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            jobs: BTreeMap::new(),
+            abandoned_task_counts: BTreeMap::new(),
+            retention: Retention::new(behaviour.keep_bytes),
+            agreed_changes: shared.agreed.clone(),
+            watched: BTreeSet::new(),
+            events,
+            sender: shared.events.downgrade(),
+            started: Instant::now(),
+            started_ms: if may_follow(last_ms, now_ms) { now_ms } else { last_ms },
+        };
+        let takeover = core.read_jobs(applied, &shared.ledger, &rows)?;
+        core.driver.take_over(takeover, core.now_ms());
+        core.outcomes.remove_strays();
+        shared.ledger.files().retain(core.state().files());
+        if core.driver.machine().open_jobs() > 0 {
+            info!(jobs = core.driver.machine().open_jobs(), "going on with the jobs that were not over");
+        }
+        core.obey();
+        core.heed_agreed();
+        core.restore_settings();
+        core.abandon_orphaned_questions();
+        core.watched.extend(core.jobs.keys());
+        core.tell_watchers();
+        core.write_down();
+        Ok(core)
+    }
+
+    fn read_jobs(
+        &mut self,
+        applied: Applied,
+        ledger: &Reader,
+        rows: &JobRows,
+    ) -> Result<Takeover, RestoreError> {
+        let (mut plans, mut unheld) = (BTreeMap::<JobId, Box<dyn Tasks>>::new(), BTreeSet::new());
+        for (id, job) in applied.state.jobs() {
+            if job.end.is_some() && job.task_count().is_none() {
+                self.abandoned_task_counts.insert(id, ledger.task_count(&applied.state, id));
+            }
+            let Some(votes) = &job.votes else { continue };
+            let mut record =
+                JobRecord::new(if job.end.is_none() { Work::recalled(id, ledger)? } else { None });
+            if let Some(work) = &record.work {
+                plans.insert(
+                    id,
+                    Box::new(PlannedTasks::new(work, submitter(&applied.state, job.submitter, 0))),
+                );
+                record.short_bytes = rows.short_outcomes_bytes(id)?;
+                if work.plan.after(work.plan.tasks().saturating_sub(1)) > 0 {
+                    // Later tasks fetch the outcomes of earlier ones by digest.
+                    for outcome in ledger.short_outcomes(id)? {
+                        let outcome = outcome?;
+                        record.kept.insert(outcome.digest);
+                        self.outcomes.restore(outcome);
+                    }
+                }
+                for (digest, positions) in applied.outcomes_outside(id) {
+                    if self.outcomes.adopt(*digest) {
+                        record.kept.insert(*digest);
+                    } else {
+                        unheld.extend(positions);
+                    }
+                }
+            }
+            offer_to_dissenters(id, votes, &mut record, rows, &self.outcomes)?;
+            self.jobs.insert(id, record);
+        }
+        self.retention.restore(&applied, rows, &self.outcomes)?;
+        let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());
+        Takeover::read(applied.state, &unheld, plan, |position| Ok(rows.entry(position)?))
+    }
+}
+
+/// A dissenter fetches the accepted outcome by its digest alone, so the rows that dissenters still need are indexed in memory.
+fn offer_to_dissenters(
+    job: JobId,
+    votes: &Votes,
+    record: &mut JobRecord,
+    rows: &JobRows,
+    outcomes: &AcceptedOutcomes,
+) -> Result<(), LedgerError> {
+    for digest in votes.recent.values().filter_map(|task| task.uncorrected().next().and(task.accepted)) {
+        if let Some(bytes) = rows.short_outcome(job, digest)?
+            && record.kept.insert(digest)
+        {
+            outcomes.restore(ShortOutcome { job, digest, bytes });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,99 @@
+//! Answers read requests from the committed state while this coordinator does not lead.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use record::setting::{ON, Setting};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+use transport::task;
+use wire::status::{JobProgress, ResultsRoom};
+
+use super::{
+    Behaviour, ServeError, Shared,
+    colleagues::Colleagues,
+    core::{Asked, Event},
+    disk::{Disk, Home},
+    queries,
+};
+use crate::ledger::{Applied, LedgerError, unix_now_ms};
+
+/// Starts answering, until `stop` is cancelled.
+///
+/// # Errors
+/// If the state directory cannot be used.
+pub fn start(
+    home: Home<'_>,
+    behaviour: Behaviour,
+    disk: &Disk,
+    colleagues: Arc<dyn Colleagues>,
+    stop: &CancellationToken,
+) -> Result<Arc<Shared>, ServeError> {
+    let (shared, mut events) = Shared::new(home, behaviour, disk, Some(colleagues), stop)?;
+    let shared = Arc::new(Shared { only_reads: true, ..shared });
+    // The queue ends with the last strong reference.
+    let weak = Arc::downgrade(&shared);
+    task::spawn(async move {
+        while let Some(event) = events.recv().await {
+            if let (Event::Asked(asked), Some(shared)) = (event, weak.upgrade())
+                && let Ok(Err(error)) =
+                    task::spawn_blocking(move || answer(asked, &shared, behaviour.keep_bytes)).await
+            {
+                warn!(%error, "a request cannot be answered");
+            }
+        }
+    });
+    Ok(shared)
+}
+
+/// Brings the enrolled and revoked keys up to date before a client is admitted.
+pub(super) async fn update_admission(shared: &Shared) -> Result<(), String> {
+    let ledger = shared.ledger.clone();
+    let members =
+        task::spawn_blocking(move || ledger.with_applied(|applied| Arc::clone(applied.state.members())));
+    let members = members.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+    shared.admission.set_members(Arc::unwrap_or_clone(members));
+    Ok(())
+}
+
+fn answer(asked: Asked, shared: &Shared, keep_bytes: u64) -> Result<(), LedgerError> {
+    let applied = shared.ledger.applied()?;
+    let state = &applied.state;
+    match asked {
+        Asked::Status(reply) => drop(reply.send(queries::jobs(state, unix_now_ms(), |id, job| {
+            let paused = job.end.is_none() && state.setting(&Setting::Paused(id)) == ON;
+            Some(JobProgress { paused, ..job.progress(shared.ledger.task_count(state, id)) })
+        }))),
+        Asked::Workers(reply) => {
+            drop(
+                reply.send(
+                    state.members().workers.keys().filter_map(|id| queries::worker(state, *id)).collect(),
+                ),
+            );
+        }
+        Asked::Clients(reply) => drop(reply.send(queries::clients(state, &BTreeSet::new()))),
+        Asked::Agreed { key, reply } => drop(reply.send(state.agreed().get(&key).cloned())),
+        Asked::Room(reply) => drop(reply.send(room(&applied, shared, keep_bytes)?)),
+        Asked::Result { job, reply } => {
+            let value =
+                applied.stored_value(job, &shared.ledger.job_rows()?, &shared.outcomes.left_behind())?;
+            let past = state.end_of(job).and_then(|end| queries::result(state, job, end, value.is_none()));
+            drop(reply.send(past.map(Box::new).ok_or_else(|| queries::no_result(state, job))));
+        }
+        // A follower's connections refuse the requests that lead to these.
+        _ => {}
+    }
+    Ok(())
+}
+
+fn room(applied: &Applied, shared: &Shared, keep_bytes: u64) -> Result<ResultsRoom, LedgerError> {
+    let files = shared
+        .outcomes
+        .left_behind()
+        .into_iter()
+        .filter_map(|digest| shared.outcomes.long().path(&digest)?.metadata().ok());
+    let (mut held_bytes, rows) = (files.map(|file| file.len()).sum::<u64>(), shared.ledger.job_rows()?);
+    for (_, id) in queries::kept_results(&applied.state) {
+        held_bytes += rows.short_outcomes_bytes(id)?;
+    }
+    Ok(queries::room(&applied.state, held_bytes, keep_bytes))
+}

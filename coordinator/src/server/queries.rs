@@ -1,0 +1,172 @@
+//! Turns the state into answers for clients. A follower sends them as they are, and a leader adds what only it knows.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use record::{
+    setting::{ON, Setting, account_name},
+    state::{JobFacts, Members, Notes, Removal, State, standings::EngineRecord},
+};
+use wire::{
+    domain::Engine,
+    identity::NodeId,
+    names::JobId,
+    status::{
+        ClientStatus, EngineStanding, JobProgress, JobState, JobStatus, Liveness, QuarantineStatus,
+        ResultsRoom, WorkerStatus,
+    },
+};
+
+use crate::{ledger::time, room::Room};
+
+/// The status lists this many jobs that ended long ago, beside the open and the recent ones.
+const OLD_JOBS_MAX: usize = 10_000;
+
+/// What a report needs beside the entries of its job.
+#[derive(Debug)]
+pub struct PastJob {
+    pub(super) job: JobId,
+    pub(super) name: String,
+    pub(super) state: JobState,
+    pub(super) submitted_ms: u64,
+    pub(super) over_ms: u64,
+    pub(super) known: Arc<Members>,
+    pub(super) notes: Notes,
+    /// When and why its value was removed.
+    pub(super) removed: Option<String>,
+}
+
+/// The jobs for which `progress` gives one: old jobs in the order of their ends, then the others in the order of their submission.
+pub(super) fn jobs(
+    state: &State,
+    now_ms: u64,
+    progress: impl Fn(JobId, &JobFacts) -> Option<JobProgress>,
+) -> Vec<JobStatus> {
+    let (mut recent, mut old): (Vec<_>, Vec<_>) = state.jobs().partition(|(_, job)| job.votes.is_some());
+    recent.sort_by_key(|(_, job)| job.position);
+    old.sort_by_key(|(_, job)| job.end.map(|end| end.position));
+    let status = |(id, job): (JobId, &JobFacts)| {
+        Some(JobStatus {
+            job: id,
+            name: job.name.clone(),
+            progress: progress(id, job)?,
+            age_ms: now_ms.saturating_sub(job.submitted_ms),
+            outvoted: job.notes.outvoted.iter().map(|worker| state.name_of(worker)).collect(),
+        })
+    };
+    old.drain(old.len().saturating_sub(OLD_JOBS_MAX)..).chain(recent).filter_map(status).collect()
+}
+
+/// A listed worker, as if it were not connected.
+pub(super) fn worker(state: &State, id: NodeId) -> Option<WorkerStatus> {
+    let enrolment = state.members().workers.get(&id).filter(|_| !state.members().unlisted.contains(&id))?;
+    let standing = state.standings().get(&id).copied().unwrap_or_default();
+    let engines: BTreeSet<Engine> = enrolment.engines.iter().map(|introduced| introduced.engine).collect();
+    Some(WorkerStatus {
+        worker: id,
+        name: enrolment.name.clone(),
+        operator: enrolment.operator.clone(),
+        engines: enrolment.engines.iter().map(|each| format!("{} ({})", each.engine, each.device)).collect(),
+        build: enrolment.build.clone(),
+        memory_bytes: None,
+        connected: false,
+        liveness: Liveness::Standby,
+        draining: state.setting(&Setting::Drained(id)) == ON,
+        leases: 0,
+        ballots: standing.ballots,
+        dissents: standing.dissents,
+        equivocations: standing.equivocations(),
+        broken_seals: 0,
+        bundles: 0,
+        sent_bytes: 0,
+        received_bytes: 0,
+        standing: engines.into_iter().map(|engine| engine_standing(engine, standing.with(engine))).collect(),
+    })
+}
+
+fn engine_standing(engine: Engine, record: &EngineRecord) -> EngineStanding {
+    EngineStanding {
+        engine,
+        confirmed: record.total.right,
+        dissents: record.total.wrong,
+        failed_audits: record.failed_audits,
+        equivocations: record.equivocations,
+        broken_seals: 0,
+        error_ppm: record.total.mean_ppm(),
+        error_ppm_max: record.total.above_ppm(),
+        quarantine: record.quarantine.map(|quarantine| QuarantineStatus {
+            reason: quarantine.reason.to_string(),
+            right_in_a_row: 0,
+            needed: 0,
+        }),
+        awaits_test: None,
+    }
+}
+
+/// The clients whose keys are not revoked.
+pub(super) fn clients(state: &State, connected: &BTreeSet<NodeId>) -> Vec<ClientStatus> {
+    let clients = state.members().clients.iter().filter(|(id, _)| !state.members().revoked.contains(id));
+    clients
+        .map(|(id, client)| ClientStatus {
+            client: *id,
+            share: share(state, &client.operator),
+            operator: client.operator.clone(),
+            since_ms: client.since_ms,
+            connected: connected.contains(id),
+        })
+        .collect()
+}
+
+pub(super) fn share(state: &State, operator: &str) -> u32 {
+    state.setting(&Setting::Share(account_name(operator))).parse().unwrap_or(1)
+}
+
+/// `keep_bytes` applies unless the cluster agreed on another limit.
+pub(super) fn room(state: &State, held_bytes: u64, keep_bytes: u64) -> ResultsRoom {
+    let keep_bytes = state.setting(&Setting::Keep).parse().map_or(keep_bytes, |Room(bytes)| bytes);
+    ResultsRoom { held_bytes, keep_bytes, removed: state.removed_for_room() }
+}
+
+/// The ended jobs whose values take room, each with the position of its end.
+pub(super) fn kept_results(state: &State) -> impl Iterator<Item = (u64, JobId)> {
+    let kept = state.jobs().filter(|(_, job)| !job.is_question && job.removal.is_none());
+    kept.filter_map(|(id, job)| Some((job.end?.position, id)))
+}
+
+/// `is_missing` says that the value is gone though no entry removed it.
+pub(super) fn result(state: &State, id: JobId, status: JobState, is_missing: bool) -> Option<PastJob> {
+    let job = state.job(id)?;
+    Some(PastJob {
+        job: id,
+        name: job.name.clone(),
+        state: status,
+        submitted_ms: job.submitted_ms,
+        over_ms: job.end.map_or(job.last_entry_ms, |end| end.at_ms),
+        known: Arc::clone(state.members()),
+        notes: job.notes.clone(),
+        removed: why_removed(job, is_missing),
+    })
+}
+
+pub(super) fn why_removed(job: &JobFacts, is_missing: bool) -> Option<String> {
+    let Some(Removal { at_ms, by }) = job.removal else {
+        let reason = "the value was removed by an earlier version of the coordinator, which kept only the last results";
+        return is_missing.then(|| reason.to_owned());
+    };
+    let why = match by {
+        None => " to make room for newer results",
+        Some(by) if by == job.submitter => ", as whoever submitted the job asked for",
+        Some(_) => ", as the coordinator's operator asked for",
+    };
+    Some(format!("the value was removed at {}{why}", time(at_ms)))
+}
+
+pub(super) fn no_result(state: &State, job: JobId) -> String {
+    match state.job(job) {
+        Some(_) => format!("job {job} is still running; `coordinator status` tells how far it is"),
+        None => unknown(job),
+    }
+}
+
+pub(super) fn unknown(job: JobId) -> String {
+    format!("job {job} is not known here; `coordinator status` lists those that are")
+}

@@ -1,0 +1,292 @@
+//! Applies the entries about one job: verdicts, late ballots, corrections and notes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use job::policy::Policy;
+use serde::{Deserialize, Serialize};
+use wire::{
+    ballot::Ballot,
+    digest::Digest,
+    identity::NodeId,
+    status::{JobProgress, JobState},
+};
+
+use super::{
+    standings::{Finding, Standings},
+    task_set::TaskSet,
+    violation::RuleViolation,
+};
+use crate::{
+    audit::Hearing,
+    ledger::{Decided, Submitted, Topic},
+};
+
+/// The most differences of one dissenter, failures, and outvoted workers that are noted for a job.
+pub const NOTES_MAX: usize = 16;
+
+/// What the entries say of a job.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobFacts {
+    /// The position of its submission in the ledger.
+    pub position: u64,
+    pub submitter: NodeId,
+    pub name: String,
+    pub is_question: bool,
+    pub submitted_ms: u64,
+    /// The number of entries in its certificate.
+    pub entries: u64,
+    pub last_entry_ms: u64,
+    pub accepted: u64,
+    pub unaccepted: u64,
+    pub disputes: u64,
+    pub dissents: u64,
+    pub corrections: u64,
+    pub notes: Notes,
+    /// None once the job ended long ago.
+    pub votes: Option<Box<Votes>>,
+    pub end: Option<JobEnd>,
+    pub removal: Option<Removal>,
+}
+
+/// What a leader needs to continue a job and to correct its dissenters.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Votes {
+    pub policy: Policy,
+    pub decided: TaskSet,
+    pub recent: BTreeMap<u64, RecentTask>,
+}
+
+/// A decided task that a late ballot or a correction may still follow.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecentTask {
+    /// The position of its verdict.
+    pub position: u64,
+    pub accepted: Option<Digest>,
+    /// For each ballot, the number of its replica and how many entries after the verdict it stands.
+    ballots: Vec<(u32, u64)>,
+    /// Each dissenter, and whether it acknowledged its correction.
+    dissenters: BTreeMap<NodeId, bool>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobEnd {
+    pub state: JobState,
+    pub at_ms: u64,
+    pub position: u64,
+}
+
+/// The removal of a job's value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Removal {
+    pub at_ms: u64,
+    /// Who asked for it; none if it made room for newer values.
+    pub by: Option<NodeId>,
+}
+
+/// The details of a report that its ballots do not hold.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notes {
+    /// Where a dissenter's outcome differs from the accepted one, by worker and task.
+    pub places: BTreeMap<(NodeId, u64), String>,
+    /// The engine and the reason, for each worker that a verdict of this job put in quarantine.
+    pub quarantines: BTreeMap<NodeId, String>,
+    /// Why a worker could not compute a task, by task.
+    pub failures: BTreeMap<u64, String>,
+    /// The standard error of failed runs, by task and position.
+    pub stderr: BTreeMap<(u64, u32), String>,
+    pub outvoted: BTreeSet<NodeId>,
+}
+
+impl Notes {
+    pub(super) fn add(&mut self, index: u64, worker: NodeId, topic: Topic, text: String) {
+        match topic {
+            Topic::Difference => self.places.insert((worker, index), text),
+            Topic::Failure => self.failures.insert(index, text),
+            Topic::Stderr(run) => self.stderr.insert((index, run), text),
+        };
+    }
+}
+
+impl RecentTask {
+    /// The dissenters that have not acknowledged their correction.
+    pub fn uncorrected(&self) -> impl Iterator<Item = NodeId> {
+        self.dissenters.iter().filter(|(_, is_corrected)| !**is_corrected).map(|(worker, _)| *worker)
+    }
+
+    /// The positions of its late ballots.
+    pub fn late_positions(&self) -> impl Iterator<Item = u64> {
+        self.ballots
+            .iter()
+            .filter(|(_, distance)| *distance > 0)
+            .map(|(_, distance)| self.position + distance)
+    }
+
+    /// Counts a ballot or an audit, and returns whether it dissents. `is_struck` says that audits rejected the worker's proof.
+    fn count(&mut self, ballot: &Ballot, position: u64, is_struck: bool, standings: &mut Standings) -> bool {
+        self.ballots.push((ballot.replica.number, position - self.position));
+        let agrees =
+            self.accepted.filter(|_| ballot.audit.is_none()).map(|accepted| accepted == ballot.digest);
+        if let Some(agrees) = agrees {
+            let finding = if agrees && !is_struck { Finding::Right } else { Finding::Wrong };
+            standings.note(ballot.worker, ballot.domain.engine, finding);
+            if is_struck {
+                standings.note(ballot.worker, ballot.domain.engine, Finding::FailedAudit);
+            }
+        }
+        let is_dissent = agrees == Some(false);
+        standings.count_ballot(ballot.worker, is_dissent);
+        if is_dissent {
+            self.dissenters.entry(ballot.worker).or_insert(false);
+        }
+        is_dissent
+    }
+}
+
+impl JobFacts {
+    pub(super) fn new(submitted: &Submitted, position: u64, at_ms: u64) -> Self {
+        let votes =
+            Votes { policy: submitted.policy.clone(), decided: TaskSet::default(), recent: BTreeMap::new() };
+        Self {
+            position,
+            submitter: submitted.submitter,
+            name: submitted.name().unwrap_or_else(|| submitted.job.to_string()),
+            is_question: job::is_question(&submitted.text),
+            submitted_ms: at_ms,
+            entries: 0,
+            last_entry_ms: at_ms,
+            accepted: 0,
+            unaccepted: 0,
+            disputes: 0,
+            dissents: 0,
+            corrections: 0,
+            notes: Notes::default(),
+            votes: Some(Box::new(votes)),
+            end: None,
+            removal: None,
+        }
+    }
+
+    pub(super) fn decide(
+        &mut self,
+        decided: &Decided,
+        position: u64,
+        standings: &mut Standings,
+        broken: &mut Vec<RuleViolation>,
+    ) {
+        if self.votes.as_ref().is_some_and(|votes| votes.decided.contains(decided.index)) {
+            broken.push(RuleViolation::DecidedAgain(decided.index));
+        }
+        if self.end.is_some() {
+            broken.push(RuleViolation::DecidedAfterEnd(decided.index));
+        }
+        let accepted = decided.verdict.accepted();
+        *(if accepted.is_some() { &mut self.accepted } else { &mut self.unaccepted }) += 1;
+        self.disputes += u64::from(decided.disputed);
+
+        let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);
+        let audits = || decided.audits.iter().map(|counted| &counted.ballot.ballot);
+        let rule = self.votes.as_ref().and_then(|votes| votes.policy.audit_rule());
+        let hearing = rule.map(|rule| Hearing::new(rule, ballots(), audits()));
+        let mut task = RecentTask { position, accepted, ballots: Vec::new(), dissenters: BTreeMap::new() };
+        for ballot in ballots().chain(audits()) {
+            let is_struck = hearing.as_ref().is_some_and(|hearing| hearing.is_struck(&ballot.worker));
+            if task.count(ballot, position, is_struck, standings) {
+                self.count_dissent(ballot.worker);
+            }
+        }
+        for [first, _] in &decided.equivocations {
+            standings.note(first.ballot.worker, first.ballot.domain.engine, Finding::Equivocated);
+        }
+        if let Some(votes) = &mut self.votes {
+            votes.decided.insert(decided.index);
+            votes.recent.insert(decided.index, task);
+        }
+    }
+
+    pub(super) fn count_late(
+        &mut self,
+        ballot: &Ballot,
+        position: u64,
+        standings: &mut Standings,
+    ) -> Result<(), RuleViolation> {
+        let index = ballot.replica.index;
+        if !self.is_decided(index) {
+            return Err(RuleViolation::LateBeforeVerdict(index));
+        }
+        let Some(task) = self.recent_task(index) else {
+            standings.count_ballot(ballot.worker, false);
+            return Ok(());
+        };
+        // A leader records no ballot twice, so a second one for a replica contradicts the first.
+        if task.ballots.iter().any(|(number, _)| *number == ballot.replica.number) {
+            if task.accepted.is_some() {
+                standings.note(ballot.worker, ballot.domain.engine, Finding::Equivocated);
+            }
+        } else if task.count(ballot, position, false, standings) {
+            self.count_dissent(ballot.worker);
+        }
+        Ok(())
+    }
+
+    pub(super) fn correct(
+        &mut self,
+        index: u64,
+        worker: NodeId,
+        accepted: Digest,
+    ) -> Result<(), RuleViolation> {
+        let no_dissent = RuleViolation::NoDissent { worker, index };
+        if let Some(task) = self.recent_task(index) {
+            let is_corrected = task.dissenters.get_mut(&worker).filter(|_| task.accepted == Some(accepted));
+            if std::mem::replace(is_corrected.ok_or(no_dissent)?, true) {
+                return Err(RuleViolation::CorrectedAgain { worker, index });
+            }
+        } else if !self.is_decided(index) {
+            return Err(no_dissent);
+        }
+        self.corrections += 1;
+        // The dissent may have come too late to be judged.
+        self.dissents = self.dissents.max(self.corrections);
+        Ok(())
+    }
+
+    fn count_dissent(&mut self, worker: NodeId) {
+        self.dissents += 1;
+        if self.notes.outvoted.len() < NOTES_MAX {
+            self.notes.outvoted.insert(worker);
+        }
+    }
+
+    fn is_decided(&self, index: u64) -> bool {
+        self.votes.as_ref().is_none_or(|votes| votes.decided.contains(index))
+    }
+
+    fn recent_task(&mut self, index: u64) -> Option<&mut RecentTask> {
+        self.votes.as_mut()?.recent.get_mut(&index)
+    }
+
+    /// The number of decided tasks.
+    pub fn decided(&self) -> u64 {
+        self.accepted + self.unaccepted
+    }
+
+    /// The number of its tasks, if all were decided. Otherwise only its plan tells.
+    pub fn task_count(&self) -> Option<u64> {
+        self.end.filter(|end| end.state != JobState::Abandoned).map(|_| self.decided())
+    }
+
+    /// Its progress, given that it has `tasks` tasks.
+    pub fn progress(&self, tasks: u64) -> JobProgress {
+        JobProgress {
+            state: self.end.map_or(JobState::Running, |end| end.state),
+            tasks,
+            accepted: self.accepted,
+            unaccepted: self.unaccepted,
+            disputes: self.disputes,
+            dissenting_ballots: self.dissents,
+            corrections: self.corrections,
+            permille: u16::try_from(self.decided().min(tasks) * 1000 / tasks.max(1)).unwrap_or(1000),
+            waiting: None,
+            paused: false,
+        }
+    }
+}

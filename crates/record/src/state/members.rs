@@ -1,0 +1,58 @@
+//! Tracks which keys are enrolled, and which are revoked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use wire::identity::NodeId;
+
+use super::violation::RuleViolation;
+use crate::ledger::{Enrolment, Entry, Record};
+
+/// The workers and clients of a cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Members {
+    /// The latest enrolment of each worker.
+    pub workers: BTreeMap<NodeId, Enrolment>,
+    /// The workers that the operator took off the list. They may come back.
+    pub unlisted: BTreeSet<NodeId>,
+    pub clients: BTreeMap<NodeId, EnrolledClient>,
+    pub revoked: BTreeSet<NodeId>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EnrolledClient {
+    pub operator: String,
+    /// The time of its first enrolment.
+    pub since_ms: u64,
+}
+
+impl Members {
+    /// Applies an entry about a member, and ignores any other.
+    ///
+    /// # Errors
+    /// The rule that the entry breaks. A revoked key stays revoked.
+    pub fn apply(&mut self, entry: &Entry) -> Result<(), RuleViolation> {
+        let (role, key) = match &entry.record {
+            Record::Enrolled(enrolment) => {
+                self.unlisted.remove(&enrolment.worker);
+                self.workers.insert(enrolment.worker, enrolment.clone());
+                ("worker", enrolment.worker)
+            }
+            Record::ClientEnrolled { client, operator } => {
+                let since_ms = self.clients.get(client).map_or(entry.at_ms, |known| known.since_ms);
+                self.clients.insert(*client, EnrolledClient { operator: operator.clone(), since_ms });
+                ("client", *client)
+            }
+            Record::Revoked { node } => {
+                self.revoked.insert(*node);
+                return Ok(());
+            }
+            Record::Removed { worker } => {
+                self.unlisted.insert(*worker);
+                return self.workers.get(worker).map(drop).ok_or(RuleViolation::NotEnrolled(*worker));
+            }
+            _ => return Ok(()),
+        };
+        if self.revoked.contains(&key) { Err(RuleViolation::Revoked { role, key }) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,260 @@
+//! Derives everything that outlives a crash from the entries of the ledger.
+//!
+//! [`State::apply`] is the only function that changes the state. Every coordinator calls it for every committed entry. The leader
+//! also keeps a copy, to which it applies each entry as it proposes it, and discards that copy when it is deposed. A snapshot is
+//! the serialised state.
+//!
+//! A ballot is in no entry before its verdict, so the state has no open votes and no leases. A task is either decided or not, and a
+//! new leader leases every task that is not.
+
+mod job;
+mod members;
+pub mod standings;
+mod task_set;
+mod violation;
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
+};
+
+use serde::{Deserialize, Serialize};
+use wire::{digest::Digest, identity::NodeId, names::JobId, status::JobState};
+
+use self::standings::Standings;
+pub use self::{
+    job::{JobEnd, JobFacts, NOTES_MAX, Notes, RecentTask, Removal, Votes},
+    members::{EnrolledClient, Members},
+    task_set::TaskSet,
+    violation::RuleViolation,
+};
+use crate::{
+    agreed::AgreedValues,
+    ledger::{Entry, Record, Submitted, may_follow},
+    setting::Setting,
+    standing::Quarantined,
+};
+
+/// Late ballots are judged for this many of the last decided tasks. As many older tasks are kept for dissenters that are away.
+pub const RECENT_TASKS_MAX: usize = 16 * 1024;
+/// This many ended questions keep their [`Votes`], and as many other ended jobs. Older questions leave the state.
+pub const RECENT_JOBS_MAX: usize = 256;
+
+/// What follows from the first [`State::size`] entries of a ledger.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct State {
+    size: u64,
+    at_ms: u64,
+    members: Arc<Members>,
+    standings: Standings,
+    agreed: AgreedValues,
+    jobs: BTreeMap<JobId, Box<JobFacts>>,
+    files: BTreeSet<Digest>,
+    removed_for_room: u64,
+    /// These four queues bound the memory. The oldest item is first.
+    recent_tasks: VecDeque<(JobId, u64)>,
+    uncorrected_tasks: VecDeque<(JobId, u64)>,
+    ended_questions: VecDeque<JobId>,
+    ended_jobs: VecDeque<JobId>,
+    is_unbounded: bool,
+}
+
+impl State {
+    /// A state that keeps every task and every question, for whoever verifies a whole ledger.
+    #[must_use]
+    pub fn unbounded() -> Self {
+        Self { is_unbounded: true, ..Self::default() }
+    }
+
+    /// Applies the next entry. Returns the rules that it breaks, which is none in a sound ledger.
+    pub fn apply(&mut self, entry: &Entry) -> Vec<RuleViolation> {
+        let (position, at_ms, mut broken) = (self.size, entry.at_ms, Vec::new());
+        if !may_follow(self.at_ms, at_ms) {
+            broken.push(RuleViolation::TimeGoesBack);
+        }
+        (self.size, self.at_ms) = (position + 1, at_ms);
+
+        match &entry.record {
+            Record::Submitted(submitted) => broken.extend(self.submit(submitted, position, at_ms).err()),
+            Record::Decided(decided) => {
+                if let Some(job) = self.jobs.get_mut(&decided.job) {
+                    job.decide(decided, position, &mut self.standings, &mut broken);
+                    self.retire_oldest_task((decided.job, decided.index));
+                }
+            }
+            Record::Late(counted) => {
+                let ballot = &counted.ballot.ballot;
+                if let Some(job) = self.jobs.get_mut(&ballot.replica.job) {
+                    broken.extend(job.count_late(ballot, position, &mut self.standings).err());
+                }
+            }
+            Record::Corrected { job, index, worker, accepted } => {
+                let job = self.jobs.get_mut(job);
+                broken.extend(job.and_then(|job| job.correct(*index, *worker, *accepted).err()));
+            }
+            Record::Over { job, state } => {
+                self.end(*job, JobEnd { state: *state, at_ms, position }, &mut broken);
+            }
+            Record::Noted { job, index, worker, topic, text } => {
+                if let Some(job) = self.jobs.get_mut(job) {
+                    job.notes.add(*index, *worker, *topic, text.clone());
+                }
+            }
+            Record::Forgotten { job, by } => {
+                broken.extend(self.remove_value(*job, Removal { at_ms, by: *by }).err());
+            }
+            Record::Quarantined(quarantined) => self.quarantine(quarantined, at_ms, &mut broken),
+            Record::Readmitted { worker, engine } if self.standings.shut(worker).has(*engine) => {
+                self.standings.readmit(*worker, *engine);
+            }
+            Record::Readmitted { worker, .. } => broken.push(RuleViolation::NotQuarantined(*worker)),
+            Record::Enrolled(_)
+            | Record::ClientEnrolled { .. }
+            | Record::Revoked { .. }
+            | Record::Removed { .. } => {
+                broken.extend(Arc::make_mut(&mut self.members).apply(entry).err());
+            }
+            Record::Agreed(agreed) => {
+                broken.extend(self.agreed.take(agreed, position, at_ms).err().map(Into::into));
+            }
+            // The last three occur only in old ledgers, and decide nothing.
+            Record::Founded { .. } | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => {}
+        }
+
+        if let Some(id) = entry.record.job() {
+            // Other entries may be about a question that has left the state.
+            let needs_job = matches!(entry.record, Record::Decided(_) | Record::Over { .. });
+            match self.jobs.get_mut(&id) {
+                Some(job) => (job.entries, job.last_entry_ms) = (job.entries + 1, at_ms),
+                None if needs_job || self.is_unbounded => broken.push(RuleViolation::UnknownJob(id)),
+                None => {}
+            }
+        }
+        broken
+    }
+
+    fn submit(&mut self, submitted: &Submitted, position: u64, at_ms: u64) -> Result<(), RuleViolation> {
+        if self.jobs.contains_key(&submitted.job) {
+            return Err(RuleViolation::SubmittedAgain(submitted.job));
+        }
+        self.files.extend(submitted.file);
+        self.jobs.insert(submitted.job, Box::new(JobFacts::new(submitted, position, at_ms)));
+        Ok(())
+    }
+
+    fn end(&mut self, id: JobId, end: JobEnd, broken: &mut Vec<RuleViolation>) {
+        let Some(job) = self.jobs.get_mut(&id) else { return };
+        if !end.state.is_over() {
+            broken.push(RuleViolation::NoEnd);
+        }
+        if job.end.is_some() {
+            return broken.push(RuleViolation::EndedAgain);
+        }
+        job.end = Some(end);
+        if self.is_unbounded {
+            return;
+        }
+        if job.is_question {
+            if let Some(oldest) = push_bounded(&mut self.ended_questions, id, RECENT_JOBS_MAX) {
+                self.jobs.remove(&oldest);
+            }
+        } else if let Some(oldest) = push_bounded(&mut self.ended_jobs, id, RECENT_JOBS_MAX)
+            && let Some(oldest) = self.jobs.get_mut(&oldest)
+        {
+            oldest.votes = None;
+        }
+    }
+
+    fn retire_oldest_task(&mut self, newest: (JobId, u64)) -> Option<RecentTask> {
+        if self.is_unbounded {
+            return None;
+        }
+        let (mut job, mut index) = push_bounded(&mut self.recent_tasks, newest, RECENT_TASKS_MAX)?;
+        if self.jobs.get(&job)?.votes.as_ref()?.recent.get(&index)?.uncorrected().next().is_some() {
+            (job, index) = push_bounded(&mut self.uncorrected_tasks, (job, index), RECENT_TASKS_MAX)?;
+        }
+        self.jobs.get_mut(&job)?.votes.as_mut()?.recent.remove(&index)
+    }
+
+    fn remove_value(&mut self, id: JobId, removal: Removal) -> Result<(), RuleViolation> {
+        let job = self.jobs.get_mut(&id).filter(|job| job.end.is_some() && job.removal.is_none());
+        job.ok_or(RuleViolation::NoValueToRemove(id))?.removal = Some(removal);
+        self.removed_for_room += u64::from(removal.by.is_none());
+        Ok(())
+    }
+
+    fn quarantine(&mut self, quarantined: &Quarantined, at_ms: u64, broken: &mut Vec<RuleViolation>) {
+        let Quarantined { worker, engine, reason, job } = *quarantined;
+        if self.standings.shut(&worker).has(engine) {
+            broken.push(RuleViolation::QuarantinedAgain(worker));
+        }
+        self.standings.quarantine(worker, engine, reason, at_ms);
+        if let Some(job) = job.and_then(|job| self.jobs.get_mut(&job)) {
+            job.notes.quarantines.entry(worker).or_insert_with(|| format!("{engine}: {reason}"));
+        }
+    }
+
+    /// Makes the next entry. Its time is `now_ms`, unless the time of the ledger or of its job would then go back.
+    pub fn stamp(&self, record: Record, now_ms: u64) -> Entry {
+        let job = record.job().and_then(|job| self.job(job));
+        let at_ms = now_ms.max(job.map_or(0, |job| job.last_entry_ms));
+        Entry { at_ms: if may_follow(self.at_ms, at_ms) { at_ms } else { self.at_ms }, record }
+    }
+
+    /// The number of applied entries.
+    pub fn size(&self) -> u64 {
+        self.size
+    }
+
+    pub fn job(&self, id: JobId) -> Option<&JobFacts> {
+        self.jobs.get(&id).map(AsRef::as_ref)
+    }
+
+    /// The jobs in the order of their ids.
+    pub fn jobs(&self) -> impl Iterator<Item = (JobId, &JobFacts)> {
+        self.jobs.iter().map(|(id, job)| (*id, job.as_ref()))
+    }
+
+    /// How a job ended; none if it is open or unknown.
+    pub fn end_of(&self, id: JobId) -> Option<JobState> {
+        Some(self.job(id)?.end?.state)
+    }
+
+    pub fn members(&self) -> &Arc<Members> {
+        &self.members
+    }
+
+    pub fn standings(&self) -> &Standings {
+        &self.standings
+    }
+
+    pub fn agreed(&self) -> &AgreedValues {
+        &self.agreed
+    }
+
+    /// The value of a setting; empty if it is not set.
+    pub fn setting(&self, setting: &Setting) -> &str {
+        self.agreed.get(&setting.key()).map_or("", |agreed| &agreed.value)
+    }
+
+    /// The digests of all files that jobs were submitted with.
+    pub fn files(&self) -> &BTreeSet<Digest> {
+        &self.files
+    }
+
+    /// How many values were removed to make room.
+    pub fn removed_for_room(&self) -> u64 {
+        self.removed_for_room
+    }
+
+    /// A worker's name, or the start of its key if it is not enrolled.
+    pub fn name_of(&self, worker: &NodeId) -> String {
+        self.members.workers.get(worker).map_or_else(|| worker.short(), |enrolment| enrolment.name.clone())
+    }
+}
+
+/// Appends an item, and returns the oldest if the queue is then too long.
+fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, length_max: usize) -> Option<T> {
+    queue.push_back(item);
+    if queue.len() > length_max { queue.pop_front() } else { None }
+}
