@@ -301,6 +301,9 @@ pub struct Propose {
 pub struct Get {
     /// The key
     pub key: String,
+    /// If no coordinator leads, take the value from one that follows, though it may be old
+    #[arg(long)]
+    pub stale: bool,
     /// Print one JSON object, with the proof that the ledger has the value
     #[arg(long)]
     pub json: bool,
@@ -492,6 +495,25 @@ pub enum LedgerWhat {
     Head(LedgerHead),
     /// Prove that one head continues another: exit code 0 if it does, 1 if not
     Consistency(LedgerConsistency),
+    /// Move old entries to files in a folder, from which all commands still read them
+    Archive(LedgerArchive),
+}
+
+/// `ledger archive`.
+#[derive(Debug, Args)]
+pub struct LedgerArchive {
+    /// The folder, usually on another disk
+    #[arg(value_name = "DIR")]
+    pub folder: PathBuf,
+    /// Move what is older than this: a date in UTC (2026-06-30), a time (2026-06-30T12:00:00Z), or an age (90d)
+    #[arg(long, default_value = "30d", value_name = "WHEN")]
+    pub before: String,
+    /// Print one JSON object
+    #[arg(long)]
+    pub json: bool,
+    /// Where the ledger is.
+    #[command(flatten)]
+    pub state: StateDir,
 }
 
 /// `ledger verify`.

@@ -52,10 +52,7 @@ fn the_ledger_commands_see_everything_that_a_killed_leader_acknowledged() {
     }
     group.kill(leader);
     group.kill(1 - leader);
-    let log_files = || {
-        let files = fs::read_dir(group.state_dir(leader).join("group/log")).expect("a log");
-        files.map(|file| fs::read(file.expect("a file").path()).expect("readable")).collect::<Vec<_>>()
-    };
+    let log_files = || fs::read(group.state_dir(leader).join("ledger.journal")).expect("a journal");
     let before = log_files();
     let head: Value =
         serde_json::from_str(&succeeds(&group.typed(leader, &["ledger", "head"]))).expect("JSON");

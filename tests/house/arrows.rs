@@ -21,7 +21,8 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-gpu", Uses::Below(&["quorate-compute"])),
     ("quorate-transport", Uses::Below(&["quorate-wire"])),
     ("quorate-program", Uses::Below(&["quorate-job"])),
-    ("quorate-group", Uses::Below(&["quorate-transport"])),
+    ("quorate-journal", Uses::Below(&["quorate-wire"])),
+    ("quorate-group", Uses::Below(&["quorate-transport", "quorate-journal"])),
     (
         "quorate-worker",
         Uses::Below(&["quorate-gpu", "quorate-transport", "quorate-record", "quorate-program"]),

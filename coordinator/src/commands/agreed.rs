@@ -27,8 +27,13 @@ pub(super) async fn propose(arguments: Propose) -> Result<ExitCode, CommandError
 }
 
 pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
-    let client = session::client(&arguments.reach).await?;
+    let client = if arguments.stale {
+        session::asking(&arguments.reach).await?
+    } else {
+        session::client(&arguments.reach).await?
+    };
     let (agreed, proof) = client.agreed(arguments.key).await?;
+    session::note_if_stale(&client).await;
     client.close().await;
     if arguments.json {
         let mut told = json!(agreed);

@@ -19,7 +19,15 @@ use crate::{
 };
 
 /// What stands in the copy in another form, or belongs to the process that runs.
-const LEFT_OUT: [&str; 6] = [DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LOCK_FILE, GROUP_FOLDER, LEFT_FOLDER];
+const LEFT_OUT: [&str; 7] = [
+    crate::ledger::ARCHIVE_FOLDER,
+    DATABASE_FILE,
+    HEAD_FILE,
+    JOURNAL_FILE,
+    LOCK_FILE,
+    GROUP_FOLDER,
+    LEFT_FOLDER,
+];
 
 pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let from = state::coordinator_dir(arguments.state.state_dir.as_deref());

@@ -91,14 +91,14 @@ fn create(path: &Path) -> Result<File, CommandError> {
 /// Connects to the coordinator that has the ledger open. Returns `held` if its address is unknown.
 pub(super) async fn connect(state: &StateDir, held: LedgerError) -> Result<Client, CommandError> {
     let state_dir = &state::coordinator_dir(state.state_dir.as_deref());
-    let Some(address) = state::read_address(state_dir) else { return Err(held.into()) };
+    // In a group this machine's ledger is wanted, whoever leads.
+    let own = Membership::read(state_dir).ok().flatten().map(|membership| membership.address);
+    let Some(address) = own.clone().or_else(|| state::read_address(state_dir)) else {
+        return Err(held.into());
+    };
     let target = Target::resolve(&address, state_dir, &client::state_dir())?;
     let target = target.showing(&state.certificates)?;
-    // Of a group it is the ledger of this machine that is wanted, whoever leads.
-    match Membership::read(state_dir).ok().flatten() {
-        Some(Membership { address, .. }) => Client::connect_as_member(&Target { address, ..target }).await,
-        None => Client::connect(&target).await,
-    }
+    if own.is_some() { Client::connect_as_member(&target).await } else { Client::connect(&target).await }
 }
 
 async fn fetch(state: &StateDir, to: &Path, held: LedgerError) -> Result<(), CommandError> {

@@ -1,6 +1,6 @@
 //! `coordinator ledger`: what a coordinator wrote down, verified, shown, exported, and proven to continue what it was.
 //!
-//! All of it works on the files in the state directory, or on a copy of them, and changes nothing there. While a coordinator
+//! All but `archive` works on the files in the state directory, or on a copy of them, and changes nothing there. While a coordinator
 //! runs, it hands out the copy.
 
 use std::{
@@ -38,6 +38,7 @@ pub(super) async fn run(what: LedgerWhat) -> Result<ExitCode, CommandError> {
             let held = held_ledger::open(&arguments.state).await?;
             verified(&arguments, &held)
         }
+        LedgerWhat::Archive(arguments) => super::ledger_archive::run(&arguments).await,
         LedgerWhat::Show(arguments) => super::ledger_show::run(&arguments).await,
         LedgerWhat::Export(arguments) => export(&arguments, &sound(&arguments.state).await?.reader),
         LedgerWhat::Head(arguments) => head(&arguments),

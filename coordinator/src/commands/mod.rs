@@ -11,6 +11,7 @@ mod forget;
 pub mod gateway;
 mod held_ledger;
 mod ledger;
+mod ledger_archive;
 mod ledger_show;
 mod members;
 mod nodes;

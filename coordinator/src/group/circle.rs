@@ -161,6 +161,9 @@ impl Circle {
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
             }
+            Opening::Request(Request::Archive { folder, before_ms }) if is_member => {
+                return listing::archive(&mut stream, folder, before_ms, self.disk.reader()).await;
+            }
             Opening::Request(Request::FindJob(text)) if is_member => {
                 return listing::find_job(&mut stream, text, self.disk.reader()).await;
             }

@@ -177,7 +177,7 @@ impl Copying {
         let outcomes = outcomes.into_iter();
         let outcomes =
             outcomes.map(|(job, digest, bytes)| ShortOutcome { job, digest, bytes: bytes.into_vec() });
-        let batch = Batch { entries, outcomes: outcomes.collect(), forget, comes_again: false, then: None };
+        let batch = Batch { entries, outcomes: outcomes.collect(), forget, ..Batch::default() };
         let written = self.disk.write(batch).await;
         written.map(drop).map_err(|error| CommandError::Coordinator(Box::new(error)))
     }

@@ -3,21 +3,20 @@
 //! What somebody was told was in the logs of more than half of them. This one may have it without knowing that it was decided, so
 //! everything in its log counts: nobody is left who could say otherwise.
 
-use std::{
-    io,
-    {fs, path::Path},
-};
+use std::{io, path::Path};
 
-use group::Legacy;
+use bytes::Bytes;
+use journal::{Contents, Operation, Payload};
 use tracing::warn;
 use transport::identity;
 
-use super::{
-    membership::Membership,
-    shared_ledger::{Untaken, fit, take},
-};
+use super::{membership::Membership, shared_ledger::take};
 use crate::{
-    ledger::Reader,
+    ledger::{
+        Reader,
+        change::{Misfit, fit},
+        stopped_journal,
+    },
     server::{
         ServeError,
         disk::{Disk, Home},
@@ -33,17 +32,14 @@ pub async fn go_alone(home: Home<'_>) -> Result<(), ServeError> {
     let failed = || ServeError::state(home.state_dir);
     let Some(membership) = Membership::read(home.state_dir).map_err(failed())? else { return Ok(()) };
     let disk = Disk::open(home)?;
-    let mut legacy = Legacy::open(&Membership::log_folder(home.state_dir)).map_err(failed())?;
+    let changes =
+        changes(&disk.journal().look(Contents::clone), &membership, home.state_dir).map_err(failed())?;
     (Membership { leaves: true, ..membership }).write(home.state_dir).map_err(failed())?;
     let mut last = 0;
-    loop {
-        let changes = legacy.some_more().map_err(failed())?;
-        if changes.is_empty() {
-            break;
-        }
-        match take(&disk, &mut last, changes).await {
+    for change in changes {
+        match take(&disk, &mut last, vec![change]).await {
             Ok(_) => {}
-            Err(Untaken::Gap { follows, ends }) => {
+            Err(Misfit::Gap { follows, ends }) => {
                 warn!(
                     follows,
                     ends, "this coordinator was catching up: the last changes of the group are lost"
@@ -64,32 +60,28 @@ pub async fn go_alone(home: Home<'_>) -> Result<(), ServeError> {
 /// # Errors
 /// If the log or the key cannot be read, or the log does not continue the ledger.
 pub fn overlay_log(state_dir: &Path, ledger: &Reader) -> io::Result<u64> {
-    let files = match fs::read_dir(Membership::log_folder(state_dir)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
-        files => files?,
-    };
-    // Opening a log repairs its end and writes a mark beside it, so a copy is opened.
-    let scratch = tempfile::tempdir()?;
-    let copy = scratch.path().join("log");
-    fs::create_dir(&copy)?;
-    for file in files {
-        let file = file?;
-        io::copy(&mut fs::File::open(file.path())?, &mut fs::File::create(copy.join(file.file_name()))?)?;
-    }
+    let Some(membership) = Membership::read(state_dir)? else { return Ok(0) };
     let key = identity::load(state_dir)
         .map_err(io::Error::other)?
         .ok_or_else(|| io::Error::other("the coordinator's key is missing"))?;
     let mut tree = ledger.head().map_err(io::Error::other)?.head.tree;
-    let (mut log, size) = (Legacy::open(&copy)?, tree.size);
-    loop {
-        let changes = log.some_more()?;
-        if changes.is_empty() {
-            return Ok(tree.size - size);
-        }
-        for change in changes {
-            if let Some(batch) = fit(ledger, &change, &mut tree).map_err(io::Error::other)? {
-                ledger.append_in_memory(batch, &key).map_err(io::Error::other)?;
-            }
+    let size = tree.size;
+    for change in changes(&stopped_journal(state_dir).map_err(io::Error::other)?, &membership, state_dir)? {
+        if let Some((batch, _)) = fit(ledger, &change, &mut tree).map_err(io::Error::other)? {
+            ledger.append_in_memory(batch, &key).map_err(io::Error::other)?;
         }
     }
+    Ok(tree.size - size)
+}
+
+/// The changes in a member's log, committed or not.
+fn changes(journal: &Contents, membership: &Membership, state_dir: &Path) -> io::Result<Vec<Bytes>> {
+    if journal.member == Some(membership.member) {
+        return Ok(journal.changes().map(Bytes::copy_from_slice).collect());
+    }
+    let change = |operation| match operation {
+        Operation::Append(_, Payload::Change(bytes)) => Some(Bytes::copy_from_slice(&bytes)),
+        _ => None,
+    };
+    Ok(group::read_old_log(&Membership::log_folder(state_dir))?.into_iter().filter_map(change).collect())
 }

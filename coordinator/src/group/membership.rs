@@ -104,7 +104,7 @@ impl Membership {
         remove(&left)
     }
 
-    /// Where the log of the group is.
+    /// Where older versions kept Raft's log.
     pub fn log_folder(state_dir: &Path) -> PathBuf {
         state_dir.join(GROUP_FOLDER).join("log")
     }

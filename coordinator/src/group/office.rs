@@ -90,6 +90,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
         None => {
             state::write_address(&office.state_dir, &office.address)
                 .map_err(ServeError::state(&office.state_dir))?;
+            rooms.disk.leave_group();
             let life = office.live_alone(&rooms)?;
             tasks.spawn(task::boxed(end(office.serve_alone(life, rooms), failure, stop.clone())));
         }
@@ -183,7 +184,7 @@ impl Office {
     async fn leave(&self, rooms: Rooms, ended: Ended) -> Ended {
         rooms.duty.send_modify(|duty| duty.serves = None);
         let disk = rooms.disk.clone();
-        // Whatever happens there, the journal has it, or the log of the group.
+        // Whatever happens there, the journal has it.
         let _ = task::spawn_blocking(move || disk.close()).await;
         ended
     }
@@ -193,6 +194,7 @@ impl Office {
         let target = self.target(&membership.address);
         let (disk, state_dir) = (rooms.disk.clone(), self.state_dir.clone());
         let setup = Setup {
+            journal: disk.journal().clone(),
             folder: Membership::log_folder(&self.state_dir),
             member: membership.member,
             address: membership.address.clone(),

@@ -4,16 +4,14 @@ use std::sync::Arc;
 
 use group::{Group, GroupError};
 use record::ledger::{Entry, Record};
-use serde_bytes::ByteBuf;
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
     watch,
 };
 use tokio_util::task::TaskTracker;
 use transport::task;
-use wire::{codec, limits::INPUT_QUEUE_MAX};
+use wire::limits::INPUT_QUEUE_MAX;
 
-use super::shared_ledger::Change;
 use crate::{
     ledger::{Batch, Committer, LedgerError, Outline, Progress, Reader, Refused},
     server::disk::Disk,
@@ -115,12 +113,7 @@ impl Clerk {
     }
 
     async fn propose_piece(&mut self, batch: Batch) -> Result<(), Arc<LedgerError>> {
-        let base = self.outline.tree();
-        let entries = self.outline.add(&batch)?.into_iter().map(ByteBuf::from).collect();
-        let outcomes = batch.outcomes.into_iter();
-        let outcomes = outcomes.map(|outcome| (outcome.job, outcome.digest, ByteBuf::from(outcome.bytes)));
-        let (outcomes, forget, then) = (outcomes.collect(), batch.forget, self.outline.tree());
-        let change = codec::encode(&Change { base, entries, outcomes, forget, then });
+        let change = self.outline.add(&batch)?;
         let reason = match self.group.propose(change).await {
             Ok(true) => return Ok(()),
             Ok(false) => "another coordinator has written to the ledger".to_owned(),

@@ -47,6 +47,7 @@ pub struct Applied {
 #[derive(Debug, Default)]
 pub(super) struct SharedState {
     applied: RwLock<Applied>,
+    pub(super) archiving: Mutex<()>,
     /// The task counts of open and abandoned jobs. No entry has them, and planning a job may mean reading 256 MiB.
     task_counts: Mutex<BTreeMap<JobId, u64>>,
 }
@@ -214,9 +215,8 @@ impl Reader {
         Some(applied)
     }
 
-    /// Writes a snapshot of the state, whose entries have the root `tree`.
-    pub(super) fn write_snapshot(&self, tree: TreeRoot) -> Result<(), LedgerError> {
-        let encode = |applied: &Applied| {
+    pub(super) fn write_snapshot(&self) -> Result<(), LedgerError> {
+        let encode = |applied: &Applied, tree: TreeRoot| {
             self.task_counts()
                 .retain(|id, _| applied.state.job(*id).is_some_and(|job| job.task_count().is_none()));
             let task_counts = self.task_counts().clone();
@@ -226,7 +226,8 @@ impl Reader {
         if applied.stuck.is_some() {
             return Ok(());
         }
-        let bytes = encode(&applied);
+        let bytes = encode(&applied, self.snapshot_now()?.root(applied.state.size())?);
+        drop(applied);
         let row = [&leaf_digest(&bytes).0, bytes.as_slice()].concat();
         let write = |mut transaction: redb::WriteTransaction| -> Result<(), redb::Error> {
             transaction.set_durability(Durability::None)?;

@@ -6,6 +6,7 @@
 
 use std::{
     borrow::Cow,
+    collections::BTreeSet,
     collections::{BTreeMap, btree_map},
     path::Path,
 };
@@ -24,13 +25,14 @@ use wire::{
 };
 
 use super::{
-    Batch, LedgerError, Place, ShortOutcome,
+    Batch, LedgerError, ShortOutcome,
+    blocks::{self, BLOCK_ENTRIES},
     database::OpenDatabase,
     names::Names,
     snapshot::{outcome_bytes, rows_of},
     tables::{
-        ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
-        OUTCOME_BYTES, OUTCOMES, PLACE, PLACE_KEY, row_prefix,
+        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES, OUTCOME_BYTES,
+        OUTCOMES, PACKED_KEY, checked_bytes, row_prefix,
     },
 };
 
@@ -38,6 +40,8 @@ use super::{
 const HEADS_RECENT: usize = 64;
 /// From before those, the first head of this many entries is kept.
 const HEADS_STRIDE: u64 = 1024;
+/// The entries of a longer block stay rows, so that reading one of them stays quick.
+const BLOCK_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// The entries of a batch, checked and encoded, and where they take the tree.
 pub(super) struct Prepared {
@@ -115,7 +119,6 @@ pub(super) struct Pending {
     pub(super) prepared: Prepared,
     /// The head of the ledger with it.
     pub(super) head: SignedHead,
-    pub(super) place: Place,
 }
 
 impl Pending {
@@ -150,16 +153,24 @@ pub(super) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
         for (position, entry) in (prepared.first..).zip(&batch.entries) {
             names.add(position, entry);
         }
-        commit.write_outcomes(batch)?;
-        commit.write_tree(prepared)?;
-        commit.write_index(prepared.first, &batch.entries)?;
     }
-    if let Some(Pending { head, place, .. }) = batches.last() {
+    commit
+        .transaction
+        .open_table(META)
+        .map_err(commit.failed())?
+        .insert(LAYOUT_KEY, LAYOUT)
+        .map_err(commit.failed())?;
+    if let Some(Pending { head, .. }) = batches.last() {
+        commit.write_outcomes(batches)?;
+        commit.write_tree(batches).map_err(commit.failed())?;
+        commit.write_index(
+            batches[0].prepared.first,
+            batches.iter().flat_map(|pending| &pending.batch.entries),
+        )?;
         names
             .write(&commit.transaction, batches[0].prepared.first, head.head.tree.size)
             .map_err(commit.failed())?;
         commit.write_head(head)?;
-        commit.write_place(*place)?;
     }
     commit.transaction.commit().map_err(LedgerError::database("write", path))
 }
@@ -175,26 +186,63 @@ impl Commit<'_> {
         LedgerError::database("write", self.path)
     }
 
-    fn write_tree(&self, prepared: &Prepared) -> Result<(), LedgerError> {
-        let mut entries = self.transaction.open_table(ENTRIES).map_err(self.failed())?;
-        let mut nodes = self.transaction.open_table(NODES).map_err(self.failed())?;
-        for (position, (digest, bytes)) in (prepared.first..).zip(&prepared.leaves) {
-            let prefix = row_prefix(position, digest);
-            let mut row =
-                entries.insert_reserve(position, ENTRY_PREFIX_BYTES + bytes.len()).map_err(self.failed())?;
-            row.as_mut()[..ENTRY_PREFIX_BYTES].copy_from_slice(&prefix);
-            row.as_mut()[ENTRY_PREFIX_BYTES..].copy_from_slice(bytes);
+    fn write_tree(&self, batches: &[Pending]) -> Result<(), redb::Error> {
+        let first = batches[0].prepared.first;
+        let leaves: Vec<_> =
+            (first..).zip(batches.iter().flat_map(|pending| &pending.prepared.leaves)).collect();
+        let mut packed = BTreeSet::new();
+        for block in
+            first.saturating_sub(1) / BLOCK_ENTRIES..leaves.last().map_or(0, |(last, _)| last / BLOCK_ENTRIES)
+        {
+            let [from, to] = [block, block + 1]
+                .map(|block| leaves.partition_point(|(position, _)| position / BLOCK_ENTRIES < block));
+            if self.pack(block, leaves[from..to].iter().map(|(_, (_, bytes))| bytes.as_slice()))? {
+                packed.insert(block);
+            }
         }
-        for (number, digest) in &prepared.complete {
-            nodes.insert(*number, &digest.0).map_err(self.failed())?;
+        let (mut entries, mut nodes) =
+            (self.transaction.open_table(ENTRIES)?, self.transaction.open_table(NODES)?);
+        for (position, (digest, bytes)) in
+            leaves.into_iter().filter(|(position, _)| !packed.contains(&(position / BLOCK_ENTRIES)))
+        {
+            entries.insert(position, [&row_prefix(position, digest)[..], bytes].concat().as_slice())?;
+        }
+        for (number, digest) in batches.iter().flat_map(|pending| &pending.prepared.complete) {
+            if blocks::block_of_node(*number).is_none_or(|block| !packed.contains(&block)) {
+                nodes.insert(*number, &digest.0)?;
+            }
         }
         Ok(())
     }
 
-    fn write_index(&self, first: u64, entries: &[Entry]) -> Result<(), LedgerError> {
+    /// Packs a block from its rows and its `new` entries. Returns false if the block is too long, or a row is damaged.
+    fn pack<'e>(&self, block: u64, new: impl Iterator<Item = &'e [u8]>) -> Result<bool, redb::Error> {
+        let mut old = Vec::new();
+        for row in self.transaction.open_table(ENTRIES)?.range(blocks::positions(block))? {
+            let (position, row) = row?;
+            old.extend(checked_bytes(position.value(), row.value()).ok().map(<[u8]>::to_vec));
+        }
+        let mut entries: Vec<&[u8]> = new.collect();
+        entries.splice(..0, old.iter().map(Vec::as_slice));
+        if entries.len() as u64 != BLOCK_ENTRIES
+            || entries.iter().map(|bytes| bytes.len()).sum::<usize>() > BLOCK_BYTES_MAX
+        {
+            return Ok(false);
+        }
+        blocks::write(&mut self.transaction.open_table(BLOCKS)?, block, &entries)?;
+        drop_rows(&self.transaction, block)?;
+        Ok(true)
+    }
+
+    fn write_index<'e>(
+        &self,
+        first: u64,
+        entries: impl Iterator<Item = &'e Entry>,
+    ) -> Result<(), LedgerError> {
         let mut jobs = self.transaction.open_table(JOBS).map_err(self.failed())?;
         let mut job_entries = self.transaction.open_table(JOB_ENTRIES).map_err(self.failed())?;
         let mut rows: BTreeMap<JobId, JobRow> = BTreeMap::new();
+        let mut previous = None;
         for (position, entry) in (first..).zip(entries) {
             let Some(job) = entry.record.job() else { continue };
             let row = match rows.entry(job) {
@@ -209,7 +257,9 @@ impl Commit<'_> {
                     place.insert(row.transpose()?.unwrap_or_default())
                 }
             };
-            job_entries.insert((&job.0, row.entries), position).map_err(self.failed())?;
+            if previous.replace((job, position + 1)) != Some((job, position)) {
+                job_entries.insert((&job.0, row.entries), position).map_err(self.failed())?;
+            }
             row.entries += 1;
             row.over |= matches!(entry.record, Record::Over { .. });
         }
@@ -219,11 +269,12 @@ impl Commit<'_> {
         Ok(())
     }
 
-    fn write_outcomes(&self, batch: &Batch) -> Result<(), LedgerError> {
+    fn write_outcomes(&self, batches: &[Pending]) -> Result<(), LedgerError> {
         let mut outcomes = self.transaction.open_table(OUTCOMES).map_err(self.failed())?;
         let mut sums = self.transaction.open_table(OUTCOME_BYTES).map_err(self.failed())?;
         let mut counted: BTreeMap<JobId, u64> = BTreeMap::new();
-        for ShortOutcome { job, digest, bytes } in &batch.outcomes {
+        for ShortOutcome { job, digest, bytes } in batches.iter().flat_map(|pending| &pending.batch.outcomes)
+        {
             let sum = match counted.entry(*job) {
                 btree_map::Entry::Occupied(sum) => sum.into_mut(),
                 btree_map::Entry::Vacant(place) => {
@@ -239,18 +290,10 @@ impl Commit<'_> {
         for (job, sum) in counted {
             sums.insert(&job.0, sum).map_err(self.failed())?;
         }
-        for job in &batch.forget {
+        for job in batches.iter().flat_map(|pending| &pending.batch.forget) {
             outcomes.retain_in(rows_of(job), |_, _| false).map_err(self.failed())?;
             sums.remove(&job.0).map_err(self.failed())?;
         }
-        Ok(())
-    }
-
-    fn write_place(&self, Place { term, index }: Place) -> Result<(), LedgerError> {
-        let mut meta = self.transaction.open_table(META).map_err(self.failed())?;
-        meta.insert(LAYOUT_KEY, LAYOUT).map_err(self.failed())?;
-        let mut place = self.transaction.open_table(PLACE).map_err(self.failed())?;
-        place.insert(PLACE_KEY, (term, index)).map_err(self.failed())?;
         Ok(())
     }
 
@@ -270,4 +313,17 @@ fn dispensable_head(heads: &Table<'_, u64, &'static [u8]>) -> Result<Option<u64>
     let size = old.0.value();
     let before = heads.range(..size)?.next_back().transpose()?.map(|(key, _)| key.value());
     Ok(before.filter(|before| before / HEADS_STRIDE == size / HEADS_STRIDE).map(|_| size))
+}
+
+/// Removes the rows and inner nodes of a block that is packed from now on.
+pub(super) fn drop_rows(transaction: &WriteTransaction, block: u64) -> Result<(), redb::Error> {
+    let positions = blocks::positions(block);
+    transaction
+        .open_table(NODES)?
+        .retain_in(2 * positions.start..2 * positions.end, |node, _| blocks::block_of_node(node).is_none())?;
+    transaction.open_table(ENTRIES)?.retain_in(positions, |_, _| false)?;
+    let mut meta = transaction.open_table(META)?;
+    let packed = meta.get(PACKED_KEY)?.map_or(0, |count| count.value());
+    meta.insert(PACKED_KEY, packed + 1)?;
+    Ok(())
 }

@@ -12,8 +12,8 @@ use super::{
     database::OpenDatabase,
     error::guarded,
     tables::{
-        ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OUTCOME_BYTES, OUTCOMES,
-        PLACE, SNAPSHOT,
+        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OUTCOME_BYTES,
+        OUTCOMES, SNAPSHOT,
     },
 };
 
@@ -32,7 +32,7 @@ impl Reader {
             let copy = OpenDatabase::open(file, path)?;
             let to = copy.begin_write()?;
             let copied = copy_table(&from, &to, META)
-                .and_then(|()| copy_table(&from, &to, PLACE))
+                .and_then(|()| copy_table(&from, &to, BLOCKS))
                 .and_then(|()| copy_table(&from, &to, SNAPSHOT))
                 .and_then(|()| copy_table(&from, &to, ENTRIES))
                 .and_then(|()| copy_table(&from, &to, NODES))
@@ -44,6 +44,12 @@ impl Reader {
                 .and_then(|()| copy_table(&from, &to, OUTCOMES))
                 .and_then(|()| copy_table(&from, &to, OUTCOME_BYTES));
             copied.map_err(LedgerError::database("copy", path))?;
+            // A copy is whole: it takes the archived entries back in.
+            super::snapshot::Snapshot::new(&from, path)?.search_archives(|archive| {
+                copy_table(archive, &to, BLOCKS)?;
+                copy_table(archive, &to, JOBS)?;
+                copy_table(archive, &to, JOB_ENTRIES).map(|()| None::<()>)
+            })?;
             to.commit().map_err(LedgerError::database("copy", path))
         })
     }

@@ -68,6 +68,19 @@ impl OpenDatabase {
         })
     }
 
+    /// Moves pages to the front of the file, and shortens it.
+    pub(super) fn compact(&mut self) -> Result<(), LedgerError> {
+        let compact = || {
+            self.database
+                .as_mut()
+                .map(Database::compact)
+                .transpose()
+                .map(drop)
+                .map_err(LedgerError::database("write", &self.path))
+        };
+        guarded(&self.path, compact)
+    }
+
     fn database(&self) -> Result<&Database, LedgerError> {
         self.database.as_ref().ok_or_else(|| LedgerError::Stopped { path: self.path.clone() })
     }

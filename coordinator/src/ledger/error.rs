@@ -155,6 +155,8 @@ pub enum LedgerError {
         /// In words.
         reason: String,
     },
+    #[error("the archive {} is not there; put it back, or make {} a link to the folder that has it now", path.display(), folder.display())]
+    ArchiveMissing { path: PathBuf, folder: PathBuf },
     /// An entry could not be applied, for this reason.
     #[error("{0}")]
     Stuck(String),

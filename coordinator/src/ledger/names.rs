@@ -101,7 +101,14 @@ impl Reader {
                 Names::scan(&snapshot)?.0.remove(text)
             };
             let Some((count, position)) = named else {
-                return match_prefix(&transaction, text).map_err(failed);
+                let is_found = |found: &JobMatch| !matches!(found, JobMatch::IdPrefix { count: 0, .. });
+                let here = match_prefix(&transaction, text).map_err(failed)?;
+                if is_found(&here) || !text.chars().all(|digit| digit.is_ascii_hexdigit()) {
+                    return Ok(here);
+                }
+                return Ok(snapshot
+                    .search_archives(|tables| Ok(Some(match_prefix(tables, text)?).filter(is_found)))?
+                    .unwrap_or(here));
             };
             let entry = snapshot.entry(position)?;
             let newest = entry.record.job().filter(|_| name_of(&entry).as_deref() == Some(text));

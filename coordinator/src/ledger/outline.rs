@@ -27,13 +27,14 @@ impl Outline {
         self.frontier.root()
     }
 
-    /// Adds a batch; returns its entries as they will stand in the ledger.
+    /// Adds a batch; returns it as a change for the journal.
     ///
     /// # Errors
     /// When the ledger would refuse it; then nothing is added.
-    pub fn add(&mut self, batch: &Batch) -> Result<Vec<Vec<u8>>, LedgerError> {
-        let Prepared { leaves, frontier, at_ms, .. } = Prepared::new(batch, &self.frontier, self.at_ms)?;
-        (self.frontier, self.at_ms) = (frontier, at_ms);
-        Ok(leaves.into_iter().map(|(_, bytes)| bytes).collect())
+    pub fn add(&mut self, batch: &Batch) -> Result<Vec<u8>, LedgerError> {
+        let prepared = Prepared::new(batch, &self.frontier, self.at_ms)?;
+        let change = super::change::encode(self.tree(), batch, &prepared, None);
+        (self.frontier, self.at_ms) = (prepared.frontier, prepared.at_ms);
+        Ok(change)
     }
 }

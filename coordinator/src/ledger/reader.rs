@@ -12,7 +12,7 @@ use std::{
 
 use job::outcome::Outcome;
 use record::ledger::Entry;
-use redb::{Range, StorageBackend};
+use redb::StorageBackend;
 use wire::{
     digest::Digest,
     head::SignedHead,
@@ -26,12 +26,10 @@ use super::{
     check::{check, check_base},
     database::OpenDatabase,
     error::guarded,
-    journal::Journal,
     mark::{Mark, MarkFile},
     overlay::Overlay,
+    recovery,
     snapshot::Snapshot,
-    store::follow,
-    tables::read_entry,
     writer::Order,
 };
 
@@ -146,15 +144,12 @@ impl Reader {
         let reader = Self::new(database, &path, files);
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = match Overlay::open(&journal_path) {
-            Ok(journal) => Journal::read(&journal, &journal_path)?,
-            Err(LedgerError::Absent { .. }) => Vec::new(),
-            Err(error) => return Err(error),
+            Err(LedgerError::Absent { .. }) => return Ok((reader, acknowledged)),
+            journal => journal?,
         };
-        // A database that nothing can follow is for whoever checks it to describe.
-        if !journal.is_empty()
-            && let Ok(base) = check_base(&reader, None, acknowledged.as_ref())
-        {
-            follow(&reader, base, journal, &journal_path)?;
+        // If the database is unsound, whoever checks it says why.
+        if let Ok(mut end) = check_base(&reader, None, acknowledged.as_ref()) {
+            recovery::replay(&reader, &mut end, &journal, &journal_path)?;
         }
         Ok((reader, acknowledged))
     }
@@ -229,8 +224,7 @@ impl Reader {
         };
         let snapshot = self.snapshot()?;
         let end = end.min(snapshot.size()?);
-        let rows = snapshot.entry_rows(next, end)?;
-        Ok(Entries { rows, next, end, path: Arc::clone(&self.path) })
+        Ok(Entries { snapshot, next, end })
     }
 
     /// One entry; none where the ledger does not go so far.
@@ -458,12 +452,23 @@ pub fn acknowledged_head(state_dir: &Path) -> Result<Option<SignedHead>, LedgerE
     }
 }
 
+/// The journal of a stopped coordinator.
+///
+/// # Errors
+/// If it cannot be read, or is damaged.
+pub fn stopped_journal(state_dir: &Path) -> Result<journal::Contents, LedgerError> {
+    let path = state_dir.join(JOURNAL_FILE);
+    match Overlay::open(&path) {
+        Err(LedgerError::Absent { .. }) => Ok(journal::Contents::default()),
+        file => Ok(recovery::read_journal(&file?, &path)?.contents),
+    }
+}
+
 /// The entries of a range, in order.
 pub struct Entries {
-    rows: Range<'static, u64, &'static [u8]>,
+    snapshot: Snapshot,
     next: u64,
     end: u64,
-    path: Arc<Path>,
 }
 
 impl Iterator for Entries {
@@ -473,16 +478,7 @@ impl Iterator for Entries {
         if self.next >= self.end {
             return None;
         }
-        let Self { rows, next: position, path, .. } = self;
-        let damaged = |what| LedgerError::damaged(path, what);
-        let found = guarded(path, || {
-            let Some(row) = rows.next() else { return Err(damaged(format!("entry {position} is missing"))) };
-            let (key, row) = row.map_err(LedgerError::database("read", path))?;
-            if key.value() != *position {
-                return Err(damaged(format!("entry {position} is missing")));
-            }
-            Ok((*position, read_entry(*position, row.value()).map_err(damaged)?))
-        });
+        let found = self.snapshot.entry(self.next).map(|entry| (self.next, entry));
         // What follows damage would be as doubtful as it.
         self.next = if found.is_ok() { self.next + 1 } else { self.end };
         Some(found)

@@ -1,6 +1,6 @@
 //! One commit of the database as it stays while somebody reads it: the tables, row by row.
 
-use std::{ops::RangeInclusive, path::Path, sync::Arc};
+use std::{cell::RefCell, collections::VecDeque, ops::RangeInclusive, path::Path, path::PathBuf, sync::Arc};
 
 use record::ledger::Entry;
 use redb::{Range, ReadOnlyTable, ReadTransaction, ReadableTable, ReadableTableMetadata, TableError};
@@ -13,17 +13,20 @@ use wire::{
 };
 
 use super::{
-    LedgerError, Place,
+    LedgerError,
+    archive_file::ArchiveFile,
+    blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
     error::guarded,
     tables::{
-        ENTRIES, ENTRY_PREFIX_BYTES, HEADS, JOB_ENTRIES, JOBS, JobRow, NODES, OUTCOME_BYTES, OUTCOMES, PLACE,
-        PLACE_KEY, SNAPSHOT, SNAPSHOT_KEY, read_entry, split_row,
+        ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
+        OUTCOME_BYTES, OUTCOMES, PACKED_KEY, SNAPSHOT, SNAPSHOT_KEY, checked_bytes, split_row,
     },
 };
 
 /// Longest encoding of a signed head in bytes.
 const HEAD_BYTES_MAX: usize = 512;
 
+type StoredEntry = (Option<Digest>, Vec<u8>);
 type Key16 = &'static [u8; 16];
 pub(super) type OutcomeRows<'a> = Range<'a, (Key16, &'static [u8; 32]), &'static [u8]>;
 
@@ -37,8 +40,13 @@ pub(super) struct Snapshot {
     outcomes: ReadOnlyTable<(Key16, &'static [u8; 32]), &'static [u8]>,
     /// Missing where only an earlier version has written.
     outcome_bytes: Option<ReadOnlyTable<Key16, u64>>,
-    /// Missing where only an earlier version has written.
-    place: Option<ReadOnlyTable<&'static str, (u64, u64)>>,
+    blocks: Option<ReadOnlyTable<PartKey, &'static [u8]>>,
+    archives: Option<ReadOnlyTable<u64, &'static str>>,
+    meta: ReadOnlyTable<&'static str, u32>,
+    /// The last two blocks that were read. A proof looks back at the block before the entry's.
+    unpacked: RefCell<VecDeque<Arc<EntryBlock>>>,
+    /// The last archive that was read, with its recorded path.
+    archive: RefCell<Option<(PathBuf, Arc<ArchiveFile>)>>,
     /// Missing where nothing was remembered yet.
     memory: Option<ReadOnlyTable<&'static str, &'static [u8]>>,
     path: Arc<Path>,
@@ -53,7 +61,11 @@ impl Snapshot {
         let failed = LedgerError::database("read", path);
         Ok(Self {
             outcome_bytes: if_there(transaction.open_table(OUTCOME_BYTES)).map_err(&failed)?,
-            place: if_there(transaction.open_table(PLACE)).map_err(&failed)?,
+            blocks: if_there(transaction.open_table(BLOCKS)).map_err(&failed)?,
+            archives: if_there(transaction.open_table(ARCHIVES)).map_err(&failed)?,
+            meta: transaction.open_table(META).map_err(&failed)?,
+            unpacked: RefCell::default(),
+            archive: RefCell::default(),
             memory: if_there(transaction.open_table(SNAPSHOT)).map_err(&failed)?,
             entries: transaction.open_table(ENTRIES).map_err(&failed)?,
             nodes: transaction.open_table(NODES).map_err(&failed)?,
@@ -83,18 +95,91 @@ impl Snapshot {
         self.read(|| Ok(self.entries.last()?.map(|(key, _)| key.value())))
     }
 
-    /// The row of an entry as it is stored.
-    pub(super) fn entry_row(&self, position: u64) -> Result<Option<Vec<u8>>, LedgerError> {
-        self.read(|| Ok(self.entries.get(position)?.map(|row| row.value().to_vec())))
+    /// The stored digest and the bytes of an entry, which need not match. A packed entry has no digest of its own.
+    pub(super) fn unchecked_entry(&self, position: u64) -> Result<Option<StoredEntry>, LedgerError> {
+        if let Some(row) = self.read(|| self.entries.get(position))? {
+            return Ok(split_row(position, row.value()).map(|(digest, bytes)| (Some(digest), bytes.to_vec())));
+        }
+        Ok(self.block(position / BLOCK_ENTRIES)?.map(|block| (None, block.entry(position).to_vec())))
     }
 
-    /// The place of the last batch in the log; the first place where an earlier version has written it.
-    pub(super) fn place(&self) -> Result<Place, LedgerError> {
-        let row = self.read(|| self.place.as_ref().map(|place| place.get(PLACE_KEY)).transpose())?.flatten();
-        Ok(row.map_or_else(Place::default, |row| {
-            let (term, index) = row.value();
-            Place { term, index }
-        }))
+    fn unpacked(&self, number: u64) -> Option<Arc<EntryBlock>> {
+        self.unpacked.borrow().iter().find(|block| block.number == number).cloned()
+    }
+
+    /// A packed block, from the database or from its archive.
+    fn block(&self, number: u64) -> Result<Option<Arc<EntryBlock>>, LedgerError> {
+        if let Some(block) = self.unpacked(number) {
+            return Ok(Some(block));
+        }
+        let archive = if number == 0 { None } else { self.archive_paths(number, 1)?.pop() };
+        let archive = archive.map(|path| self.open_archive(path)).transpose()?;
+        let stored = match (&archive, &self.blocks) {
+            (Some(archive), _) => {
+                archive.read(|tables| Ok(blocks::read(&tables.open_table(BLOCKS)?, number)?))?
+            }
+            (None, Some(table)) => self.read(|| blocks::read(table, number))?,
+            (None, None) => Vec::new(),
+        };
+        if stored.is_empty() && archive.is_none() {
+            return Ok(None);
+        }
+        let block = EntryBlock::unpack(number, &stored).map(Arc::new).ok_or_else(|| {
+            let positions = blocks::positions(number);
+            let what =
+                format!("entries {} to {} do not have their digest", positions.start, positions.end - 1);
+            LedgerError::damaged(archive.as_ref().map_or(&*self.path, |archive| &archive.path), what)
+        })?;
+        let mut unpacked = self.unpacked.borrow_mut();
+        unpacked.truncate(1);
+        unpacked.push_front(Arc::clone(&block));
+        Ok(Some(block))
+    }
+
+    /// The paths of at most `count` archives, from the one with this block on.
+    fn archive_paths(&self, block: u64, count: usize) -> Result<Vec<PathBuf>, LedgerError> {
+        let Some(table) = &self.archives else { return Ok(Vec::new()) };
+        self.read(|| table.range(block..)?.take(count).map(|row| Ok(row?.1.value().into())).collect())
+    }
+
+    fn open_archive(&self, recorded: PathBuf) -> Result<Arc<ArchiveFile>, LedgerError> {
+        let mut last = self.archive.borrow_mut();
+        if let Some((_, file)) = last.as_ref().filter(|(path, _)| *path == recorded) {
+            return Ok(Arc::clone(file));
+        }
+        let file = Arc::new(ArchiveFile::open(&recorded, &self.path)?);
+        *last = Some((recorded, Arc::clone(&file)));
+        Ok(file)
+    }
+
+    /// Runs `look` on each archive, the open one first and then from the newest, until it finds something.
+    pub(super) fn search_archives<T>(
+        &self,
+        mut look: impl FnMut(&ReadTransaction) -> Result<Option<T>, redb::Error>,
+    ) -> Result<Option<T>, LedgerError> {
+        let (open_path, open) = self.archive.borrow().clone().unzip();
+        if let Some(found) = open.map(|file| file.read(&mut look)).transpose()?.flatten() {
+            return Ok(Some(found));
+        }
+        let others = self
+            .archive_paths(0, usize::MAX)?
+            .into_iter()
+            .rev()
+            .filter(|path| Some(path) != open_path.as_ref());
+        others.map(|path| self.open_archive(path)?.read(&mut look)).find_map(Result::transpose).transpose()
+    }
+
+    pub(super) fn first_unarchived_block(&self) -> Result<u64, LedgerError> {
+        let Some(table) = &self.archives else { return Ok(1) };
+        self.read(|| Ok(table.last()?.map_or(0, |(last, _)| last.value()) + 1))
+    }
+
+    pub(super) fn has_current_layout(&self) -> Result<bool, LedgerError> {
+        self.read(|| Ok(self.meta.get(LAYOUT_KEY)?.is_some_and(|layout| layout.value() == LAYOUT)))
+    }
+
+    fn packed_blocks(&self) -> Result<u64, LedgerError> {
+        self.read(|| Ok(self.meta.get(PACKED_KEY)?.map_or(0, |count| count.value().into())))
     }
 
     /// The last snapshot of the state; none if it is damaged.
@@ -112,6 +197,7 @@ impl Snapshot {
         let (last, count) =
             self.read(|| Ok((self.entries.last()?.map(|(key, _)| key.value()), self.entries.len()?)))?;
         let size = last.map_or(0, |last| last.saturating_add(1));
+        let count = count.saturating_add(self.packed_blocks()? * BLOCK_ENTRIES);
         if size != count {
             return Err(self.damaged(format!("its last entry is {size}, counted from 1, and it has {count}")));
         }
@@ -137,15 +223,6 @@ impl Snapshot {
         rows.into_iter().map(read).collect()
     }
 
-    /// The rows of the entries from `first` to before `end`.
-    pub(super) fn entry_rows(
-        &self,
-        first: u64,
-        end: u64,
-    ) -> Result<Range<'static, u64, &'static [u8]>, LedgerError> {
-        self.read(|| self.entries.range(first.min(end)..end))
-    }
-
     /// The entry at a position where there must be one.
     pub(super) fn entry(&self, position: u64) -> Result<Entry, LedgerError> {
         Ok(self.entry_with_bytes(position)?.0)
@@ -153,24 +230,39 @@ impl Snapshot {
 
     /// The same, with its canonical bytes.
     pub(super) fn entry_with_bytes(&self, position: u64) -> Result<(Entry, Vec<u8>), LedgerError> {
-        let read = self.read(|| {
-            let row = self.entries.get(position)?;
-            Ok(row.map(|row| {
-                let entry = read_entry(position, row.value())?;
-                Ok((entry, row.value()[ENTRY_PREFIX_BYTES..].to_vec()))
-            }))
-        })?;
-        let read = read.ok_or_else(|| self.damaged(format!("entry {position} is missing")))?;
-        read.map_err(|what: String| self.damaged(what))
+        let bytes = self.leaf(position)?;
+        // These are the bytes that were written, so they need not be compared with what would be written now.
+        let entry = codec::decode("ledger entry", &bytes, bytes.len());
+        Ok((entry.map_err(|error| self.damaged(format!("entry {position} cannot be read: {error}")))?, bytes))
     }
 
     /// What the index says of a job.
     pub(super) fn job_row(&self, job: JobId) -> Result<Option<JobRow>, LedgerError> {
-        let row = self.read(|| Ok(self.jobs.get(&job.0)?.map(|row| *row.value())))?;
+        let row = match self.read(|| Ok(self.jobs.get(&job.0)?.map(|row| *row.value())))? {
+            None => self.search_archives(|tables| {
+                Ok(tables.open_table(JOBS)?.get(&job.0)?.map(|row| *row.value()))
+            })?,
+            row => row,
+        };
         row.map(|row| self.checked_row(job, &row)).transpose()
     }
 
-    /// What the index says of every job.
+    /// As [`Snapshot::job_rows`] with the archived questions, and the number of all rows that lead from jobs to entries.
+    pub(super) fn whole_index(&self) -> Result<(Vec<(JobId, JobRow)>, u64), LedgerError> {
+        let (mut rows, mut runs) = (self.job_rows()?, self.read(|| self.job_entries.len())?);
+        self.search_archives(|tables| {
+            runs += tables.open_table(JOB_ENTRIES)?.len()?;
+            for row in tables.open_table(JOBS)?.iter()? {
+                let (job, row) = row.map(|(key, row)| (JobId(*key.value()), *row.value()))?;
+                rows.push((job, JobRow::from_bytes(job, &row).unwrap_or_default()));
+            }
+            Ok(None::<()>)
+        })?;
+        rows.sort_by_key(|(job, _)| *job);
+        Ok((rows, runs))
+    }
+
+    /// What the index says of every job but the archived questions.
     pub(super) fn job_rows(&self) -> Result<Vec<(JobId, JobRow)>, LedgerError> {
         let (count, rows) = self.read(|| {
             let rows = self.jobs.iter()?.map(|row| row.map(|(key, row)| (JobId(*key.value()), *row.value())));
@@ -189,18 +281,25 @@ impl Snapshot {
 
     /// The position of the job's entry with this number, which there must be.
     pub(super) fn job_position(&self, job: JobId, number: u64) -> Result<u64, LedgerError> {
-        let position = self.read(|| Ok(self.job_entries.get((&job.0, number))?.map(|row| row.value())))?;
-        position.ok_or_else(|| self.damaged(format!("its index misses entry {number} of job {job}")))
+        self.job_run(job, number).map(|(first, position)| position.wrapping_add(number.wrapping_sub(first)))
     }
 
-    /// How many rows the index from jobs to entries has.
-    pub(super) fn job_entries_count(&self) -> Result<u64, LedgerError> {
-        self.read(|| self.job_entries.len())
+    /// The number and position of the first entry of the run of consecutive entries that has the job's entry `number`.
+    pub(super) fn job_run(&self, job: JobId, number: u64) -> Result<(u64, u64), LedgerError> {
+        let find = |table: &ReadOnlyTable<(Key16, u64), u64>| {
+            let row = table.range((&job.0, 0)..=(&job.0, number))?.next_back().transpose()?;
+            Ok::<_, redb::StorageError>(row.map(|(key, position)| (key.value().1, position.value())))
+        };
+        let run = match self.read(|| find(&self.job_entries))? {
+            None => self.search_archives(|tables| Ok(find(&tables.open_table(JOB_ENTRIES)?)?))?,
+            run => run,
+        };
+        run.ok_or_else(|| self.damaged(format!("its index misses entry {number} of job {job}")))
     }
 
-    /// How many nodes above the leaves are stored.
+    /// How many nodes above the leaves are stored, or lie in packed blocks.
     pub(super) fn nodes_count(&self) -> Result<u64, LedgerError> {
-        self.read(|| self.nodes.len())
+        Ok(self.read(|| self.nodes.len())?.saturating_add(self.packed_blocks()? * (BLOCK_ENTRIES - 2)))
     }
 
     /// The short outcomes of a job.
@@ -233,7 +332,20 @@ impl Snapshot {
 
     /// The leaf at a position where there must be one.
     pub(super) fn leaf(&self, position: u64) -> Result<Vec<u8>, LedgerError> {
-        Ok(self.entry(position)?.to_bytes())
+        if self.unpacked(position / BLOCK_ENTRIES).is_none()
+            && let Some(checked) = self.read(|| {
+                Ok(self
+                    .entries
+                    .get(position)?
+                    .map(|row| checked_bytes(position, row.value()).map(<[u8]>::to_vec)))
+            })?
+        {
+            return checked.map_err(|what| self.damaged(what));
+        }
+        let block = self.block(position / BLOCK_ENTRIES)?;
+        block
+            .map(|block| block.entry(position).to_vec())
+            .ok_or_else(|| self.damaged(format!("entry {position} is missing")))
     }
 
     /// # Errors
@@ -263,6 +375,10 @@ impl NodeStore for Snapshot {
             })?
         } else {
             self.read(|| Ok(self.nodes.get(number)?.map(|node| Digest(*node.value()))))?
+        };
+        let digest = match (digest, blocks::block_of_node(number)) {
+            (None, Some(block)) => self.block(block)?.and_then(|block| block.node(number)),
+            (digest, _) => digest,
         };
         digest.ok_or_else(|| self.damaged(format!("node {number} of its tree is missing")))
     }

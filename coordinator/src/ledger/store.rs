@@ -1,17 +1,18 @@
-//! Appending: a batch is durable before anybody hears of it, and in the database before anybody reads.
+//! Appends batches to the ledger.
 //!
-//! A batch that would come again after a crash needs neither: others have it durably, and the disk gets it with the database.
-//! Any other batch goes to the journal, which takes one write; the database follows when there is time, with all that have come since in
-//! one transaction, and has them durably from time to time. The mark beside them says how far the ledger has come, so that a loss
-//! shows when it is opened again.
+//! A batch is durable once the journal has it. A single coordinator writes it there itself, and in a group Raft has done so already.
+//! The database takes many batches in one transaction, and becomes durable at checkpoints. The mark records how far the ledger has
+//! come, so that a loss shows at the next start.
 
 use std::{
     fs::OpenOptions,
     io,
     path::Path,
+    sync::Arc,
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use journal::{DirectFile, Journal, Operation, Payload};
 use record::ledger::{Entry, LEDGER_VERSION, Record};
 use redb::{
     StorageBackend,
@@ -27,14 +28,13 @@ use wire::{
 };
 
 use super::{
-    DATABASE_FILE, FILES_FOLDER, Files, HEAD_FILE, JOURNAL_FILE, LedgerError, Place, Reader,
+    DATABASE_FILE, FILES_FOLDER, Files, HEAD_FILE, JOURNAL_FILE, LedgerError, Reader, change,
     check::{check_acknowledged, check_base},
     commit::{self, Pending, Prepared},
     database::OpenDatabase,
-    direct::DirectFile,
     error::guarded,
-    journal::{Journal, Written},
     mark::{Mark, MarkFile},
+    recovery,
     synced::SyncedFile,
 };
 
@@ -43,7 +43,7 @@ const PENDING_MAX: usize = 256;
 /// Most entries that it is behind, but for those of the last batch.
 const PENDING_ENTRIES_MAX: usize = 4096;
 /// About how many bytes may wait for the disk that would come again.
-const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
+const UNWRITTEN_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// A start after a crash applies about this many entries at most.
 const SNAPSHOT_EVERY: u64 = 32 * 1024;
@@ -76,6 +76,8 @@ pub struct Batch {
     pub forget: Vec<JobId>,
     /// Whether it is durable elsewhere, and comes again after a crash: then nobody waits for the disk.
     pub comes_again: bool,
+    /// Whether the database itself must be durable before the batch counts as written.
+    pub settles: bool,
     /// The ledger with it, where that is decided: one that would come out otherwise writes nothing any more.
     pub then: Option<TreeRoot>,
 }
@@ -90,7 +92,8 @@ impl Batch {
 
     /// Adds one that follows.
     pub fn extend(&mut self, next: Self) {
-        let Self { entries, outcomes, forget, comes_again, then } = next;
+        let Self { entries, outcomes, forget, comes_again, settles, then } = next;
+        self.settles |= settles;
         self.then = if entries.is_empty() { then.or(self.then) } else { then };
         self.entries.extend(entries);
         self.outcomes.extend(outcomes);
@@ -138,8 +141,8 @@ pub struct Ledger {
     key: SecretKey,
     frontier: Frontier,
     head: SignedHead,
-    /// The place of the last batch.
-    place: Place,
+    /// Whether the database has everything durably.
+    is_settled: bool,
     /// What is in the journal and not in the database, in order.
     pending: Vec<Pending>,
     /// About how many bytes neither the journal nor the disk has, because they would come again.
@@ -212,19 +215,23 @@ impl Ledger {
             }
             let reader = Reader::new(database, path, files);
             let (ours, marked) = (Some(key.node_id()), marked.as_ref());
-            let base = check_base(&reader, ours, marked)?;
-            let written = Journal::read(&journal, &journal_path)?;
-            let Followed { frontier, head, place, count } = follow(&reader, base, written, &journal_path)?;
+            let mut end = check_base(&reader, ours, marked)?;
+            let is_old = !reader.snapshot()?.has_current_layout()?;
+            let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
+            let (frontier, head) = end;
             check_acknowledged(&reader, head.head.coordinator, marked)?;
-            if count > 0 {
+            // The layout is durable before the journal has records that older versions cannot read.
+            if is_old || recovered.contents.payload_bytes() > 0 {
+                commit::write(&reader.database, path, &[])?;
                 reader.database.persist()?;
             }
             reader.update_names()?;
             // Also where it says so already: it may have been written, and never have reached the disk.
             mark.set(&head)?;
-            let journal = Journal::begin(Box::new(journal), &journal_path)?;
+            let journal = Journal::resume(Box::new(journal), recovered)
+                .map_err(LedgerError::io("write", &journal_path))?;
+            checkpoint(&journal);
             let (key, pending) = (key.clone(), Vec::new());
-            let place = Place { term: place.term + 1, ..place };
             let (unwritten_bytes, marked, stopped) = (0, head, false);
             let snapshot_size = reader.load_state()?;
             let mut ledger = Self {
@@ -234,7 +241,7 @@ impl Ledger {
                 key,
                 frontier,
                 head,
-                place,
+                is_settled: true,
                 pending,
                 unwritten_bytes,
                 snapshot_size,
@@ -251,6 +258,11 @@ impl Ledger {
     /// Reads while this one appends, from any thread.
     pub fn reader(&self) -> &Reader {
         &self.reader
+    }
+
+    /// The journal, for Raft to take over.
+    pub fn journal(&self) -> &Journal {
+        &self.journal
     }
 
     /// The last signed head.
@@ -278,27 +290,45 @@ impl Ledger {
         if self.stopped {
             return Err(LedgerError::Stopped { path: self.reader.path().to_owned() });
         }
-        if !batch.comes_again && self.unwritten_bytes > 0 {
-            // The journal goes on where the disk's database ends.
-            self.settle()?;
-        }
+        // Only Raft appends to a member's journal, and a journal must continue the durable database without a gap.
+        let may_append = self.unwritten_bytes == 0 && self.journal.look(|contents| contents.member.is_none());
+        let settles = batch.settles || !(batch.comes_again || may_append);
         let prepared = Prepared::new(&batch, &self.frontier, self.head.head.at_ms)?;
         let first = prepared.first;
         let head = if prepared.leaves.is_empty() { self.head } else { prepared.head(&self.key) };
         batch.check_root(head.head.tree)?;
         let frontier = prepared.frontier.clone();
-        let place = Place { index: self.place.index + 1, ..self.place };
+        if batch.entries.is_empty() && batch.outcomes.is_empty() && batch.forget.is_empty() && self.is_settled
+        {
+            return Ok(Appended { first, head });
+        }
         self.stopped = true;
-        let pending = Pending { batch, prepared, head, place };
-        if pending.batch.comes_again {
+        let pending = Pending { batch, prepared, head };
+        if pending.batch.comes_again || settles {
             self.unwritten_bytes += pending.length_bytes();
         } else {
-            self.journal.append(&pending)?;
+            self.write_ahead(&pending)?;
         }
         self.reader.behind.acknowledged(head.head.tree.size);
         self.pending.push(pending);
-        (self.frontier, self.head, self.place, self.stopped) = (frontier, head, place, false);
+        (self.frontier, self.head, self.is_settled, self.stopped) = (frontier, head, false, false);
+        if settles {
+            self.settle()?;
+        }
         Ok(Appended { first, head })
+    }
+
+    /// A single coordinator is its own majority, so it appends to the journal without Raft.
+    fn write_ahead(&self, Pending { batch, prepared, head }: &Pending) -> Result<(), LedgerError> {
+        let change = Payload::Change(Arc::new(
+            change::encode(self.head.head.tree, batch, prepared, Some(*head)).into(),
+        ));
+        self.journal.stage(|contents| {
+            [Operation::Append((0, contents.last().map_or(0, |(_, index)| index + 1)), change)]
+        });
+        self.journal
+            .sync()
+            .map_err(|error| LedgerError::io("write", &self.reader.path.with_file_name(JOURNAL_FILE))(error))
     }
 
     /// Notes in the mark how far the ledger is, so that a loss shows. Whoever appends does so before the next batch; nobody
@@ -325,7 +355,12 @@ impl Ledger {
 
     /// Whether more batches may come before the disk has the database.
     fn has_room(&self) -> bool {
-        self.journal.has_room() && self.unwritten_bytes < UNWRITTEN_BYTES_MAX
+        // In a group Raft asks for the checkpoints.
+        if self.unwritten_bytes > 0 {
+            self.unwritten_bytes < UNWRITTEN_BYTES_MAX
+        } else {
+            !self.journal.wants_checkpoint()
+        }
     }
 
     /// Whether the database lacks something that is durable.
@@ -335,7 +370,7 @@ impl Ledger {
 
     /// Whether the database has everything durably by itself.
     pub fn is_settled(&self) -> bool {
-        self.journal.is_empty() && self.unwritten_bytes == 0
+        self.is_settled
     }
 
     /// Brings the database and the mark to where the ledger is; nobody but readers needs to wait for it. Blocks on the disk.
@@ -376,7 +411,7 @@ impl Ledger {
         let tree = self.head.head.tree;
         let is_due = tree.size >= self.snapshot_size + entries;
         if is_due {
-            self.reader.write_snapshot(tree)?;
+            self.reader.write_snapshot()?;
             self.snapshot_size = tree.size;
         }
         Ok(is_due)
@@ -396,7 +431,8 @@ impl Ledger {
         self.reader.database.persist()?;
         // The disk has everything in the database: the mark says so, and the journal begins anew.
         self.mark.set(&self.head)?;
-        self.journal.restart()?;
+        checkpoint(&self.journal);
+        self.is_settled = true;
         (self.unwritten_bytes, self.marked, self.stopped) = (0, self.head, false);
         Ok(())
     }
@@ -406,12 +442,11 @@ impl Ledger {
 impl Drop for Ledger {
     fn drop(&mut self) {
         // What fails here is in the journal still, or comes again.
-        if !self.stopped && self.settle().is_ok() {
-            let _ = self.journal.clear();
-            if matches!(self.snapshot_after(SNAPSHOT_AT_STOP), Ok(true)) {
-                let _ = self.reader.database.persist();
-            }
+        if !self.stopped && self.settle().is_ok() && matches!(self.snapshot_after(SNAPSHOT_AT_STOP), Ok(true))
+        {
+            let _ = self.reader.database.persist();
         }
+        self.journal.close();
         self.let_readers_go();
     }
 }
@@ -421,66 +456,17 @@ impl Reader {
     pub(crate) fn append_in_memory(&self, batch: Batch, key: &SecretKey) -> Result<(), LedgerError> {
         let last = self.head()?.head;
         let prepared = Prepared::new(&batch, &self.frontier(last.tree.size)?, last.at_ms)?;
-        let (head, place) = (prepared.head(key), self.snapshot()?.place()?);
+        let head = prepared.head(key);
         batch.check_root(head.head.tree)?;
         guarded(&self.path, || {
-            commit::write(&self.database, &self.path, &[Pending { batch, prepared, head, place }])
+            commit::write(&self.database, &self.path, &[Pending { batch, prepared, head }])
         })
     }
 }
 
-/// How far a journal led.
-pub(super) struct Followed {
-    pub(super) frontier: Frontier,
-    pub(super) head: SignedHead,
-    /// The place of the last batch.
-    pub(super) place: Place,
-    /// How many batches the database lacked.
-    pub(super) count: u64,
-}
-
-/// Writes into the database what it lacks of a journal; returns how far that is.
-///
-/// # Errors
-/// When the journal does not go on where the database ends, or the database refuses.
-pub(super) fn follow(
-    reader: &Reader,
-    (frontier, head): (Frontier, SignedHead),
-    journal: Vec<Written>,
-    journal_path: &Path,
-) -> Result<Followed, LedgerError> {
-    let mut followed = Followed { frontier, head, place: reader.snapshot()?.place()?, count: 0 };
-    for Written { place: written_at, first, batch, head: new_head } in journal {
-        let (size, last) = (followed.frontier.size(), followed.place);
-        let next = Place { index: last.index + 1, ..last };
-        // Earlier versions wrote no places, and no batch without entries.
-        let is_there = match written_at {
-            Some(place) => place.index <= last.index,
-            None => first.saturating_add(batch.entries.len() as u64) <= size,
-        };
-        if is_there {
-            continue;
-        }
-        let place = written_at.unwrap_or(next);
-        if first != size || place.index != next.index || place.term < last.term {
-            let what = format!("it goes on at entry {first}, and the database ends before entry {size}");
-            return Err(LedgerError::damaged(journal_path, what));
-        }
-        let prepared = Prepared::encode(&batch.entries, &followed.frontier, followed.head.head.at_ms)?;
-        let same = new_head.head.coordinator == followed.head.head.coordinator
-            && new_head.head.tree == prepared.frontier.root()
-            && new_head.is_authentic();
-        if !same {
-            let what = format!("its head after entry {first} is not that of its entries");
-            return Err(LedgerError::damaged(journal_path, what));
-        }
-        let pending = [Pending { batch, prepared, head: new_head, place }];
-        commit::write(&reader.database, &reader.path, &pending)?;
-        let [Pending { prepared, .. }] = pending;
-        let count = followed.count + 1;
-        followed = Followed { frontier: prepared.frontier, head: new_head, place, count };
-    }
-    Ok(followed)
+/// Drops a single coordinator's changes, which the database has durably.
+fn checkpoint(journal: &Journal) {
+    journal.stage(|contents| contents.member.is_none().then_some(Operation::Reset { member: None }));
 }
 
 /// Founds a ledger in a file that appears under its name when it is whole.
@@ -508,6 +494,6 @@ fn found(database: &OpenDatabase, path: &Path, key: &SecretKey) -> Result<(), Le
     let batch = Batch { entries: vec![Entry { at_ms: unix_now_ms(), record }], ..Batch::default() };
     let prepared = Prepared::encode(&batch.entries, &Frontier::default(), 0)?;
     let head = prepared.head(key);
-    commit::write(database, path, &[Pending { batch, prepared, head, place: Place::default() }])?;
+    commit::write(database, path, &[Pending { batch, prepared, head }])?;
     database.persist()
 }

@@ -1,20 +1,22 @@
 //! The tables of the database and what their rows hold.
 
-use record::ledger::Entry;
 use redb::TableDefinition;
-use wire::{codec, digest::Digest, limits::LEDGER_ENTRY_BYTES_MAX, merkle::leaf_digest, names::JobId};
+use wire::{digest::Digest, merkle::leaf_digest, names::JobId};
 
-/// What this program writes; another layout is another number under [`LAYOUT_KEY`]. Layout 1 knew no [`PLACE`], and had another
-/// journal beside it.
-pub(super) const LAYOUT: u32 = 2;
+/// What this program writes; another layout is another number under [`LAYOUT_KEY`]. Layouts 1 and 2 had a row for every entry,
+/// and other journals.
+pub(super) const LAYOUT: u32 = 3;
+/// The row of [`META`] that counts the packed blocks, archived ones included.
+pub(super) const PACKED_KEY: &str = "packed blocks";
 /// The row of [`META`] with the layout.
 pub(super) const LAYOUT_KEY: &str = "layout";
 /// Numbers about the database itself.
 pub(super) const META: TableDefinition<'_, &str, u32> = TableDefinition::new("meta");
-/// The [`Place`](super::Place) of the last batch that the database has, as its term and its index, in the one row [`PLACE_KEY`].
-pub(super) const PLACE: TableDefinition<'_, &str, (u64, u64)> = TableDefinition::new("place");
-/// The row of [`PLACE`].
-pub(super) const PLACE_KEY: &str = "last";
+/// A block and a part of it to the part's bytes (`blocks.rs`). An entry is here or in [`ENTRIES`], which always has the last one.
+pub(super) const BLOCKS: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinition::new("blocks");
+/// The last block of an archive file to the file's path. The first archive starts at block 1, and each other one where the one
+/// before it ends.
+pub(super) const ARCHIVES: TableDefinition<'_, u64, &str> = TableDefinition::new("archives");
 /// The last snapshot of the state, in the one row [`SNAPSHOT_KEY`]: a checksum of 32 bytes, and the bytes.
 pub(super) const SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("memory");
 /// The row of [`SNAPSHOT`].
@@ -22,13 +24,14 @@ pub(super) const SNAPSHOT_KEY: &str = "last";
 /// Position to the position again (8 bytes, little-endian), the leaf's digest (32 bytes) and the entry's canonical bytes. The
 /// digests are the even nodes of the tree; the position shows where damage leads to another entry's row.
 pub(super) const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("entries");
-/// The odd nodes of the tree, those above the leaves, by their number.
+/// The odd nodes of the tree, those above the leaves, by their number. Of a packed block only the root is here.
 pub(super) const NODES: TableDefinition<'_, u64, &[u8; 32]> = TableDefinition::new("nodes");
 /// Size to the signed head of that size; see [`super::store`] for which are kept.
 pub(super) const HEADS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("heads");
 /// A job to its [`JobRow`].
 pub(super) const JOBS: TableDefinition<'_, &[u8; 16], &[u8; JOB_ROW_BYTES]> = TableDefinition::new("jobs");
-/// A job and a number from 0 to the position of its entry with that number.
+/// A job and a number from 0 to the position of its entry with that number. An entry without a row directly follows the job's
+/// previous entry.
 pub(super) const JOB_ENTRIES: TableDefinition<'_, (&[u8; 16], u64), u64> =
     TableDefinition::new("job entries");
 /// A name to the number of jobs that have it, and the position of the newest submission.
@@ -96,14 +99,12 @@ pub(super) fn split_row(position: u64, row: &[u8]) -> Option<(Digest, &[u8])> {
     (*written_for == position.to_le_bytes()).then_some((Digest(*digest), bytes))
 }
 
-/// The entry in a row of [`ENTRIES`], or what is wrong with the row.
-pub(super) fn read_entry(position: u64, row: &[u8]) -> Result<Entry, String> {
+/// The entry's bytes in a row of [`ENTRIES`], or what is wrong with the row.
+pub(super) fn checked_bytes(position: u64, row: &[u8]) -> Result<&[u8], String> {
     let (digest, bytes) =
         split_row(position, row).ok_or_else(|| format!("what stands for entry {position} is another row"))?;
     if leaf_digest(bytes) != digest {
         return Err(format!("entry {position} does not have its digest"));
     }
-    // With its digest they are the bytes that were written, so they need not be compared with what would be written now.
-    codec::decode("ledger entry", bytes, LEDGER_ENTRY_BYTES_MAX)
-        .map_err(|error| format!("entry {position} cannot be read: {error}"))
+    Ok(bytes)
 }

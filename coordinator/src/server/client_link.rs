@@ -184,6 +184,7 @@ async fn answer(
         | Request::FollowLedger { .. }
         | Request::FindJob(_)
         | Request::List(_)
+        | Request::Archive { .. }
         | Request::HandOver(_)
         | Request::Dismiss(_)
         | Request::Promote(_)
@@ -203,6 +204,7 @@ async fn answer(
             Some(colleagues) => colleagues.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
             None => Response::Error("this coordinator is alone".to_owned()),
         },
+        Request::Archive { folder, before_ms } => return listing::archive(stream, folder, before_ms, &shared.ledger).await,
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
         Request::Dismiss(address) => match &shared.colleagues {

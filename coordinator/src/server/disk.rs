@@ -5,6 +5,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+use journal::{Journal, Operation};
 use tokio::sync::watch;
 use wire::{head::SignedHead, identity::SecretKey};
 
@@ -31,6 +32,7 @@ pub struct Disk {
     writer: Arc<Mutex<Option<Writer>>>,
     progress: watch::Receiver<Progress>,
     reader: Reader,
+    journal: Journal,
 }
 
 impl Disk {
@@ -40,9 +42,19 @@ impl Disk {
     /// [`ServeError`] when it cannot be used.
     pub fn open(home: Home<'_>) -> Result<Self, ServeError> {
         let ledger = Ledger::open(home.state_dir, home.key, home.durability)?;
+        let journal = ledger.journal().clone();
         let writer = Writer::start(ledger).map_err(RestoreError::Thread)?;
         let (progress, reader) = (writer.progress(), writer.reader().clone());
-        Ok(Self { writer: Arc::new(Mutex::new(Some(writer))), progress, reader })
+        Ok(Self { writer: Arc::new(Mutex::new(Some(writer))), progress, reader, journal })
+    }
+
+    pub fn journal(&self) -> &Journal {
+        &self.journal
+    }
+
+    /// Drops what a group left in the journal, for a coordinator that is a member no more.
+    pub fn leave_group(&self) {
+        self.journal.stage(|contents| contents.member.map(|_| Operation::Reset { member: None }));
     }
 
     /// Takes a batch, as [`Writer::try_submit`].
@@ -98,8 +110,7 @@ impl Disk {
     /// # Errors
     /// As [`Disk::write`].
     pub async fn settle(&self) -> Result<SignedHead, Arc<LedgerError>> {
-        // What would not come again takes with it all that was before.
-        self.write(Batch::default()).await
+        self.write(Batch { settles: true, ..Batch::default() }).await
     }
 
     /// Why nothing more is taken.

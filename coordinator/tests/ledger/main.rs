@@ -1,6 +1,7 @@
 //! The ledger on disk: what was appended is there after it is opened again, whatever happened to the disk between, or
 //! somebody is told what is missing.
 
+mod archive;
 mod certificate;
 mod commands;
 mod crash;

@@ -741,6 +741,7 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Entry(_) => "entry",
         Response::Health(_) => "health",
         Response::Match(_) => "match",
+        Response::Archived(_) => "archived",
     };
     CommandError::Broken(format!("it answered with `{kind}`, which was not asked for"))
 }

@@ -20,6 +20,22 @@ fn failure(response: Response) -> CommandError {
 }
 
 impl Client {
+    /// Has the coordinator move old entries to a folder of its machine, however long that takes.
+    ///
+    /// # Errors
+    /// If the connection breaks, or the coordinator cannot write there.
+    pub async fn archive_ledger(
+        &self,
+        folder: String,
+        before_ms: u64,
+    ) -> Result<wire::message::Archived, CommandError> {
+        match self.open(Request::Archive { folder, before_ms }).await?.reader.next().await? {
+            None => Err(CommandError::Refused(crate::OLDER.to_owned())),
+            Some(Response::Archived(archived)) => Ok(archived),
+            Some(other) => Err(failure(other)),
+        }
+    }
+
     /// Looks up a name or the start of an id. Returns none if the coordinator is too old for this and for [`Client::list_ledger`].
     ///
     /// # Errors

@@ -51,6 +51,7 @@ impl Group {
         };
         tokio::select! {
             () = watch => {}
+            _ = self.storage.clone().compact(&self.raft) => {}
             () = async { while views.changed().await {} } => {}
         }
         // `Group::close` waits for `heard` to be dropped, and the log must be closed by then.

@@ -1,6 +1,6 @@
 //! Several coordinators, one ledger: a change counts once a majority of them has it on the disk.
 //!
-//! The protocol is Raft, by [`openraft`]; its log lies in files of [`raft_log`] and travels over the connections of
+//! The protocol is Raft, by [`openraft`]; its log lies in the [`journal`] and travels over the connections of
 //! [`transport`]. What the members share is a [`State`]: each of them takes in the same changes, in the same order. Only the
 //! member that leads proposes changes, and a majority decides who leads: any minority may be gone.
 //!
@@ -15,7 +15,7 @@
 //! | `draws.rs` | elections that nobody wins |
 //! | `failover.rs` | the followers of a dead leader agree on one candidate |
 //! | `handover.rs` | the leader hands over to another member |
-//! | `legacy.rs` | what is left of a group that is lost |
+//! | `old_log.rs` | reads the log of older versions |
 //! | `links.rs` | a connection to each of the others, kept and made again |
 //! | `network.rs` | what Raft says, over them |
 //! | `view.rs` | who belongs to the group, and who leads |
@@ -25,11 +25,11 @@ mod decided;
 mod draws;
 mod failover;
 mod handover;
-mod legacy;
 mod links;
 mod machine;
 mod mark;
 mod network;
+mod old_log;
 mod standstill;
 mod storage;
 mod unsynced;
@@ -59,8 +59,8 @@ use wire::identity::SecretKey;
 
 pub use decided::Heard;
 pub use draws::settle_draws;
-pub use legacy::Legacy;
 pub use network::{is_whole, read};
+pub use old_log::read_old_log;
 pub use unsynced::{Syncing, Unsynced};
 pub use view::{Member, View, Views};
 
@@ -94,7 +94,13 @@ openraft::declare_raft_types!(
 
 /// A change of the state, in its own words.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Change(#[serde(with = "serde_bytes")] Vec<u8>);
+pub(crate) struct Change(Arc<serde_bytes::ByteBuf>);
+
+impl AsRef<[u8]> for Change {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
 
 /// Whether a change that was decided fitted the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -144,7 +150,9 @@ pub enum Untaken {
 /// What a member needs to take part.
 #[derive(Debug, Clone)]
 pub struct Setup {
-    /// Where it keeps votes and changes.
+    /// Where it keeps votes and changes. What another owner left in it is dropped.
+    pub journal: journal::Journal,
+    /// Where older versions kept them. The mark is a file beside this folder.
     pub folder: PathBuf,
     /// Its number, which no other member ever had.
     pub member: u64,
@@ -199,9 +207,9 @@ impl Group {
     /// [`GroupError::Stopped`] when its folder cannot be used.
     pub fn open(setup: Setup, state: Box<dyn State>) -> BoxFuture<'static, Result<Self, GroupError>> {
         Box::pin(async move {
-            let Setup { folder, member, address, key, connection, changes_kept } = setup;
+            let Setup { journal, folder, member, address, key, connection, changes_kept } = setup;
             let unsynced = Unsynced::of(member);
-            let storage = Storage::open(&folder, unsynced.clone()).map_err(|error| {
+            let storage = Storage::open(journal, member, &folder, unsynced.clone()).map_err(|error| {
                 GroupError::Stopped(format!(
                     "its log in {} cannot be used: {error}; if it is damaged, {ANEW}",
                     folder.display()
@@ -209,8 +217,7 @@ impl Group {
             })?;
             if storage.has_lost_changes() {
                 return Err(GroupError::Stopped(format!(
-                    "the disk has lost changes in {} that others rely on; {ANEW}",
-                    folder.display()
+                    "the journal has lost changes that others rely on; {ANEW}"
                 )));
             }
             let links = Links::new(key, connection);
@@ -298,7 +305,7 @@ impl Group {
     pub fn propose(&self, change: Vec<u8>) -> BoxFuture<'_, Result<bool, GroupError>> {
         Box::pin(async move {
             let _no_handover = self.proposals.read().await;
-            let written = self.raft.client_write(Change(change)).await;
+            let written = self.raft.client_write(Change(Arc::new(change.into()))).await;
             written.map(|written| written.data.0).map_err(not_written)
         })
     }
@@ -452,6 +459,7 @@ impl Group {
             self.links.close();
             // The watcher holds the log open.
             self.leader_heard.closed().await;
+            let _ = self.storage.sync().await;
         })
     }
 }

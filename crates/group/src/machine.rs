@@ -117,7 +117,7 @@ impl RaftStateMachine<Types> for Machine {
         let (mut changes, mut taken) = (Vec::new(), Vec::new());
         for Entry { log_id, payload } in entries {
             match payload {
-                EntryPayload::Normal(change) => changes.push(Bytes::from(change.0)),
+                EntryPayload::Normal(change) => changes.push(Bytes::from_owner(change)),
                 EntryPayload::Blank => {
                     self.take(&mut changes, &mut taken).await?;
                     taken.push(Taken::default());

@@ -1,81 +1,65 @@
-//! Votes and changes on the disk, in the files of [`raft_log`].
-//!
-//! A vote is on the disk before anybody hears of it, and so is a change before this member says that it has it. How far the state
-//! was at the last look stands there as well: what lies before it need not be kept.
+//! Stores Raft's votes and entries in the coordinator's [`Journal`]. A vote is durable before anybody hears of it, and an entry
+//! before this member says that it has it.
 
 use std::{
     fmt::Debug,
-    fs::{self, OpenOptions},
-    io::{self, Write},
-    ops::{Bound, Range, RangeBounds},
-    path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    fs::{self},
+    io::{self},
+    ops::{Bound, RangeBounds},
+    path::Path,
+    sync::Arc,
 };
 
+use journal::{Contents, Journal, Operation, Payload};
 use openraft::{
-    AnyError, CommittedLeaderId, Entry, EntryPayload, LogId, LogState, OptionalSend, RaftLogReader,
+    AnyError, CommittedLeaderId, Entry, EntryPayload, LogId, LogState, OptionalSend, Raft, RaftLogReader,
     StorageError, StorageIOError, StoredMembership, Vote,
     storage::{LogFlushed, RaftLogStorage},
 };
-use raft_log::{Callback, Config, RaftLog, api::raft_log_writer::RaftLogWriter};
 use serde::{Deserialize, Serialize};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot, watch};
 use transport::task;
 use wire::codec;
 
-use crate::{Address, Position, Syncing, Types, Unsynced, mark::Mark};
+use crate::{Address, Change, Position, Syncing, Types, Unsynced, mark::Mark, old_log::read_old_log};
 
-/// Ends the name of the file that says how far the log was. It lies beside the folder of the log, and outlives that.
+/// The extension of the [`Mark`], whose name is otherwise that of the old log's folder.
 const MARK: &str = "mark";
-/// How long a file of the log gets.
-const FILE_BYTES: usize = 16 * 1024 * 1024;
-/// So many files may have been written to since the last sync: one that had just been full, and the next.
-const FILES_IN_DOUBT: usize = 2;
-/// How many bytes of changes stay in memory, for members that are a little behind.
+/// This many bytes of applied changes stay in memory for members that are behind. A member that lacks more copies the ledger.
 const HELD_BYTES: usize = 32 * 1024 * 1024;
-/// The longest change, in its encoding: far more than anybody proposes.
-const CHANGE_BYTES_MAX: usize = 1024 * 1024 * 1024;
+/// A member stops when it holds this many bytes of changes, which happens only while it cannot apply them.
+const HELD_BYTES_MAX: usize = 2 * 1024 * 1024 * 1024;
+/// The most requests that share one sync.
+const SYNC_QUEUE_MAX: usize = 1024;
 /// About so many bytes of changes are given out together. They must arrive, and be written, before the next heartbeat.
 const TOGETHER_BYTES: usize = 64 * 1024;
 
-/// In what words the log is written.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Words;
-
-impl raft_log::Types for Words {
-    /// The term and the index.
-    type LogId = (u64, u64);
-    /// An encoded [`EntryPayload`].
-    type LogPayload = Vec<u8>;
-    /// As [`ballot`] writes it.
-    type Vote = (u64, u64);
-    type Callback = Written;
-    /// An encoded [`Kept`].
-    type UserData = Vec<u8>;
-
-    fn log_index((_, index): &Self::LogId) -> u64 {
-        *index
-    }
-
-    fn payload_size(payload: &Self::LogPayload) -> u64 {
-        payload.len() as u64
-    }
-}
-
-/// Who waits until something is on the disk.
-enum Written {
-    /// With the last of them.
-    Changes(Syncing<Types>, (u64, u64), Arc<Mark>),
+/// Who waits for the next sync.
+enum Waiter {
+    /// With the id of the last entry.
+    Entries(Syncing<Types>, (u64, u64)),
     Other(oneshot::Sender<io::Result<()>>),
 }
 
-impl Callback for Written {
-    fn send(self, result: io::Result<()>) {
-        match self {
-            Self::Changes(syncing, last, mark) => syncing.end(result.and_then(|()| mark.note(last))),
-            // Whoever waited may be gone.
-            Self::Other(told) => told.send(result).unwrap_or_default(),
+fn sync_for_waiters(
+    journal: &Journal,
+    mark: &Mark,
+    mut queue: mpsc::Receiver<Waiter>,
+    full: &watch::Sender<()>,
+) {
+    let mut waiters = Vec::new();
+    while queue.blocking_recv_many(&mut waiters, SYNC_QUEUE_MAX) > 0 {
+        let synced = journal.sync();
+        for waiter in waiters.drain(..) {
+            let synced =
+                synced.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()));
+            match waiter {
+                Waiter::Entries(syncing, last) => syncing.end(synced.and_then(|()| mark.note(last))),
+                Waiter::Other(told) => told.send(synced).unwrap_or_default(),
+            }
+        }
+        if journal.wants_checkpoint() {
+            full.send_replace(());
         }
     }
 }
@@ -93,37 +77,72 @@ pub(crate) struct Kept {
 /// The log of one member.
 #[derive(Clone)]
 pub(crate) struct Storage {
-    log: Arc<Mutex<RaftLog<Words>>>,
+    journal: Journal,
+    waiters: mpsc::Sender<Waiter>,
+    /// Changes while the journal wants a checkpoint.
+    full: watch::Receiver<()>,
     mark: Arc<Mark>,
     unsynced: Unsynced,
 }
 
 impl Storage {
-    pub(crate) fn open(folder: &Path, unsynced: Unsynced) -> io::Result<Self> {
-        fs::create_dir_all(folder)?;
-        write_again(folder)?;
-        let mut config = Config::new(folder.display());
-        config.wal.chunk_max_size = Some(FILE_BYTES);
-        config.wal.read_buffer_size = Some(1024 * 1024);
-        // Whoever waits for a change waits for all of them that came together.
-        config.wal.flush_batch_wait = Some(Duration::ZERO);
-        config.log_cache_capacity = Some(HELD_BYTES);
-        let log = Arc::new(Mutex::new(RaftLog::open(Arc::new(config))?));
-        Ok(Self { log, mark: Arc::new(Mark::open(&folder.with_extension(MARK))?), unsynced })
+    /// Takes the journal for `member`. The log in `old_folder` moves into it, if there is one.
+    pub(crate) fn open(
+        journal: Journal,
+        member: u64,
+        old_folder: &Path,
+        unsynced: Unsynced,
+    ) -> io::Result<Self> {
+        let mark = Arc::new(Mark::open(&old_folder.with_extension(MARK))?);
+        if journal.look(|contents| contents.member) != Some(member) {
+            let old = read_old_log(old_folder)?;
+            journal.stage(|_| [Operation::Reset { member: Some(member) }].into_iter().chain(old));
+            let applied = journal.look(read_kept)?.applied;
+            journal.stage(|_| applied.map(|applied| Operation::Checkpoint(from_log_id(&applied))));
+            journal.sync()?;
+        }
+        if old_folder.exists() {
+            fs::remove_dir_all(old_folder)?;
+        }
+        let ((waiters, queue), (is_full, full)) = (mpsc::channel(SYNC_QUEUE_MAX), watch::channel(()));
+        let storage = Self { journal: journal.clone(), waiters, full, mark: Arc::clone(&mark), unsynced };
+        std::thread::Builder::new()
+            .name("journal".to_owned())
+            .spawn(move || sync_for_waiters(&journal, &mark, queue, &is_full))?;
+        Ok(storage)
     }
 
     /// The term and index of the last entry.
     pub(crate) fn last(&self) -> Option<(u64, u64)> {
-        self.log().log_state().last().copied()
+        self.journal.look(Contents::last)
     }
 
-    /// Whether it ends before a change of which others heard that it is here.
+    /// Whether the log ends before an entry that this member has acknowledged.
     pub(crate) fn has_lost_changes(&self) -> bool {
-        self.mark.read().as_ref() > self.log().log_state().last()
+        self.mark.read() > self.last()
     }
 
-    fn log(&self) -> MutexGuard<'_, RaftLog<Words>> {
-        self.log.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Bounds the journal's file and memory by size, where openraft only counts entries. Runs until Raft stops.
+    pub(crate) async fn compact(mut self, raft: &Raft<Types>) -> Option<()> {
+        loop {
+            self.full.changed().await.ok()?;
+            if !self.journal.wants_checkpoint() {
+                continue;
+            }
+            raft.trigger().snapshot().await.ok()?;
+            let surplus = self.journal.look(|contents| {
+                let mut left_bytes = contents.payload_bytes();
+                let surplus = contents.entries(0..u64::MAX).take_while(|(_, payload)| {
+                    left_bytes -= payload.bytes().len();
+                    left_bytes > HELD_BYTES
+                });
+                surplus.last().map(|((_, index), _)| *index)
+            });
+            if let Some(index) = surplus {
+                // openraft purges no further than its last snapshot.
+                raft.trigger().purge_log(index).await.ok()?;
+            }
+        }
     }
 
     /// Waits until the disk has all changes up to this index.
@@ -131,85 +150,64 @@ impl Storage {
         self.unsynced.until_synced(last).await
     }
 
-    /// Writes something down; durable when it returns.
-    async fn write(&self, write: impl FnOnce(&mut RaftLog<Words>) -> io::Result<()>) -> io::Result<()> {
-        let (told, written) = oneshot::channel();
-        {
-            let mut log = self.log();
-            write(&mut log)?;
-            log.flush(true, Some(Written::Other(told)))?;
-        }
-        written.await.map_err(io::Error::other)?
+    async fn enqueue(&self, waiter: Waiter) -> io::Result<()> {
+        self.waiters.send(waiter).await.map_err(|_| io::Error::other("the journal's thread has ended"))
+    }
+
+    /// Waits until everything that was staged is durable.
+    pub(crate) async fn sync(&self) -> io::Result<()> {
+        let (told, synced) = oneshot::channel();
+        self.enqueue(Waiter::Other(told)).await?;
+        synced.await.map_err(io::Error::other)?
     }
 
     /// Keeps how far the state is; durable when it returns. What is due beyond that stays due, whoever noted it meanwhile, and what was
     /// seen earlier and comes later takes nothing back.
     pub(crate) async fn keep(&self, seen: Kept) -> io::Result<()> {
-        self.write(|log| {
-            let before = read_kept(log)?;
+        self.journal.stage(|contents| {
+            // The start has read it already.
+            let before = read_kept(contents).unwrap_or_default();
             let (mut kept, mut other) =
                 if before.applied > seen.applied { (before, seen) } else { (seen, before) };
             let dues = [other.due.take(), kept.due.take()].into_iter().flatten();
             kept.due = dues.filter(|due| due.applied > kept.applied).max_by_key(|due| due.applied);
-            log.save_user_data(Some(codec::encode(&kept))).map(drop)
-        })
-        .await
+            let checkpoint = kept.applied.map(|applied| Operation::Checkpoint(from_log_id(&applied)));
+            checkpoint.into_iter().chain([Operation::Snapshot(codec::encode(&kept).into())])
+        });
+        self.sync().await
     }
 
     /// What was kept last.
     pub(crate) fn kept(&self) -> io::Result<Kept> {
-        read_kept(&self.log())
-    }
-
-    /// From the first change that is kept to behind the last.
-    pub(crate) fn extent(&self) -> Range<u64> {
-        let log = self.log();
-        let [purged, last] = [log.log_state().purged(), log.log_state().last()];
-        purged.map_or(0, |(_, index)| index + 1)..last.map_or(0, |(_, index)| index + 1)
-    }
-
-    /// Some of these changes, from the first on.
-    pub(crate) fn some(&self, Range { start, end }: Range<u64>) -> io::Result<Vec<Entry<Types>>> {
-        self.read(start, end, TOGETHER_BYTES)
+        self.journal.look(read_kept)
     }
 
     fn read(&self, first: u64, end: u64, together_bytes: usize) -> io::Result<Vec<Entry<Types>>> {
-        let (mut entries, mut length_bytes) = (Vec::new(), 0);
-        for found in self.log().read(first, end) {
-            let (log_id, payload) = found?;
-            length_bytes += payload.len();
-            if length_bytes > together_bytes && !entries.is_empty() {
-                break;
+        self.journal.look(|contents| {
+            let (mut entries, mut length_bytes) = (Vec::new(), 0);
+            for (id, payload) in contents.entries(first..end) {
+                length_bytes += payload.bytes().len();
+                if length_bytes > together_bytes && !entries.is_empty() {
+                    break;
+                }
+                let payload = match payload {
+                    Payload::Change(bytes) => EntryPayload::Normal(Change(Arc::clone(bytes))),
+                    Payload::Control(bytes) => {
+                        codec::decode("entry of Raft", bytes, bytes.len()).map_err(io::Error::other)?
+                    }
+                };
+                entries.push(Entry { log_id: to_log_id(*id), payload });
             }
-            let payload: EntryPayload<Types> =
-                codec::decode("change", &payload, CHANGE_BYTES_MAX).map_err(io::Error::other)?;
-            entries.push(Entry { log_id: to_log_id(log_id), payload });
-        }
-        Ok(entries)
+            Ok(entries)
+        })
     }
 }
 
-fn read_kept(log: &RaftLog<Words>) -> io::Result<Kept> {
-    match &log.log_state().user_data {
+fn read_kept(contents: &Contents) -> io::Result<Kept> {
+    match &contents.snapshot {
         Some(bytes) => codec::decode("position", bytes, bytes.len()).map_err(io::Error::other),
         None => Ok(Kept::default()),
     }
-}
-
-/// Writes the newest files to where they are. After a failed sync the system shows what the disk does not hold, and this member would
-/// say that it has it.
-fn write_again(folder: &Path) -> io::Result<()> {
-    let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
-    let mut files: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "wal"));
-    files.sort();
-    for path in files.iter().rev().take(FILES_IN_DOUBT) {
-        let bytes = fs::read(path)?;
-        let mut file = OpenOptions::new().write(true).open(path)?;
-        file.write_all(&bytes)?;
-        file.sync_data()?;
-    }
-    Ok(())
 }
 
 fn to_log_id((term, index): (u64, u64)) -> LogId<u64> {
@@ -274,7 +272,7 @@ impl RaftLogReader<Types> for Storage {
         first: u64,
         end: u64,
     ) -> Result<Vec<Entry<Types>>, StorageError<u64>> {
-        self.some(first..end).map_err(unread)
+        self.read(first, end, TOGETHER_BYTES).map_err(unread)
     }
 }
 
@@ -282,9 +280,8 @@ impl RaftLogStorage<Types> for Storage {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError<u64>> {
-        let log = self.log();
-        let state = log.log_state();
-        let [purged, last] = [state.purged(), state.last()].map(|log_id| log_id.copied().map(to_log_id));
+        let [purged, last] =
+            self.journal.look(|contents| [contents.purged, contents.last()]).map(|id| id.map(to_log_id));
         Ok(LogState { last_purged_log_id: purged, last_log_id: last })
     }
 
@@ -293,21 +290,23 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<(), StorageError<u64>> {
-        self.write(|log| log.save_vote(ballot(vote)).map(drop)).await.map_err(unwritten)
+        self.journal.stage(|_| [Operation::Vote(ballot(vote))]);
+        self.sync().await.map_err(unwritten)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
-        Ok(self.log().log_state().vote().copied().map(|vote| self.unsynced.begin_with(to_vote(vote))))
+        Ok(self.journal.look(|contents| contents.vote).map(|vote| self.unsynced.begin_with(to_vote(vote))))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
         let Some(committed) = committed else { return Ok(()) };
         // It saves time after a start and may be a little old: it is written with the next change.
-        self.log().commit(from_log_id(&committed)).map(drop).map_err(unwritten)
+        self.journal.stage(|_| [Operation::Commit(from_log_id(&committed))]);
+        Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId<u64>>, StorageError<u64>> {
-        Ok(self.log().log_state().committed().copied().map(to_log_id))
+        Ok(self.journal.look(|contents| contents.committed).map(to_log_id))
     }
 
     async fn append<I>(&mut self, entries: I, flushed: LogFlushed<Types>) -> Result<(), StorageError<u64>>
@@ -316,32 +315,41 @@ impl RaftLogStorage<Types> for Storage {
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry<Types>> = entries.into_iter().collect();
-        let written = entries.iter().map(|entry| (from_log_id(&entry.log_id), codec::encode(&entry.payload)));
-        let written: Vec<_> = written.collect();
-        let Some(last) = written.last().map(|(log_id, _)| *log_id) else {
+        let Some(last) = entries.last().map(|entry| from_log_id(&entry.log_id)) else {
             flushed.log_io_completed(Ok(()));
             return Ok(());
         };
-        let mut log = self.log();
-        log.append(written).map_err(unwritten)?;
-        let vote = log.log_state().vote().copied().map(to_vote);
+        if self.journal.look(Contents::payload_bytes) > HELD_BYTES_MAX {
+            return Err(unwritten(io::Error::other(
+                "2 GiB of changes wait to be applied; install the leader's version here",
+            )));
+        }
+        let append = |entry: &Entry<Types>| {
+            let payload = match &entry.payload {
+                EntryPayload::Normal(change) => Payload::Change(Arc::clone(&change.0)),
+                control => Payload::Control(Arc::new(codec::encode(control).into())),
+            };
+            Operation::Append(from_log_id(&entry.log_id), payload)
+        };
+        self.journal.stage(|_| entries.iter().map(append));
+        let vote = self.journal.look(|contents| contents.vote).map(to_vote);
         let syncing = self.unsynced.begin(vote.as_ref(), &entries, flushed);
-        log.flush(true, Some(Written::Changes(syncing, last, Arc::clone(&self.mark)))).map_err(unwritten)
+        self.enqueue(Waiter::Entries(syncing, last)).await.map_err(unwritten)
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
         // Until then a sync may be under way that is noted in the mark.
-        self.write(|_| Ok(())).await.map_err(unwritten)?;
+        self.sync().await.map_err(unwritten)?;
         let mark = Arc::clone(&self.mark);
         let forgotten = task::spawn_blocking(move || mark.forget()).await;
         forgotten.map_err(io::Error::other).flatten().map_err(unwritten)?;
-        let mut log = self.log();
-        log.truncate(log_id.index).and_then(|_| log.flush(false, None)).map_err(unwritten)
+        self.journal.stage(|_| [Operation::Truncate(log_id.index)]);
+        Ok(())
     }
 
     async fn purge(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
-        let mut log = self.log();
-        log.purge(from_log_id(&log_id)).and_then(|_| log.flush(true, None)).map_err(unwritten)
+        self.journal.stage(|_| [Operation::Purge(from_log_id(&log_id))]);
+        Ok(())
     }
 }
 
@@ -351,6 +359,12 @@ mod tests {
 
     const NUMBERS: [u64; 6] = [0, 1, (1 << 63) - 1, 1 << 63, (1 << 63) + 1, u64::MAX - 1];
 
+    fn open(folder: &Path) -> io::Result<Storage> {
+        let file = journal::DirectFile::open(&folder.join("journal"))?;
+        let recovered = journal::Recovered::read(&file)?;
+        Storage::open(Journal::resume(Box::new(file), recovered)?, 7, &folder.join("log"), Unsynced::of(7))
+    }
+
     fn elected(term: u64, member: u64) -> Vote<u64> {
         Vote { committed: true, ..Vote::new(term, member) }
     }
@@ -358,7 +372,7 @@ mod tests {
     #[tokio::test]
     async fn how_far_the_state_was_earlier_takes_nothing_back() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let storage = Storage::open(folder.path(), Unsynced::nobodys()).expect("a fresh folder");
+        let storage = open(folder.path()).expect("a fresh folder");
         let at = |index| Kept { applied: Some(to_log_id((1, index))), ..Kept::default() };
         for (seen, kept) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
             storage.keep(at(seen)).await.expect("a good disk");
@@ -369,7 +383,7 @@ mod tests {
     #[tokio::test]
     async fn whoever_lost_an_election_follows_who_won_it_whatever_their_numbers() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let mut storage = Storage::open(folder.path(), Unsynced::nobodys()).expect("a fresh folder");
+        let mut storage = open(folder.path()).expect("a fresh folder");
         let mut term = 0;
         for loser in NUMBERS {
             for winner in NUMBERS {
@@ -381,7 +395,7 @@ mod tests {
             }
         }
         drop(storage);
-        let mut again = Storage::open(folder.path(), Unsynced::nobodys()).expect("it was closed");
+        let mut again = open(folder.path()).expect("it was closed");
         let last = elected(term, u64::MAX - 1);
         assert_eq!(again.read_vote().await.expect("readable"), Some(last));
     }
@@ -390,10 +404,10 @@ mod tests {
     async fn a_vote_of_the_earlier_form_is_given_to_nobody_else_and_follows_whoever_leads() {
         for (term, member) in (1..).zip(NUMBERS) {
             let folder = tempfile::tempdir().expect("a temporary folder");
-            let mut storage = Storage::open(folder.path(), Unsynced::nobodys()).expect("a fresh folder");
+            let mut storage = open(folder.path()).expect("a fresh folder");
             // Elected, as it was written then.
             let earlier = (term, (member + 1) | 1 << 63);
-            storage.write(|log| log.save_vote(earlier).map(drop)).await.expect("it is the first");
+            storage.journal.stage(|_| [Operation::Vote(earlier)]);
             let read = storage.read_vote().await.expect("readable").expect("there is one");
             assert!(read.leader_id.term == term && !read.committed, "{read}");
             assert!(elected(term, member) > read, "{read}");

@@ -12,8 +12,7 @@ use tokio::sync::watch;
 /// The changes that Raft takes for written, and the disk of this member may lack.
 #[derive(Debug, Clone)]
 pub struct Unsynced {
-    /// None where somebody only reads the log.
-    member: Option<u64>,
+    member: u64,
     waiting: Arc<watch::Sender<Waiting>>,
 }
 
@@ -67,17 +66,11 @@ impl Unsynced {
     /// Those of a member that takes part.
     #[must_use]
     pub fn of(member: u64) -> Self {
-        Self { member: Some(member), ..Self::nobodys() }
-    }
-
-    /// Whoever only reads the log leads nobody.
-    #[must_use]
-    pub fn nobodys() -> Self {
-        Self { member: None, waiting: Arc::new(watch::Sender::default()) }
+        Self { member, waiting: Arc::new(watch::Sender::default()) }
     }
 
     fn leads(&self, vote: &Vote<u64>) -> bool {
-        vote.committed && vote.leader_id.voted_for() == self.member
+        vote.committed && vote.leader_id.voted_for() == Some(self.member)
     }
 
     /// The vote with which a member begins. Where it led, the others may have changes of its term that its disk has lost: it must be

@@ -349,6 +349,17 @@ pub enum Request {
     /// For the operator: list entries. Each [`Response::Entries`] precedes a list of positions and entries, and
     /// [`Response::Done`] follows the last.
     List(Selection),
+    /// For the operator: move the entries older than `before_ms` to a folder of the coordinator's machine.
+    Archive { folder: String, before_ms: u64 },
+}
+
+/// What a [`Request::Archive`] has moved.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Archived {
+    pub entries: u64,
+    pub files: u64,
+    /// The size of the new files.
+    pub bytes: u64,
 }
 
 /// The entries that `coordinator ledger show` lists.
@@ -442,6 +453,7 @@ pub enum Response {
     Entry(Box<ProvenEntry>),
     Health(Health),
     Match(JobMatch),
+    Archived(Archived),
 }
 
 /// The length that stands for "no accepted outcome" in a result.

@@ -144,6 +144,7 @@ pub fn requests() -> Vec<Request> {
         Request::Abandon(job),
         Request::Status,
         Request::Workers,
+        Request::Archive { folder: "/archive".to_owned(), before_ms: 7 },
         Request::Result { job, file: true, brief: true, awaited: false },
         Request::Certificate { job, abridged: true, awaited: true },
         Request::Revoke(NodeId([3; 32])),
@@ -277,6 +278,7 @@ pub fn responses() -> Vec<Response> {
         Response::Progress(progress),
         Response::Status(vec![status.clone(), status]),
         Response::Workers(vec![worker.clone(), worker]),
+        Response::Archived(wire::message::Archived { entries: 128, files: 1, bytes: 9 }),
         Response::Result {
             job_bytes: 3,
             file_bytes: None,

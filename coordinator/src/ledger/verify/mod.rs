@@ -21,12 +21,7 @@ use wire::{
 };
 
 use self::{ballots::Signatures, rules::Rules};
-use super::{
-    LedgerError, Reader,
-    error::guarded,
-    snapshot::Snapshot,
-    tables::{JobRow, split_row},
-};
+use super::{LedgerError, Reader, error::guarded, snapshot::Snapshot, tables::JobRow};
 
 /// How many entries' ballots are checked together.
 const ENTRIES_AT_ONCE: usize = 1024;
@@ -128,6 +123,7 @@ pub fn verify(
         signatures: Signatures::default(),
         unchecked: Vec::new(),
         missing_files: Vec::new(),
+        runs: 0,
     };
     guarded(reader.path(), || walk.run(acknowledged, told))
 }
@@ -141,6 +137,8 @@ struct Walk<'a> {
     heads: VecDeque<SignedHead>,
     rules: Rules,
     signatures: Signatures,
+    /// How many rows of the index led to an entry.
+    runs: u64,
     /// Entries whose ballots are still to be checked.
     unchecked: Vec<(u64, Entry)>,
     /// Expression files that are not there, with the positions and the ids of their jobs.
@@ -185,7 +183,7 @@ impl Walk<'_> {
 
     /// Takes one entry; false where there is none.
     fn entry(&mut self, position: u64) -> bool {
-        let row = match self.snapshot.entry_row(position) {
+        let (stored, bytes) = match self.snapshot.unchecked_entry(position) {
             Ok(Some(row)) => row,
             Ok(None) => return false,
             Err(error) => {
@@ -193,15 +191,16 @@ impl Walk<'_> {
                 return false;
             }
         };
-        let Some((stored, bytes)) = split_row(position, &row) else { return false };
-        let digest = leaf_digest(bytes);
+        let digest = leaf_digest(&bytes);
+        let is_packed = stored.is_none();
+        let stored = stored.unwrap_or(digest);
         if stored != digest {
             self.found.fault(position, "it does not have its digest");
         }
         // The stored digest keeps the tree whole, so that one damaged entry is one fault.
-        self.grow(stored);
+        self.grow(stored, is_packed);
         self.found.entries += 1;
-        match Entry::from_bytes(bytes) {
+        match Entry::from_bytes(&bytes) {
             Ok(entry) => self.read(position, entry),
             Err(error) => self.found.fault(position, error.to_string()),
         }
@@ -209,13 +208,16 @@ impl Walk<'_> {
         true
     }
 
-    fn grow(&mut self, leaf: Digest) {
+    fn grow(&mut self, leaf: Digest, is_packed: bool) {
         let mut complete = Vec::new();
         if let Err(error) = self.frontier.push(leaf, |number, digest| complete.push((number, digest))) {
             self.found.fault(None, error.to_string());
         }
         for (number, digest) in complete {
             self.found.nodes += 1;
+            if is_packed && super::blocks::block_of_node(number).is_some() {
+                continue;
+            }
             match self.snapshot.node(number) {
                 Ok(stored) if stored == digest => {}
                 Ok(_) => self
@@ -238,8 +240,10 @@ impl Walk<'_> {
         if let Some(job) = entry.record.job()
             && let Some(number) = self.rules.state.job(job).map(|job| job.entries - 1)
         {
-            match self.snapshot.job_position(job, number) {
-                Ok(indexed) if indexed == position => {}
+            match self.snapshot.job_run(job, number) {
+                Ok((first, at)) if position.checked_sub(at) == number.checked_sub(first) => {
+                    self.runs += u64::from(first == number);
+                }
                 Ok(_) => self.found.fault(position, format!("the index of job {job} does not find it")),
                 Err(error) => self.found.fault(position, error.to_string()),
             }
@@ -309,20 +313,15 @@ impl Walk<'_> {
             .jobs()
             .map(|(id, job)| (id, JobRow { entries: job.entries, over: job.end.is_some() }))
             .collect();
-        match self.snapshot.job_rows() {
-            Ok(rows) if rows == expected => {}
-            Ok(_) => self.found.fault(None, "the index of jobs is not that of the entries"),
-            Err(error) => self.found.fault(None, error.to_string()),
+        let index = self.snapshot.whole_index();
+        if index.as_ref().is_ok_and(|(rows, _)| *rows != expected) {
+            self.found.fault(None, "the index of jobs is not that of the entries");
         }
         // Leaves are compared above; a tree of n leaves has as many nodes above them as subtrees that are full.
         let above = self.found.nodes.saturating_sub(self.found.entries);
         for (what, held, expected) in [
             ("nodes", self.snapshot.nodes_count(), above),
-            (
-                "rows of the index",
-                self.snapshot.job_entries_count(),
-                expected.iter().map(|(_, row)| row.entries).sum(),
-            ),
+            ("rows of the index", index.map(|(_, runs)| runs), self.runs),
         ] {
             match held {
                 Ok(held) if held == expected => {}

@@ -1,4 +1,4 @@
-//! Answers `coordinator ledger show` while this coordinator has the database open.
+//! Answers `coordinator ledger show` and `archive` while this coordinator has the database open.
 
 use transport::{Stream, task};
 use wire::{
@@ -26,6 +26,19 @@ pub(crate) async fn list(
         Err(Unanswered::Ledger(error)) => finish(stream, Err(error)).await,
         Err(error) => Err(error),
     }
+}
+
+pub(crate) async fn archive(
+    stream: &mut Stream,
+    folder: String,
+    before_ms: u64,
+    ledger: &Reader,
+) -> Result<(), Unanswered> {
+    let ledger = ledger.clone();
+    let archived = task::spawn_blocking(move || ledger.archive(&folder, before_ms))
+        .await
+        .map_err(|_| Unanswered::Stopping)?;
+    finish(stream, archived.map(Response::Archived)).await
 }
 
 async fn finish(stream: &mut Stream, answer: Result<Response, LedgerError>) -> Result<(), Unanswered> {

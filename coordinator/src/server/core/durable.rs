@@ -62,7 +62,7 @@ impl Log<Beside> for Journal {
         let is_row = |outcome: &&ShortOutcome| outcome.bytes.len() > INLINE_OUTCOME_BYTES_MAX;
         let rows: Rows =
             outcomes.iter().filter(is_row).map(|outcome| (outcome.job, outcome.digest)).collect();
-        match self.writer.try_submit(Batch { entries, outcomes, forget, comes_again: false, then: None }) {
+        match self.writer.try_submit(Batch { entries, outcomes, forget, ..Batch::default() }) {
             Ok(number) => {
                 if !rows.is_empty() {
                     self.rows.push_back((number, rows));

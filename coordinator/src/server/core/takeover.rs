@@ -126,7 +126,11 @@ impl Core {
         }
         self.retention.restore(&applied, rows, &self.outcomes)?;
         let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());
-        Takeover::read(applied.state, &unheld, plan, |position| Ok(rows.entry(position)?))
+        Takeover::read(applied.state, &unheld, plan, |position| match rows.entry(position) {
+            // Only ended jobs are archived, and their dissenters can wait for the next leader.
+            Err(LedgerError::ArchiveMissing { .. }) => Ok(None),
+            entry => Ok(Some(entry?)),
+        })
     }
 }
 

@@ -1,7 +1,7 @@
 //! Members in one process, each with a listener of its own on loopback and a state that remembers what it took.
 
 use std::{
-    fs::{self, File, OpenOptions},
+    fs::{self, OpenOptions},
     net::{Ipv4Addr, SocketAddr},
     path::Path,
     sync::{
@@ -13,6 +13,7 @@ use std::{
 
 use bytes::Bytes;
 use group::{Group, GroupError, Setup, State, Untaken};
+use journal::{DirectFile, Journal, Recovered};
 use tempfile::TempDir;
 use tokio::{
     task::{AbortHandle, JoinSet},
@@ -93,7 +94,10 @@ impl State for Numbers {
 async fn open(folder: &Path, number: u64, address: &str, taken: &[Taken]) -> Result<Group, GroupError> {
     let own = usize::try_from(number).expect("small");
     let state = Numbers { taken: taken[own].clone(), others: taken.to_vec() };
+    let file = DirectFile::open(&folder.join(format!("{number}.journal"))).expect("a file");
+    let recovered = Recovered::read(&file).expect("a sound journal");
     let setup = Setup {
+        journal: Journal::resume(Box::new(file), recovered).expect("a good disk"),
         folder: folder.join(number.to_string()),
         member: HIGH + number,
         address: address.to_owned(),
@@ -216,17 +220,6 @@ async fn until_alike(taken: &[Taken]) {
     timeout(PATIENCE, alike).await.expect("all of them take the same");
 }
 
-/// A member that has stopped may write a last word to its log yet.
-async fn until_closed(log: &Path) {
-    let lock = File::open(log.join("LOCK")).expect("it is there");
-    let closed = async {
-        while lock.try_lock().is_err() {
-            tokio::task::yield_now().await;
-        }
-    };
-    timeout(PATIENCE, closed).await.expect("nobody uses it any more");
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_leads_may_be_gone_and_comes_back_to_what_the_others_have_taken() {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -276,14 +269,9 @@ async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_h
     let address = gone.address.clone();
     gone.stop().await;
     let log = folder.path().join(lost.to_string());
-    until_closed(&log).await;
-    let files = fs::read_dir(&log).expect("its log").map(|file| file.expect("a file").path());
-    let newest = files.filter(|path| path.extension().is_some_and(|end| end == "wal")).max().expect("a file");
-    let file = OpenOptions::new().write(true).open(newest).expect("writable");
-    let length = file.metadata().expect("a file").len();
+    let file = OpenOptions::new().write(true).open(log.with_extension("journal")).expect("writable");
     for is_wiped in [false, true] {
-        let loses = if is_wiped { fs::remove_dir_all(&log) } else { file.set_len(length / 2) };
-        loses.expect("it is there");
+        file.set_len(if is_wiped { 0 } else { 4096 }).expect("it is there");
         match open(folder.path(), lost as u64, &address, &taken).await.map(drop) {
             Err(GroupError::Stopped(reason)) => assert!(reason.contains("has lost changes"), "{reason}"),
             other => panic!("{other:?}"),

@@ -200,7 +200,7 @@ impl<D: Decider> World<D> {
             replayable::through_snapshot(&self.follower)?,
             &unheld.collect(),
             |job| Ok(coordinator::tasks(&self.scenario, job)),
-            |position| Ok(entries[usize::try_from(position).unwrap_or(usize::MAX)].clone()),
+            |position| Ok(entries.get(usize::try_from(position).unwrap_or(usize::MAX)).cloned()),
         )?;
         driver.take_over(takeover, at_ms + self.clock_ahead_ms);
         let before = std::mem::replace(&mut self.driver, driver);

@@ -68,7 +68,7 @@ impl Tasks for EndedTasks {
 
 impl Takeover {
     /// `unheld` has the positions of the verdicts whose accepted outcome is missing. `plan` plans an open job, and `entry` reads
-    /// the entry at a position.
+    /// the entry at a position, if it is within reach.
     ///
     /// # Errors
     /// Those of `plan` and `entry`, or a plan that does not match the verdicts.
@@ -76,7 +76,7 @@ impl Takeover {
         state: State,
         unheld: &BTreeSet<u64>,
         mut plan: impl FnMut(JobId) -> Result<Box<dyn Tasks>, E>,
-        mut entry: impl FnMut(u64) -> Result<Entry, E>,
+        mut entry: impl FnMut(u64) -> Result<Option<Entry>, E>,
     ) -> Result<Self, E> {
         let (mut plans, mut positions, mut unsettled) = (BTreeMap::new(), unheld.clone(), Vec::new());
         for (id, job) in state.jobs() {
@@ -90,7 +90,7 @@ impl Takeover {
             }
         }
         for position in positions {
-            let Entry { at_ms: decided_ms, record: Record::Decided(decided) } = entry(position)? else {
+            let Some(Entry { at_ms: decided_ms, record: Record::Decided(decided) }) = entry(position)? else {
                 continue;
             };
             let Decided { job, index, task: id, .. } = decided;
@@ -105,7 +105,7 @@ impl Takeover {
             let terms = terms.ok_or(TakeoverError::UnknownTask { job, index })?;
             let (recent, mut late) = (votes.recent.get(&index), Vec::new());
             for position in recent.into_iter().flat_map(RecentTask::late_positions) {
-                if let Record::Late(counted) = entry(position)?.record {
+                if let Some(Entry { record: Record::Late(counted), .. }) = entry(position)? {
                     late.push(counted);
                 }
             }

@@ -94,7 +94,7 @@ pub(crate) fn takeover(log: &[Entry], holds: bool, plan: impl Fn(JobId) -> Box<d
         assert_eq!(state.apply(entry), []);
     }
     let unheld = (0..state.size()).filter(|_| !holds).collect();
-    let entry = |position| Ok(log[usize::try_from(position).expect("the log is short")].clone());
+    let entry = |position| Ok(log.get(usize::try_from(position).expect("the log is short")).cloned());
     Takeover::read::<TakeoverError>(state, &unheld, |job| Ok(plan(job)), entry).expect("the plans match")
 }
 

@@ -15,14 +15,14 @@ use std::{
 
 use redb::{StorageBackend, backends::FileBackend};
 
-use super::mark::BLOCK_BYTES;
+use crate::file::BLOCK_BYTES;
 
 /// The longest direct write. What is longer gains nothing from it.
 const DIRECT_BYTES_MAX: usize = 64 * 1024;
 
 /// A file whose short writes are durable by themselves.
 #[derive(Debug)]
-pub(super) struct DirectFile {
+pub struct DirectFile {
     file: FileBackend,
     state: Mutex<State>,
 }
@@ -47,7 +47,7 @@ impl DirectFile {
     ///
     /// # Errors
     /// When it cannot be opened for reading and writing.
-    pub(super) fn open(path: &Path) -> io::Result<Self> {
+    pub fn open(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let file = FileBackend::new(file).map_err(io::Error::other)?;
         let direct = open_direct(path).ok();

@@ -1,0 +1,35 @@
+//! Reads an archive file: a database with packed blocks, and the index of the questions in them. The ledger keeps the root of
+//! each block, so a changed archive fails every proof.
+
+use std::path::{Path, PathBuf};
+
+use redb::ReadTransaction;
+
+use super::{LedgerError, database::OpenDatabase, error::guarded, overlay::Overlay};
+
+/// The folder of the state directory in which an archive file is looked for if it is not at its recorded path.
+pub const ARCHIVE_FOLDER: &str = "ledger.archive";
+
+pub(super) struct ArchiveFile {
+    transaction: ReadTransaction,
+    _database: OpenDatabase,
+    pub(super) path: PathBuf,
+}
+
+impl ArchiveFile {
+    pub(super) fn open(recorded: &Path, ledger: &Path) -> Result<Self, LedgerError> {
+        let folder = ledger.with_file_name(ARCHIVE_FOLDER);
+        let places = [recorded.to_owned(), folder.join(recorded.file_name().unwrap_or_default())];
+        let path = places.into_iter().find(|path| path.exists());
+        let path = path.ok_or_else(|| LedgerError::ArchiveMissing { path: recorded.to_owned(), folder })?;
+        let database = OpenDatabase::open(Overlay::open(&path)?, &path)?;
+        Ok(Self { transaction: database.begin_read()?, _database: database, path })
+    }
+
+    pub(super) fn read<T>(
+        &self,
+        work: impl FnOnce(&ReadTransaction) -> Result<T, redb::Error>,
+    ) -> Result<T, LedgerError> {
+        guarded(&self.path, || work(&self.transaction).map_err(LedgerError::database("read", &self.path)))
+    }
+}

@@ -1,0 +1,108 @@
+//! Packs 128 consecutive entries into one compressed block.
+//!
+//! Neighbouring entries repeat keys, operators, devices, and the signatures and paths of bundles. LZ4 stores each repetition as a
+//! reference. The tree's nodes inside a block are not stored; they are computed when a proof needs them.
+
+use std::{ops::Range, sync::OnceLock};
+
+use redb::{ReadableTable, StorageError, Table};
+use wire::{
+    digest::Digest,
+    merkle::{Frontier, leaf_digest},
+};
+
+pub(super) const BLOCK_ENTRIES: u64 = 128;
+/// A block is stored in parts that fill one page each, because redb rounds a longer value up to a power of two.
+const PART_BYTES: usize = 4064;
+
+pub(super) type PartKey = (u64, u32);
+
+pub(super) fn positions(block: u64) -> Range<u64> {
+    block * BLOCK_ENTRIES..(block + 1) * BLOCK_ENTRIES
+}
+
+pub(super) fn parts(block: u64) -> Range<PartKey> {
+    (block, 0)..(block + 1, 0)
+}
+
+/// The block that a node of the tree lies in; none for the root of a block and the nodes above it.
+pub(super) fn block_of_node(node: u64) -> Option<u64> {
+    (node.trailing_ones() < BLOCK_ENTRIES.ilog2()).then_some(node / (2 * BLOCK_ENTRIES))
+}
+
+/// The number is covered too, so that damage cannot lead to another block.
+fn checksum(block: u64, compressed: &[u8]) -> [u8; 32] {
+    *blake3::Hasher::new().update(compressed).update(&block.to_le_bytes()).finalize().as_bytes()
+}
+
+/// Stores a block: the entries, each behind its length of four bytes, compressed, and then a checksum.
+pub(super) fn write(
+    table: &mut Table<'_, PartKey, &'static [u8]>,
+    block: u64,
+    entries: &[&[u8]],
+) -> Result<(), StorageError> {
+    let mut plain = Vec::with_capacity(entries.iter().map(|bytes| 4 + bytes.len()).sum());
+    for bytes in entries {
+        plain.extend_from_slice(&u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes());
+        plain.extend_from_slice(bytes);
+    }
+    let mut stored = lz4_flex::block::compress_prepend_size(&plain);
+    stored.extend(checksum(block, &stored));
+    (0..)
+        .zip(stored.chunks(PART_BYTES))
+        .try_for_each(|(part, bytes)| table.insert((block, part), bytes).map(drop))
+}
+
+/// The stored bytes of a block; empty if the table lacks it.
+pub(super) fn read(
+    table: &impl ReadableTable<PartKey, &'static [u8]>,
+    block: u64,
+) -> Result<Vec<u8>, StorageError> {
+    let mut stored = Vec::new();
+    for part in table.range(parts(block))? {
+        stored.extend_from_slice(part?.1.value());
+    }
+    Ok(stored)
+}
+
+/// An unpacked block.
+pub(super) struct EntryBlock {
+    pub(super) number: u64,
+    plain: Vec<u8>,
+    entries: Vec<Range<usize>>,
+    nodes: OnceLock<Vec<(u64, Digest)>>,
+}
+
+impl EntryBlock {
+    /// None if the bytes are damaged.
+    pub(super) fn unpack(number: u64, stored: &[u8]) -> Option<Self> {
+        let (compressed, _) =
+            stored.split_last_chunk().filter(|(compressed, sum)| checksum(number, compressed) == **sum)?;
+        let plain = lz4_flex::block::decompress_size_prepended(compressed).ok()?;
+        let (mut entries, mut end) = (Vec::new(), 0);
+        for _ in 0..BLOCK_ENTRIES {
+            let start = end + 4;
+            end = start + u32::from_le_bytes(*plain.get(end..)?.first_chunk()?) as usize;
+            entries.push(start..end);
+        }
+        (end == plain.len()).then(|| Self { number, plain, entries, nodes: OnceLock::new() })
+    }
+
+    pub(super) fn entry(&self, position: u64) -> &[u8] {
+        &self.plain[self.entries[(position % BLOCK_ENTRIES) as usize].clone()]
+    }
+
+    pub(super) fn node(&self, number: u64) -> Option<Digest> {
+        let nodes = self.nodes.get_or_init(|| {
+            let (mut frontier, mut nodes) = (Frontier::default(), Vec::new());
+            for position in 0..BLOCK_ENTRIES {
+                // A tree of one block is far below the limit.
+                let _ = frontier
+                    .push(leaf_digest(self.entry(position)), |number, digest| nodes.push((number, digest)));
+            }
+            nodes.sort_unstable();
+            nodes
+        });
+        nodes.get((number % (2 * BLOCK_ENTRIES)) as usize).map(|(_, digest)| *digest)
+    }
+}

@@ -1,0 +1,59 @@
+//! Writes into the database what only the journal has after a crash.
+
+use std::{io, path::Path};
+
+use journal::Recovered;
+use redb::StorageBackend;
+use wire::{head::SignedHead, merkle::Frontier};
+
+use super::{
+    Batch, LedgerError, Reader, change,
+    commit::{self, Pending, Prepared},
+    old_journal,
+};
+
+pub(super) fn read_journal(file: &dyn StorageBackend, path: &Path) -> Result<Recovered, LedgerError> {
+    Recovered::read(file).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => LedgerError::damaged(path, error.to_string()),
+        _ => LedgerError::io("read", path)(error),
+    })
+}
+
+/// Replays a single coordinator's journal on the ledger that ends in `end`, and advances `end`. Raft replays a member's journal,
+/// because only Raft knows which of its changes are committed.
+pub(super) fn replay(
+    reader: &Reader,
+    end: &mut (Frontier, SignedHead),
+    file: &dyn StorageBackend,
+    path: &Path,
+) -> Result<Recovered, LedgerError> {
+    let recovered = read_journal(file, path)?;
+    let mut tree = end.1.head.tree;
+    let mut append = |batch: Batch, head: Option<SignedHead>| {
+        let prepared = Prepared::encode(&batch.entries, &end.0, end.1.head.at_ms)?;
+        let fits = |signed: &SignedHead| {
+            signed.head.coordinator == end.1.head.coordinator
+                && signed.head.tree == prepared.frontier.root()
+                && signed.is_authentic()
+        };
+        let head = head.filter(fits).ok_or_else(|| {
+            LedgerError::damaged(
+                path,
+                format!("its head after entry {} is not that of its entries", prepared.first),
+            )
+        })?;
+        *end = (prepared.frontier.clone(), head);
+        commit::write(&reader.database, &reader.path, &[Pending { batch, prepared, head }])
+    };
+    if recovered.is_blank() {
+        for (batch, head) in old_journal::read(file, path, tree.size)? {
+            append(batch, Some(head))?;
+        }
+    }
+    for bytes in recovered.contents.changes().filter(|_| recovered.contents.member.is_none()) {
+        let fitted = change::fit(reader, bytes, &mut tree)
+            .map_err(|error| LedgerError::damaged(path, error.to_string()))?;
+        fitted.map_or(Ok(()), |(batch, head)| append(batch, head))?;
+    }
+    Ok(recovered)
+}

@@ -1,0 +1,143 @@
+//! Packed blocks and archives: entries take little room, and read the same wherever they lie.
+
+use std::{fs, path::Path};
+
+use coordinator::ledger::{
+    ARCHIVE_FOLDER, Batch, DATABASE_FILE, Durability, Ledger, LedgerError, Reader, restore_head, shrink,
+    verify,
+};
+use record::ledger::{Entry, Record, Submitted};
+use wire::{message::JobMatch, names::JobId, status::JobState};
+
+use crate::log::{decided, entry, everybody, key, proven, submitted, whole_job};
+
+fn open(state_dir: &Path) -> Ledger {
+    Ledger::open(state_dir, &key(), Durability::Synced).expect("a sound ledger")
+}
+
+fn append(ledger: &mut Ledger, entries: &[Entry]) {
+    for entries in entries.chunks(100) {
+        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("room");
+    }
+}
+
+fn question(number: u32) -> Submitted {
+    let text = job::ask_job_text(&format!("{number} + 1"));
+    Submitted { job: JobId::of_submission(&text, None, [0; 16]), text, ..submitted(0) }
+}
+
+/// A job of 200 tasks, then 600 questions. Question `n` is asked `n` seconds after the returned time.
+fn history(state_dir: &Path) -> (Ledger, u64) {
+    let mut ledger = open(state_dir);
+    let (start_ms, mut entries) = (ledger.head().head.at_ms, [everybody(), whole_job(1, 200)].concat());
+    for number in 0..600 {
+        let job = question(number).job;
+        let records = [
+            Record::Submitted(question(number)),
+            Record::Decided(decided(job, 0, &[1, 2, 3], &[])),
+            Record::Over { job, state: JobState::Reconciled },
+        ];
+        entries.extend(records.map(|record| Entry { at_ms: start_ms + 1000 * u64::from(number), record }));
+    }
+    append(&mut ledger, &entries);
+    (ledger, start_ms)
+}
+
+fn entries(reader: &Reader) -> Vec<(u64, Entry)> {
+    reader.entries(..).expect("readable").collect::<Result<_, _>>().expect("sound")
+}
+
+fn faults(state_dir: &Path) -> String {
+    let (reader, head) = Reader::open(state_dir).expect("a ledger");
+    verify(&reader, head.as_ref(), |_, _| {})
+        .expect("readable")
+        .faults
+        .into_iter()
+        .map(|fault| fault.what)
+        .collect()
+}
+
+fn database_bytes(state_dir: &Path) -> u64 {
+    shrink(state_dir).expect("it is closed");
+    fs::metadata(state_dir.join(DATABASE_FILE)).expect("a file").len()
+}
+
+#[test]
+fn a_verdict_of_three_ballots_takes_at_most_900_bytes() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let job = submitted(1).job;
+    let verdicts = (0..3000).map(|index| entry(Record::Decided(decided(job, index, &[1, 2, 3], &[]))));
+    append(
+        &mut open(folder.path()),
+        &[vec![entry(Record::Submitted(submitted(1)))], verdicts.collect()].concat(),
+    );
+    let bytes = database_bytes(folder.path()) / 3000;
+    assert!(bytes <= 900, "{bytes} bytes");
+}
+
+#[test]
+fn archived_entries_are_read_proven_verified_and_copied() {
+    let [state, archive, copy] = [(); 3].map(|()| tempfile::tempdir().expect("a folder"));
+    let (start_ms, to) = (history(state.path()).1, archive.path().to_str().expect("UTF-8"));
+    let (bytes_before, mut ledger) = (database_bytes(state.path()), open(state.path()));
+    let reader = ledger.reader().clone();
+    let proofs = || {
+        [submitted(1).job, question(50).job, question(500).job]
+            .map(|job| proven(&reader, job).expect("a proof"))
+    };
+    let before = (entries(&reader), proofs());
+    let moved = |before_ms| reader.archive(to, before_ms).expect("room").entries;
+    // Question 200 begins at entry 812, and the first block stays.
+    assert_eq!([moved(start_ms + 200_000), moved(start_ms + 200_000), moved(u64::MAX)], [640, 0, 1152]);
+    assert!((entries(&reader), proofs()) == before);
+    let id = question(50).job;
+    assert_eq!(
+        reader.find_job(&id.to_string()[..12]).expect("readable"),
+        JobMatch::IdPrefix { count: 1, first: Some(id) }
+    );
+    reader.copy_to(fs::File::create_new(copy.path().join(DATABASE_FILE)).expect("a file")).expect("room");
+    append(&mut ledger, &whole_job(2, 200)[..200]);
+    assert_eq!(moved(u64::MAX), 0, "an open job stays");
+    drop((ledger, reader));
+    assert_eq!(faults(state.path()), "");
+    assert!(database_bytes(state.path()) < bytes_before);
+    drop(archive);
+    restore_head(copy.path()).expect("a whole copy");
+    assert_eq!(faults(copy.path()), "");
+}
+
+#[test]
+fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_damaged() {
+    let state = tempfile::tempdir().expect("a folder");
+    let [archive, away, found] = ["archive", "away", ARCHIVE_FOLDER].map(|name| state.path().join(name));
+    history(state.path()).0.reader().archive(archive.to_str().expect("UTF-8"), u64::MAX).expect("room");
+    fs::rename(&archive, &away).expect("a folder");
+    let ledger = open(state.path());
+    assert_eq!(
+        ledger.reader().applied().expect("a state").state.job(submitted(1).job).map(|job| job.accepted),
+        Some(200)
+    );
+    assert!(matches!(ledger.reader().entry(300), Err(LedgerError::ArchiveMissing { .. })));
+    drop(ledger);
+    assert!(faults(state.path()).contains("is not there"));
+    fs::rename(&away, &found).expect("a folder");
+    assert_eq!(faults(state.path()), "");
+
+    let file = fs::read_dir(&found).expect("a folder").next().expect("a file").expect("readable").path();
+    let mut bytes = fs::read(&file).expect("readable");
+    let signature = decided(question(50).job, 0, &[1], &[]).ballots[0].ballot.signature.0;
+    let places: Vec<usize> = (0..bytes.len())
+        .filter(|at| {
+            bytes[*at..].starts_with(&signature[8..16]) || bytes[*at..].starts_with(&signature[40..48])
+        })
+        .collect();
+    for at in places {
+        bytes[at] ^= 1;
+    }
+    fs::write(&file, bytes).expect("writable");
+    let faults = faults(state.path());
+    assert!(
+        faults.contains("entries 256 to 383 do not have their digest") && faults.contains(ARCHIVE_FOLDER),
+        "{faults}"
+    );
+}

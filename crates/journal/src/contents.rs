@@ -1,0 +1,129 @@
+//! Holds in memory what the operations of a journal add up to.
+
+use std::{collections::VecDeque, ops::Range, sync::Arc};
+
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+
+/// The term and the index of an entry. A single coordinator's term is 0.
+pub type EntryId = (u64, u64);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Payload {
+    /// A change of the ledger.
+    Change(Arc<ByteBuf>),
+    /// One of Raft's own entries.
+    Control(Arc<ByteBuf>),
+}
+
+impl Payload {
+    pub fn bytes(&self) -> &[u8] {
+        let (Self::Change(bytes) | Self::Control(bytes)) = self;
+        bytes
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Operation {
+    /// Drops everything, and gives the journal to a member of a group or to a single coordinator.
+    Reset {
+        member: Option<u64>,
+    },
+    Append(EntryId, Payload),
+    /// Drops the entries from this index on.
+    Truncate(u64),
+    /// Drops the entries up to this one.
+    Purge(EntryId),
+    /// The database has the entries up to this one. They leave the file, and stay in memory until they are purged.
+    Checkpoint(EntryId),
+    Vote((u64, u64)),
+    Commit(EntryId),
+    /// Raft's description of its last snapshot.
+    Snapshot(ByteBuf),
+}
+
+impl Operation {
+    /// An estimate of its encoded length.
+    pub(crate) fn length_bytes(&self) -> usize {
+        64 + if let Self::Append(_, payload) = self { payload.bytes().len() } else { 0 }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Contents {
+    /// Whose Raft log this is. Without a member, every entry is committed.
+    pub member: Option<u64>,
+    pub vote: Option<(u64, u64)>,
+    pub committed: Option<EntryId>,
+    pub purged: Option<EntryId>,
+    pub snapshot: Option<ByteBuf>,
+    checkpoint: Option<EntryId>,
+    entries: VecDeque<(EntryId, Payload)>,
+    payload_bytes: usize,
+}
+
+impl Contents {
+    pub(crate) fn apply(&mut self, operation: Operation) {
+        match operation {
+            Operation::Reset { member } => *self = Self { member, ..Self::default() },
+            Operation::Append(id, payload) => {
+                self.payload_bytes += payload.bytes().len();
+                self.entries.push_back((id, payload));
+            }
+            Operation::Truncate(index) => self.drop_entries(index..u64::MAX),
+            Operation::Purge(id) => {
+                self.drop_entries(0..id.1 + 1);
+                self.purged = self.purged.max(Some(id));
+            }
+            Operation::Checkpoint(id) => self.checkpoint = self.checkpoint.max(Some(id)),
+            Operation::Vote(vote) => self.vote = Some(vote),
+            Operation::Commit(id) => self.committed = Some(id),
+            Operation::Snapshot(bytes) => self.snapshot = Some(bytes),
+        }
+    }
+
+    fn places(&self, indices: Range<u64>) -> Range<usize> {
+        let place = |bound| self.entries.partition_point(|((_, index), _)| *index < bound);
+        place(indices.start.min(indices.end))..place(indices.end)
+    }
+
+    fn drop_entries(&mut self, indices: Range<u64>) {
+        self.payload_bytes -=
+            self.entries.drain(self.places(indices)).map(|(_, payload)| payload.bytes().len()).sum::<usize>();
+    }
+
+    /// The operations that rebuild these contents, without the entries up to the checkpoint.
+    pub(crate) fn since_checkpoint(&self) -> Vec<Operation> {
+        let purged = self.purged.max(self.checkpoint);
+        let mut operations = vec![Operation::Reset { member: self.member }];
+        operations.extend(self.vote.map(Operation::Vote));
+        operations.extend(self.committed.map(Operation::Commit));
+        operations.extend(self.snapshot.clone().map(Operation::Snapshot));
+        operations.extend(purged.map(Operation::Purge));
+        let entries = self.entries(purged.map_or(0, |(_, index)| index + 1)..u64::MAX);
+        operations.extend(entries.map(|(id, payload)| Operation::Append(*id, payload.clone())));
+        operations
+    }
+
+    pub fn entries(&self, indices: Range<u64>) -> impl DoubleEndedIterator<Item = &(EntryId, Payload)> {
+        self.entries.range(self.places(indices))
+    }
+
+    /// The changes of the ledger, committed or not.
+    pub fn changes(&self) -> impl Iterator<Item = &[u8]> {
+        self.entries
+            .iter()
+            .filter(|(_, payload)| matches!(payload, Payload::Change(_)))
+            .map(|(_, payload)| payload.bytes())
+    }
+
+    /// The last entry, which may be purged.
+    pub fn last(&self) -> Option<EntryId> {
+        self.entries.back().map(|(id, _)| *id).or(self.purged)
+    }
+
+    /// The size of the entries in memory.
+    pub fn payload_bytes(&self) -> usize {
+        self.payload_bytes
+    }
+}

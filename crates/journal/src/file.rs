@@ -1,0 +1,174 @@
+//! Lays records out in the journal's file.
+//!
+//! Records form generations, and the first record of a generation holds everything that is still needed. Even generations use the
+//! even stripes of the file and odd generations the odd ones. A new generation therefore never overwrites the one before it, and
+//! both can grow. Each record starts a block, so a torn write harms no other record.
+//!
+//! | bytes | field of a record |
+//! |---|---|
+//! | 32 | BLAKE3 of all that follows |
+//! | 16 | the file's random salt, so that no user's text in an overwritten record can pass for a record |
+//! | 8 | the generation, little-endian |
+//! | 8 | the length of the body, little-endian |
+
+use std::{io, ops::Range};
+
+use redb::StorageBackend;
+
+/// Many disks write this many bytes whole or not at all.
+pub(crate) const BLOCK_BYTES: usize = 4096;
+const STRIPE_BYTES: usize = 512 * 1024;
+const HEADER_BYTES: usize = 64;
+/// A file that a burst has made longer shrinks to this length.
+const USUAL_BYTES_MAX: usize = 16 * 1024 * 1024;
+
+/// Where the next record goes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cursor {
+    salt: [u8; 16],
+    generation: u64,
+    /// Counted within the stripes of the generation.
+    offset: usize,
+}
+
+impl Cursor {
+    /// Cuts `length` bytes at the ends of stripes. Gives each piece's offset in the file, and its range within these bytes.
+    fn pieces(self, length: usize) -> impl Iterator<Item = (usize, Range<usize>)> {
+        let (is_odd, mut done) = (self.generation % 2 == 1, 0);
+        std::iter::from_fn(move || {
+            let (stripe, within) = ((self.offset + done) / STRIPE_BYTES, (self.offset + done) % STRIPE_BYTES);
+            let range = done..length.min(done + STRIPE_BYTES - within);
+            done = range.end;
+            (!range.is_empty()).then_some(((2 * stripe + usize::from(is_odd)) * STRIPE_BYTES + within, range))
+        })
+    }
+}
+
+/// The record at an offset: a cursor behind it, and its body.
+fn record_at(stripes: &[u8], offset: usize, wanted_salt: Option<[u8; 16]>) -> Option<(Cursor, &[u8])> {
+    let (checksum, covered) = stripes.get(offset..)?.split_first_chunk::<32>()?;
+    let (salt, rest) = covered
+        .split_first_chunk::<16>()
+        .filter(|(salt, _)| wanted_salt.is_none_or(|wanted| wanted == **salt))?;
+    let (generation, rest) = rest.split_first_chunk::<8>()?;
+    let (length, rest) = rest.split_first_chunk::<8>()?;
+    let body = rest.get(..usize::try_from(u64::from_le_bytes(*length)).ok()?)?;
+    let offset = offset + (HEADER_BYTES + body.len()).next_multiple_of(BLOCK_BYTES);
+    let cursor = Cursor { salt: *salt, generation: u64::from_le_bytes(*generation), offset };
+    (blake3::hash(&covered[..HEADER_BYTES - 32 + body.len()]) == *checksum).then_some((cursor, body))
+}
+
+/// Hands the records of the newest generation to `take`.
+pub(crate) fn read(
+    file: &dyn StorageBackend,
+    mut take: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<Option<Cursor>> {
+    let (length, mut halves) =
+        (usize::try_from(file.len()?).map_err(io::Error::other)?, [Vec::new(), Vec::new()]);
+    for at in (0..length).step_by(STRIPE_BYTES) {
+        let half = &mut halves[at / STRIPE_BYTES % 2];
+        let start = half.len();
+        half.resize(start + STRIPE_BYTES.min(length - at), 0);
+        file.read(at as u64, &mut half[start..])?;
+    }
+    let firsts = halves.iter().filter_map(|half| Some((record_at(half, 0, None)?.0, half)));
+    let Some((first, half)) = firsts.max_by_key(|(cursor, _)| cursor.generation) else { return Ok(None) };
+    let mut end = Cursor { offset: 0, ..first };
+    while let Some((next, body)) =
+        record_at(half, end.offset, Some(end.salt)).filter(|(next, _)| next.generation == end.generation)
+    {
+        take(body)?;
+        end = next;
+    }
+    // A record is written only after the one before it is durable, so no crash leaves a gap.
+    let mut records = halves.iter().flat_map(|half| {
+        (0..half.len()).step_by(BLOCK_BYTES).filter_map(|at| record_at(half, at, Some(end.salt)))
+    });
+    if records.any(|(other, _)| (other.generation, other.offset) > (end.generation, end.offset)) {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "a record before its last one cannot be read",
+        ));
+    }
+    Ok(Some(end))
+}
+
+#[derive(Debug)]
+pub(crate) struct JournalFile {
+    file: Box<dyn StorageBackend>,
+    length: usize,
+    cursor: Cursor,
+}
+
+impl JournalFile {
+    pub(crate) fn open(file: Box<dyn StorageBackend>, end: Option<Cursor>) -> io::Result<Self> {
+        let cursor = if let Some(end) = end {
+            // After a failed sync Linux shows pages that the disk lacks. Writing them again makes them durable.
+            let length = usize::try_from(file.len()?).map_err(io::Error::other)?;
+            for (at, range) in (Cursor { offset: 0, ..end }).pieces(end.offset) {
+                let mut piece = vec![0; range.len().min(length.saturating_sub(at))];
+                file.read(at as u64, &mut piece)?;
+                file.write(at as u64, &piece)?;
+            }
+            end
+        } else {
+            let mut salt = [0; 16];
+            getrandom::fill(&mut salt).map_err(|error| io::Error::other(error.to_string()))?;
+            file.set_len(0)?;
+            Cursor { salt, generation: 0, offset: 0 }
+        };
+        file.sync_data()?;
+        let mut opened =
+            Self { length: usize::try_from(file.len()?).map_err(io::Error::other)?, file, cursor };
+        opened.grow(BLOCK_BYTES)?;
+        Ok(opened)
+    }
+
+    /// Makes both halves reach `offset`. The new blocks are written once, so that a record changes no metadata.
+    fn grow(&mut self, offset: usize) -> io::Result<()> {
+        let length = 2 * offset.next_multiple_of(STRIPE_BYTES);
+        if length > self.length {
+            self.file.set_len(length as u64)?;
+            self.file.write(self.length as u64, &vec![0; length - self.length])?;
+            self.file.sync_data()?;
+            self.length = length;
+        }
+        Ok(())
+    }
+
+    /// Writes a record durably, and returns its length. `is_first` makes it begin a generation.
+    pub(crate) fn write(&mut self, body: &[u8], is_first: bool) -> io::Result<u64> {
+        if is_first && self.cursor.offset > 0 {
+            (self.cursor.generation, self.cursor.offset) = (self.cursor.generation + 1, 0);
+        }
+        let length = (HEADER_BYTES + body.len()).next_multiple_of(BLOCK_BYTES);
+        let mut record = Vec::with_capacity(length);
+        for field in [
+            &[0; 32][..],
+            &self.cursor.salt,
+            &self.cursor.generation.to_le_bytes(),
+            &(body.len() as u64).to_le_bytes(),
+            body,
+        ] {
+            record.extend_from_slice(field);
+        }
+        let checksum = blake3::hash(&record[32..]);
+        record[..32].copy_from_slice(checksum.as_bytes());
+        record.resize(length, 0);
+        self.grow(self.cursor.offset + length)?;
+        for (at, range) in self.cursor.pieces(length) {
+            self.file.write(at as u64, &record[range])?;
+        }
+        self.file.sync_data()?;
+        self.cursor.offset += length;
+        if is_first && 2 * length <= USUAL_BYTES_MAX && self.length > USUAL_BYTES_MAX {
+            self.file.set_len(USUAL_BYTES_MAX as u64)?;
+            self.length = USUAL_BYTES_MAX;
+        }
+        Ok(length as u64)
+    }
+
+    pub(crate) fn erase(self) -> io::Result<()> {
+        self.file.set_len(0)
+    }
+}

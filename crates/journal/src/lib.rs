@@ -1,0 +1,158 @@
+//! Keeps a coordinator's write-ahead log: the changes that its database may not have yet, and Raft's vote.
+//!
+//! A single coordinator appends to the journal directly, and a member of a group appends through Raft. A commit is one write to
+//! blocks that the file already has. Appending to a growing file would need a second write for the file's length.
+#![forbid(unsafe_code)]
+
+mod contents;
+mod direct;
+mod file;
+
+use std::{
+    io,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use redb::StorageBackend;
+use wire::codec;
+
+use self::file::{Cursor, JournalFile};
+pub use self::{
+    contents::{Contents, EntryId, Operation, Payload},
+    direct::DirectFile,
+};
+
+/// After this many bytes the owner should make its database durable, and stage an [`Operation::Checkpoint`].
+const CHECKPOINT_BYTES: u64 = 4 * 1024 * 1024 - 256 * 1024;
+
+/// A journal that was read and is not written yet.
+#[derive(Debug, Default)]
+pub struct Recovered {
+    pub contents: Contents,
+    cursor: Option<Cursor>,
+}
+
+impl Recovered {
+    /// Reads a file without changing it.
+    ///
+    /// # Errors
+    /// If the file cannot be read; [`io::ErrorKind::InvalidData`] if it is damaged before its last record.
+    pub fn read(file: &dyn StorageBackend) -> io::Result<Self> {
+        let mut contents = Contents::default();
+        let cursor = file::read(file, |body| {
+            let operations: Vec<Operation> = codec::decode("journal record", body, body.len())
+                .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+            for operation in operations {
+                contents.apply(operation);
+            }
+            Ok(())
+        })?;
+        Ok(Self { contents, cursor })
+    }
+
+    /// Whether the file has no record in this format.
+    pub fn is_blank(&self) -> bool {
+        self.cursor.is_none()
+    }
+}
+
+/// A shared handle to the open journal.
+#[derive(Debug, Clone)]
+pub struct Journal(Arc<Locks>);
+
+#[derive(Debug)]
+struct Locks {
+    /// Never held while the disk works.
+    staged: Mutex<Staged>,
+    /// None after a failed write, and after [`Journal::close`].
+    file: Mutex<Option<JournalFile>>,
+}
+
+#[derive(Debug)]
+struct Staged {
+    contents: Contents,
+    /// None if the next record begins a generation, and so holds everything.
+    operations: Option<Vec<Operation>>,
+    bytes_since_checkpoint: u64,
+}
+
+impl Staged {
+    fn stage(&mut self, operation: Operation) {
+        if matches!(operation, Operation::Checkpoint(_) | Operation::Reset { .. }) {
+            (self.operations, self.bytes_since_checkpoint) = (None, 0);
+        }
+        if let Some(operations) = &mut self.operations {
+            operations.push(operation.clone());
+        }
+        self.contents.apply(operation);
+    }
+}
+
+impl Journal {
+    /// Continues the journal that was read from `file`. A blank one is erased.
+    ///
+    /// # Errors
+    /// If the disk refuses.
+    pub fn resume(file: Box<dyn StorageBackend>, recovered: Recovered) -> io::Result<Self> {
+        let file = Mutex::new(Some(JournalFile::open(file, recovered.cursor)?));
+        let staged = Staged { contents: recovered.contents, operations: None, bytes_since_checkpoint: 0 };
+        Ok(Self(Arc::new(Locks { staged: Mutex::new(staged), file })))
+    }
+
+    fn staged(&self) -> MutexGuard<'_, Staged> {
+        self.0.staged.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Looks at the contents, staged operations included.
+    pub fn look<T>(&self, look: impl FnOnce(&Contents) -> T) -> T {
+        look(&self.staged().contents)
+    }
+
+    /// Applies the operations that `decide` returns. The next [`Journal::sync`] makes them durable, all or none.
+    pub fn stage<I: IntoIterator<Item = Operation>>(&self, decide: impl FnOnce(&Contents) -> I) {
+        let mut staged = self.staged();
+        for operation in decide(&staged.contents) {
+            staged.stage(operation);
+        }
+    }
+
+    /// Writes what was staged, and blocks until it is durable.
+    ///
+    /// # Errors
+    /// If the disk refuses, now or earlier: after a failure nobody knows what the disk holds.
+    pub fn sync(&self) -> io::Result<()> {
+        let mut guard = self.0.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let file = guard
+            .as_mut()
+            .ok_or_else(|| io::Error::other("the journal is closed, or an earlier write failed"))?;
+        let (operations, is_first) = {
+            let mut staged = self.staged();
+            match staged.operations.replace(Vec::new()) {
+                Some(operations) => (operations, false),
+                None => (staged.contents.since_checkpoint(), true),
+            }
+        };
+        if !operations.is_empty() {
+            let body =
+                codec::encode_with_room(&operations, operations.iter().map(Operation::length_bytes).sum());
+            let written_bytes = file.write(&body, is_first).inspect_err(|_| *guard = None)?;
+            self.staged().bytes_since_checkpoint += written_bytes;
+        }
+        Ok(())
+    }
+
+    pub fn wants_checkpoint(&self) -> bool {
+        self.staged().bytes_since_checkpoint >= CHECKPOINT_BYTES
+    }
+
+    /// Ends all writing, and empties the file if nothing in it is needed.
+    pub fn close(&self) {
+        let file = self.0.file.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(file) =
+            file.filter(|_| self.look(|contents| contents.member.is_none() && contents.payload_bytes() == 0))
+        {
+            // Changes that stay are skipped at the next start.
+            let _ = file.erase();
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! The journal on a disk that loses power, fails a sync, or rots.
+
+use std::{
+    io,
+    sync::{Arc, Mutex, MutexGuard},
+};
+
+use journal::{Contents, Journal, Operation, Payload, Recovered};
+use redb::StorageBackend;
+
+const BLOCK: usize = 4096;
+
+#[derive(Debug, Default)]
+struct Image {
+    shown: Vec<u8>,
+    durable: Vec<u8>,
+    dirty: Vec<usize>,
+    /// The next sync fails, and saves only the dirty blocks whose bit is set here.
+    fails: Option<u64>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Disk(Arc<Mutex<Image>>);
+
+impl Disk {
+    fn image(&self) -> MutexGuard<'_, Image> {
+        self.0.lock().expect("no test panics with the lock")
+    }
+
+    fn open(&self) -> Journal {
+        Journal::resume(Box::new(self.clone()), Recovered::read(self).expect("a sound journal"))
+            .expect("a good disk")
+    }
+
+    fn lose_power(&self) {
+        let mut image = self.image();
+        (image.shown, image.dirty) = (image.durable.clone(), Vec::new());
+    }
+}
+
+fn small(number: u64) -> usize {
+    usize::try_from(number).expect("a small number")
+}
+
+impl StorageBackend for Disk {
+    fn len(&self) -> io::Result<u64> {
+        Ok(self.image().shown.len() as u64)
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        out.copy_from_slice(&self.image().shown[small(offset)..][..out.len()]);
+        Ok(())
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        let mut image = self.image();
+        image.shown.resize(small(length), 0);
+        image.durable.resize(small(length), 0);
+        Ok(())
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        let Image { shown, durable, dirty, fails } = &mut *self.image();
+        for at in dirty.drain(..).filter(|at| fails.is_none_or(|saved| saved >> (at / BLOCK % 64) & 1 == 1)) {
+            durable[at..at + BLOCK].copy_from_slice(&shown[at..at + BLOCK]);
+        }
+        fails.take().map_or(Ok(()), |_| Err(io::Error::other("the disk has failed")))
+    }
+
+    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let (mut image, range) = (self.image(), small(offset)..small(offset) + bytes.len());
+        image.shown[range.clone()].copy_from_slice(bytes);
+        image.dirty.extend(range.step_by(BLOCK));
+        Ok(())
+    }
+}
+
+fn append(term: u64, index: u64, bytes: Vec<u8>) -> Operation {
+    Operation::Append((term, index), Payload::Change(Arc::new(bytes.into())))
+}
+
+fn commit(journal: &Journal, operation: Operation) {
+    journal.stage(|_| [operation]);
+    journal.sync().expect("a good disk");
+}
+
+/// What must survive: the vote, the checkpoint, and the term and length of each entry after it.
+#[derive(Debug, Clone, Default, PartialEq)]
+struct Model {
+    term: u64,
+    first: u64,
+    entries: Vec<(u64, usize)>,
+}
+
+impl Model {
+    fn of(contents: &Contents) -> Self {
+        let entries = contents
+            .entries(0..u64::MAX)
+            .map(|((term, _), payload)| (*term, payload.bytes().len()))
+            .collect();
+        Self {
+            term: contents.vote.unwrap_or_default().0,
+            first: contents.purged.map_or(0, |(_, index)| index + 1),
+            entries,
+        }
+    }
+
+    fn step(&mut self, lot: u64) -> Operation {
+        let count = self.entries.len() as u64;
+        match lot % 8 {
+            0 => {
+                self.term += 1;
+                Operation::Vote((self.term, 1))
+            }
+            1 if count > 0 => {
+                self.entries.pop();
+                Operation::Truncate(self.first + count - 1)
+            }
+            2 if count > 1 => {
+                let (term, _) = self.entries.drain(..small(count - 1)).next_back().expect("an entry");
+                self.first += count - 1;
+                Operation::Checkpoint((term, self.first - 1))
+            }
+            kind => {
+                let length = small(lot / 8 % if kind == 3 { 600_000 } else { 9_000 });
+                self.entries.push((self.term, length));
+                append(self.term, self.first + count, vec![7; length])
+            }
+        }
+    }
+}
+
+#[test]
+fn failed_syncs_and_power_cuts_lose_nothing_that_was_synced_and_leave_no_half_record() {
+    let mut lots = (0_u64..).map(|seed| {
+        u64::from_le_bytes(*blake3::hash(&seed.to_le_bytes()).as_bytes().first_chunk().expect("32 bytes"))
+    });
+    let mut draw = || lots.next().expect("they never end");
+    let (disk, mut synced, mut lost) = (Disk::default(), Model::default(), 0);
+    let mut journal = disk.open();
+    for round in 0..150 {
+        for _ in 0..draw() % 5 {
+            commit(&journal, synced.step(draw()));
+        }
+        let mut staged = synced.clone();
+        journal.stage(|_| [staged.step(draw()), staged.step(draw())]);
+        disk.image().fails = Some(draw());
+        assert!(journal.sync().is_err() && journal.sync().is_err());
+        if draw() % 2 == 0 {
+            disk.lose_power();
+        }
+        journal = disk.open();
+        let found = journal.look(Model::of);
+        assert!(found == synced || found == staged, "round {round}: {found:?} after {synced:?}");
+        lost += u32::from(found != staged);
+        synced = found;
+    }
+    assert!((20..130).contains(&lost), "{lost} of the failed records were lost");
+}
+
+#[test]
+fn a_flipped_bit_before_the_last_record_is_reported() {
+    let disk = Disk::default();
+    let journal = disk.open();
+    commit(&journal, append(1, 0, b"checkpointed".to_vec()));
+    journal.stage(|_| [Operation::Checkpoint((1, 0))]);
+    for (index, text) in (1..).zip(["first", "other", "final"]) {
+        commit(&journal, append(1, index, text.into()));
+    }
+    for text in [b"first", b"other"] {
+        let at = disk.image().shown.windows(5).position(|bytes| bytes == text).expect("the entry");
+        disk.image().shown[at] ^= 1;
+        assert_eq!(Recovered::read(&disk).expect_err("damaged").kind(), io::ErrorKind::InvalidData);
+        disk.lose_power();
+    }
+}
+
+#[test]
+fn checkpoints_bound_the_file_and_only_a_members_journal_outlives_a_stop() {
+    for member in [None, Some(7)] {
+        let disk = Disk::default();
+        let journal = disk.open();
+        commit(&journal, Operation::Reset { member });
+        for index in 0..100 {
+            commit(&journal, append(1, index, vec![1; 200_000]));
+            if journal.wants_checkpoint() || index == 99 {
+                journal.stage(|_| [Operation::Checkpoint((1, index)), Operation::Purge((1, index))]);
+            }
+        }
+        assert!(disk.image().shown.len() <= 8 * 1024 * 1024);
+        journal.close();
+        assert_eq!(disk.open().look(Contents::last), member.map(|_| (1, 99)));
+    }
+}
