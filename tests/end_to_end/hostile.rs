@@ -240,7 +240,10 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
                 "expression file: ",
             ),
             (Request::Watch(nowhere), "is not known here"),
-            (Request::Result { job: nowhere, file: true, brief: true, awaited: true }, "is not known here"),
+            (
+                Request::Result { job: nowhere, file: true, brief: true, awaited: true, certified: true },
+                "is not known here",
+            ),
             (Request::Abandon(nowhere), "is not known here"),
         ];
         for (request, answer) in claims {

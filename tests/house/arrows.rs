@@ -51,7 +51,7 @@ const COORDINATOR: &str = "coordinator/src/";
 /// the errors of commands, which use none.
 const FOLDERS: &[(&str, &[&str])] = &[
     ("ledger", &[]),
-    ("server", &["ledger"]),
+    ("server", &["ledger", "client"]),
     ("client", &[]),
     ("group", &["server", "client", "ledger"]),
     ("embedded", &["server", "client", "ledger"]),

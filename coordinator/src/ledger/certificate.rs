@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    collections::BTreeSet,
     fs::File,
     io::{self, Write},
     sync::Arc,
@@ -16,7 +17,8 @@ use record::{
 };
 use tempfile::SpooledTempFile;
 use wire::{
-    cosigned::Cosigned, digest::Digest, identity::SecretKey, merkle::TreeRoot, names::JobId, status::JobState,
+    cosigned::Cosigned, digest::Digest, identity::NodeId, identity::SecretKey, merkle::TreeRoot,
+    names::JobId, status::JobState,
 };
 
 use super::{LedgerError, ProvenEntries, Reader, WrittenEntry};
@@ -65,6 +67,29 @@ pub enum CertificateError {
     Unreadable(JobId),
 }
 
+/// What a result needs of a job's entries beside the entries themselves.
+#[derive(Debug, Default)]
+pub struct Verdicts {
+    pub accepted: BTreeMap<u64, Digest>,
+    /// The first disputes that ended undecided.
+    pub undecided: Vec<Decided>,
+    pub voters: BTreeSet<NodeId>,
+}
+
+impl Verdicts {
+    const UNDECIDED_MAX: usize = 256;
+
+    pub fn add(&mut self, record: &Record) {
+        self.voters.extend(record.ballots().into_iter().map(|signed| signed.ballot.worker));
+        let Record::Decided(decided) = record else { return };
+        if let Verdict::Accepted(digest) = decided.verdict {
+            self.accepted.insert(decided.index, digest);
+        } else if decided.disputed && self.undecided.len() < Self::UNDECIDED_MAX {
+            self.undecided.push(decided.clone());
+        }
+    }
+}
+
 /// The certificate of a job as far as the ledger has it: of a long job most of it is written while the job runs. The memory is that
 /// of a digest for each task.
 pub struct Draft {
@@ -72,7 +97,7 @@ pub struct Draft {
     beginning: Beginning<SpooledTempFile>,
     /// How it was submitted, which its first entry says.
     submitted: Option<Submitted>,
-    accepted: BTreeMap<u64, Digest>,
+    pub verdicts: Verdicts,
     is_reconciled: bool,
 }
 
@@ -81,7 +106,7 @@ impl Draft {
     #[must_use]
     pub fn of(job: JobId) -> Self {
         let beginning = Beginning::new(SpooledTempFile::new(SPOOLED_BYTES));
-        Self { job, beginning, submitted: None, accepted: BTreeMap::new(), is_reconciled: false }
+        Self { job, beginning, submitted: None, verdicts: Verdicts::default(), is_reconciled: false }
     }
 
     /// Takes in what the ledger says of the job by now, and gives back where that ends. Blocks on the disk.
@@ -92,11 +117,9 @@ impl Draft {
         let mut entries = ledger.proven_entries(self.job)?.behind(self.beginning.given());
         while let Some(found) = entries.next() {
             let WrittenEntry { position, entry, bytes } = found?;
+            self.verdicts.add(&entry.record);
             match entry.record {
                 Record::Submitted(submitted) => self.submitted = Some(submitted),
-                Record::Decided(Decided { index, verdict: Verdict::Accepted(digest), .. }) => {
-                    self.accepted.insert(index, digest);
-                }
                 Record::Over { state, .. } => self.is_reconciled |= state == JobState::Reconciled,
                 _ => {}
             }
@@ -127,7 +150,23 @@ impl Draft {
         outcome: impl Fn(&Digest) -> Option<Bytes>,
         out: W,
     ) -> Result<W, CertificateError> {
-        let (entries, job) = (self.follow(ledger)?, self.job);
+        let entries = self.follow(ledger)?;
+        Ok(self.write_up_to((ledger, &entries), signers.into(), extent, outcome, out)?.0)
+    }
+
+    /// As [`Draft::write`], under the head at which [`Draft::follow`] returned `entries`.
+    ///
+    /// # Errors
+    /// As [`Draft::write`].
+    pub fn write_up_to<W: Write>(
+        self,
+        (ledger, entries): (&Reader, &ProvenEntries),
+        signers: Signers<'_>,
+        extent: Extent,
+        outcome: impl Fn(&Digest) -> Option<Bytes>,
+        out: W,
+    ) -> Result<(W, Verdicts), CertificateError> {
+        let job = self.job;
         let (head, count) = (*entries.head(), self.beginning.given());
         if count == 0 {
             return Err(CertificateError::UnknownJob(job));
@@ -140,7 +179,6 @@ impl Draft {
             }
             None => None,
         };
-        let signers: Signers<'_> = signers.into();
         let heading = Heading { head, cosigned: (signers.others)(head.head.tree) };
         let mut builder = match extent {
             Extent::Whole => Builder::begin(out, heading, count, file.as_deref())?,
@@ -151,16 +189,16 @@ impl Draft {
             return Err(ledger.astray().into());
         }
         // Where every task is accepted, nothing has to be planned to know how many there are.
-        let known = self.is_reconciled.then_some(self.accepted.len() as u64);
+        let known = self.is_reconciled.then_some(self.verdicts.accepted.len() as u64);
         let outcomes = outcomes(&submitted, file, known).ok_or(CertificateError::Unreadable(job))?;
         let mut next = 0;
-        for (index, digest) in self.accepted.range(..outcomes) {
+        for (index, digest) in self.verdicts.accepted.range(..outcomes) {
             builder.absent(index - next);
             builder.outcome(outcome(digest).as_deref())?;
             next = index + 1;
         }
         builder.absent(outcomes - next);
-        Ok(builder.finish(signers.coordinator)?)
+        Ok((builder.finish(signers.coordinator)?, self.verdicts))
     }
 
     /// Writes the certificate to a nameless file, to be sent from its beginning; returns its length as well.

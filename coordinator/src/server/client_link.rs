@@ -4,6 +4,7 @@ mod agreed;
 mod answers;
 pub(crate) mod listing;
 mod outcomes;
+mod reports;
 mod results;
 pub(crate) mod standby;
 
@@ -44,7 +45,7 @@ use super::{
 };
 use crate::ledger::{
     LedgerError, Reader,
-    certificate::{CertificateError, Draft, Extent},
+    certificate::{CertificateError, Extent},
 };
 
 /// How long a client may pause while it sends a job.
@@ -75,6 +76,9 @@ pub(crate) enum Unanswered {
     Stream(#[from] StreamError),
     #[error("the coordinator stops")]
     Stopping,
+    /// The client is told this reason.
+    #[error("{0}")]
+    Refused(String),
     #[error("the client left")]
     Gone,
     #[error(transparent)]
@@ -102,7 +106,12 @@ pub(crate) async fn serve(connection: Connection, shared: &Shared) {
         let connection = connection.clone();
         task::spawn(async move {
             let answered = match stream.opening().await {
-                Ok(Opening::Request(request)) => answer(&mut stream, request, &connection, &shared).await,
+                Ok(Opening::Request(request)) => match answer(&mut stream, request, &connection, &shared)
+                    .await
+                {
+                    Err(Unanswered::Refused(reason)) => finish(&mut stream, &Response::Error(reason)).await,
+                    answered => answered,
+                },
                 Ok(Opening::Blob(request)) => {
                     let source = outcomes::ForClients(shared);
                     blob::serve(stream, request, &source).await.map(drop).map_err(Unanswered::from)
@@ -144,15 +153,22 @@ async fn answer(
             watch_job(stream, job, shared).await?;
             return Ok(stream.writer.finish().await?);
         }
-        Request::Result { job, file, brief, awaited } => {
-            let early = if awaited { results::write_early(job, connection, shared).await? } else { None };
-            results::send(stream, (job, file, brief), early, shared).await?;
-            return Ok(stream.writer.finish().await?);
+        Request::Result { job, file, awaited, certified: true, .. } => {
+            return results::send(stream, (job, file), awaited.then_some(connection), shared).await;
+        }
+        Request::Result { job, file, brief, awaited, .. } => {
+            if awaited {
+                results::until_decided(job, connection, shared).await?;
+            }
+            let ready = reports::write(results::decided(job, None, shared).await?, shared).await?;
+            return reports::send(stream, ready, (file, brief), shared).await;
         }
         Request::Certificate { job, abridged, awaited } => {
-            let draft = if awaited { results::certify_early(stream, job, connection, shared).await? } else { Draft::of(job) };
+            if awaited {
+                results::until_decided(job, connection, shared).await?;
+            }
             let extent = if abridged { Extent::Abridged } else { Extent::Whole };
-            return results::send_certificate(stream, (job, extent), draft, shared).await;
+            return results::send_certificate(stream, job, extent, shared).await;
         }
         Request::Abandon(job) => {
             let by = (!is_owner).then_some(client);
@@ -255,7 +271,11 @@ async fn answer(
             Err(reason) => Response::Error(reason),
         },
     };
-    stream.writer.feed(&response).await?;
+    finish(stream, &response).await
+}
+
+async fn finish(stream: &mut Stream, response: &Response) -> Result<(), Unanswered> {
+    stream.writer.feed(response).await?;
     Ok(stream.writer.finish().await?)
 }
 
@@ -427,8 +447,8 @@ async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Resul
     };
     let ready = match early {
         Some(result) => {
-            let at_hand = result.is_at_hand();
-            let ready = if at_hand { Ok(results::write(result, None, shared).await?) } else { Err(result) };
+            let at_hand = reports::is_at_hand(&result);
+            let ready = if at_hand { Ok(reports::write(*result, shared).await?) } else { Err(result) };
             progress.wait_for(|progress| progress.state.is_over()).await.map_err(|_| Unanswered::Stopping)?;
             Some(ready)
         }
@@ -439,11 +459,10 @@ async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Resul
     tell_progress(stream, progress).await?;
     let ready = match ready {
         Some(Ok(ready)) => ready,
-        Some(Err(result)) => results::write(result, None, shared).await?,
-        None => results::write(result.await.map_err(|_| Unanswered::Stopping)?, None, shared).await?,
+        Some(Err(result)) => reports::write(*result, shared).await?,
+        None => reports::write(*result.await.map_err(|_| Unanswered::Stopping)?, shared).await?,
     };
-    results::send_written(stream, (job, false), ready, shared).await?;
-    Ok(stream.writer.finish().await?)
+    reports::send(stream, ready, (true, false), shared).await
 }
 
 /// Tells whoever submitted a job once more all of it, to its result.
@@ -452,8 +471,8 @@ async fn follow_again(stream: &mut Stream, job: JobId, shared: &Shared) -> Resul
     let progress = ask(shared, |reply| Asked::Watch { job, reply }).await?.ok_or(Unanswered::Stopping)?;
     stream.writer.feed(&Response::Submitted(job)).await?;
     tell_progress(stream, progress).await?;
-    results::send(stream, (job, false, false), None, shared).await?;
-    Ok(stream.writer.finish().await?)
+    let ready = reports::write(results::decided(job, None, shared).await?, shared).await?;
+    reports::send(stream, ready, (false, false), shared).await
 }
 
 async fn watch_job(stream: &mut Stream, job: JobId, shared: &Shared) -> Result<(), Unanswered> {

@@ -9,7 +9,6 @@ use std::{
 use record::{ledger::Record, verdict::Certificate};
 use wire::names::JobId;
 
-use super::core::certificate_of;
 use crate::ledger::{LedgerError, Reader};
 
 /// Where the ledger has the verdicts of the job that was last asked about.
@@ -52,7 +51,7 @@ impl Proofs {
         }
         let Some(position) = known.decided.get(&index) else { return Ok(None) };
         Ok(match ledger.entry(*position)?.map(|entry| entry.record) {
-            Some(Record::Decided(decided)) => certificate_of(decided),
+            Some(Record::Decided(decided)) => decided.certificate(),
             _ => None,
         })
     }

@@ -3,8 +3,9 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use record::{
+    report::{OutcomeFindings, ReportContext},
     setting::{ON, Setting, account_name},
-    state::{JobFacts, Members, Notes, Removal, State, standings::EngineRecord},
+    state::{JobFacts, Removal, State, standings::EngineRecord},
 };
 use wire::{
     domain::Engine,
@@ -20,20 +21,6 @@ use crate::{ledger::time, room::Room};
 
 /// The status lists this many jobs that ended long ago, beside the open and the recent ones.
 const OLD_JOBS_MAX: usize = 10_000;
-
-/// What a report needs beside the entries of its job.
-#[derive(Debug)]
-pub struct PastJob {
-    pub(super) job: JobId,
-    pub(super) name: String,
-    pub(super) state: JobState,
-    pub(super) submitted_ms: u64,
-    pub(super) over_ms: u64,
-    pub(super) known: Arc<Members>,
-    pub(super) notes: Notes,
-    /// When and why its value was removed.
-    pub(super) removed: Option<String>,
-}
 
 /// The jobs for which `progress` gives one: old jobs in the order of their ends, then the others in the order of their submission.
 pub(super) fn jobs(
@@ -133,15 +120,16 @@ pub(super) fn kept_results(state: &State) -> impl Iterator<Item = (u64, JobId)> 
 }
 
 /// `is_missing` says that the value is gone though no entry removed it.
-pub(super) fn result(state: &State, id: JobId, status: JobState, is_missing: bool) -> Option<PastJob> {
+pub(super) fn result(state: &State, id: JobId, status: JobState, is_missing: bool) -> Option<ReportContext> {
     let job = state.job(id)?;
-    Some(PastJob {
+    Some(ReportContext {
         job: id,
         name: job.name.clone(),
         state: status,
         submitted_ms: job.submitted_ms,
         over_ms: job.end.map_or(job.last_entry_ms, |end| end.at_ms),
-        known: Arc::clone(state.members()),
+        outcomes: OutcomeFindings::default(),
+        members: Arc::clone(state.members()),
         notes: job.notes.clone(),
         removed: why_removed(job, is_missing),
     })

@@ -1,9 +1,6 @@
 //! A client writes the results folder from what an embedded cluster recorded.
 
-use std::{
-    fs::{self, File},
-    io::{Read, Seek},
-};
+use std::fs::{self, File};
 
 use client::{
     Client, Wanted,
@@ -32,7 +29,8 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
     let certificate = client.certificate(job, true).await;
     let early = collect((&client, job), (stream, certificate), (&plan, None), place).await.expect("written");
     fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
-    let arriving = client.result_and_certificate(job, false, Wanted::Now).await.expect("a result");
+    let arriving =
+        client.result_and_certificate(job, Some(plan.clone()), Wanted::Now).await.expect("a result");
     let renewed = renew(early, (&client, job), arriving, (&plan, None)).await.expect("written");
     let renewed = renewed.expect("nothing else lies there");
     assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
@@ -40,7 +38,8 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
     assert_eq!(verify(&certificate[..], &[]).expect("it holds").outcomes, 2);
     assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
     fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}").expect("writable");
-    let arriving = client.result_and_certificate(job, false, Wanted::Now).await.expect("a result");
+    let arriving =
+        client.result_and_certificate(job, Some(plan.clone()), Wanted::Now).await.expect("a result");
     let renewed = renew(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
     assert!(renewed.is_none(), "the other job's results stay as they are");
     let left: Vec<_> = fs::read_dir(root.path()).expect("a folder").collect();
@@ -51,7 +50,7 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
-    // More tasks than the coordinator holds back for what may follow their verdicts.
+    // More tasks than a report holds back for what may follow their verdicts.
     let lines = (0..9_000).map(|number| format!("{number} + 1 == {}", number + 1));
     let lines = lines.collect::<Vec<_>>().join("\n");
     let text = "name = \"many\"\nkind = \"expressions\"\n[expressions]\nfile = \"many.txt\"\nbatch = 1\n";
@@ -64,12 +63,8 @@ async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
     let mut reports = Vec::new();
     for wanted in [Wanted::AtItsEnd, Wanted::Now] {
         let (stream, certificate) =
-            client.result_and_certificate(job, false, wanted).await.expect("a result");
-        let mut certificate = certificate.expect("a certificate");
-        let mut early = Vec::new();
-        certificate.entries().read_to_end(&mut early).expect("they are here");
-        assert_eq!(early.is_empty(), wanted == Wanted::Now, "entries come before the end, and only then");
-        certificate.entries().rewind().expect("they are here");
+            client.result_and_certificate(job, Some(plan.clone()), wanted).await.expect("a result");
+        let certificate = certificate.expect("a certificate");
         let folder = root.path().join(format!("{wanted:?}"));
         let arrived = (stream, Ok(certificate));
         let place = (&*folder, Moment::Decided);
@@ -85,6 +80,20 @@ async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
         client.watch(job, |_| {}).await.expect("it ends");
     }
     assert_eq!(reports[0], reports[1]);
+    // An older client gets the same two files from the coordinator.
+    let (mut sent, mut report, mut ballots) =
+        (client.result(job, false).await.expect("a result"), Vec::new(), Vec::new());
+    while let Some(piece) = sent.next_report_piece().await.expect("it comes") {
+        report.extend(piece);
+    }
+    while let Some(piece) = sent.next_ballots_piece().await.expect("it comes") {
+        ballots.extend(piece);
+    }
+    assert!(
+        [report, ballots]
+            == [REPORT_FILE, BALLOTS_FILE]
+                .map(|name| fs::read(root.path().join("Now").join(name)).expect("a file"))
+    );
     assert!(reports[0].0.iter().map(|(index, _)| *index).eq(0..9_000));
     client.close().await;
     cluster.stop().await;

@@ -1,47 +1,42 @@
 //! A job's certificate as it arrives at a client, piece by piece.
 
-use std::{
-    io::{Read, Seek, Write},
-    time::Duration,
-};
+use std::io::{Read, Seek};
 
 use record::certificate::SIGNATURE_BYTES;
 use tempfile::SpooledTempFile;
 use transport::Stream;
 use wire::message::Response;
 
-use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, result::next_piece, unexpected};
+use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, unexpected};
 use crate::exit::CommandError;
 
 /// Up to so many bytes of entries that come before the rest wait in memory, and more in a nameless file.
-const SPOOLED_BYTES: usize = 1024 * 1024;
+pub(super) const SPOOLED_BYTES: usize = 1024 * 1024;
 
 /// The bytes of a certificate as they arrive.
 pub struct CertificateStream {
     left_bytes: u64,
-    stream: Stream,
+    /// None if the rest has `arrived`.
+    stream: Option<Stream>,
+    arrived: Vec<u8>,
     /// What came before the rest.
     entries: SpooledTempFile,
 }
 
 impl CertificateStream {
-    /// Gathers what comes before the rest, and begins with that. The coordinator may take so long each time until it says something.
-    pub(super) async fn begin(mut stream: Stream, patience: Duration) -> Result<Self, CommandError> {
-        let failed = |source| CommandError::File { action: "write", path: tempfile::env::temp_dir(), source };
-        let mut entries = SpooledTempFile::new(SPOOLED_BYTES);
-        loop {
-            match accepted(stream.reader.require_within(patience).await?)? {
-                Response::Certificate { length_bytes: left_bytes } => {
-                    entries.rewind().map_err(failed)?;
-                    return Ok(Self { left_bytes, stream, entries });
-                }
-                Response::Entries { mut length_bytes } => {
-                    while let Some(piece) = next_piece(&mut stream, &mut length_bytes).await? {
-                        entries.write_all(&piece).map_err(failed)?;
-                    }
-                }
-                other => return Err(unexpected(&other)),
-            }
+    pub(super) fn arrived(entries: SpooledTempFile, rest: Vec<u8>) -> Self {
+        Self { left_bytes: rest.len() as u64, stream: None, arrived: rest, entries }
+    }
+
+    pub(super) async fn begin(mut stream: Stream) -> Result<Self, CommandError> {
+        match accepted(stream.reader.require_within(crate::PREPARATION_TIMEOUT).await?)? {
+            Response::Certificate { length_bytes: left_bytes } => Ok(Self {
+                left_bytes,
+                stream: Some(stream),
+                arrived: Vec::new(),
+                entries: SpooledTempFile::new(0),
+            }),
+            other => Err(unexpected(&other)),
         }
     }
 
@@ -69,6 +64,9 @@ impl CertificateStream {
         let left = self.left_bytes.checked_sub(bytes);
         self.left_bytes =
             left.ok_or_else(|| CommandError::Broken("the certificate is cut off".to_owned()))?;
-        Ok(self.stream.reader.exact_bytes(bytes, PIECE_BYTES_MAX, ANSWER_TIMEOUT).await?)
+        Ok(match &mut self.stream {
+            Some(stream) => stream.reader.exact_bytes(bytes, PIECE_BYTES_MAX, ANSWER_TIMEOUT).await?,
+            None => self.arrived.drain(..usize::try_from(bytes).unwrap_or(0)).collect(),
+        })
     }
 }

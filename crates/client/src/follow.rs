@@ -103,6 +103,10 @@ impl Follower {
         Ok(ExitCode::from(if is_accepted && !written.has_refused_runs { DONE } else { INCOMPLETE }))
     }
 
+    fn plan(&self) -> Option<job::plan::Plan> {
+        self.job.as_ref().map(|job| job.plan.clone())
+    }
+
     async fn write(&mut self, client: &Client) -> Result<(Written, Duration), CommandError> {
         match self.renew(client).await? {
             Some(renewed) => Ok(renewed),
@@ -154,8 +158,7 @@ impl Follower {
         client: &Client,
         (told, mut progress): (&mut ProgressStream, JobProgress),
     ) -> Result<JobProgress, CommandError> {
-        let (id, file) = (self.id, self.job.is_none());
-        let mut arriving = pin!(client.result_and_certificate(id, file, Wanted::AtItsEnd));
+        let mut arriving = pin!(client.result_and_certificate(self.id, self.plan(), Wanted::AtItsEnd));
         let arrived = loop {
             self.display.show(&progress);
             tokio::select! {
@@ -193,7 +196,7 @@ impl Follower {
         client: &Client,
         moment: Moment,
     ) -> Result<(Written, Duration), CommandError> {
-        let arriving = client.result_and_certificate(self.id, self.job.is_none(), Wanted::Now).await?;
+        let arriving = client.result_and_certificate(self.id, self.plan(), Wanted::Now).await?;
         self.collect_arrived(client, arriving, moment).await
     }
 
@@ -226,7 +229,7 @@ impl Follower {
         if written.report.status.is_over() {
             return Ok(Some((written, after)));
         }
-        let arriving = client.result_and_certificate(self.id, false, Wanted::Now).await?;
+        let arriving = client.result_and_certificate(self.id, self.plan(), Wanted::Now).await?;
         let planned = (&job.plan, job.file.as_deref());
         match results_folder::renew(written, (client, self.id), arriving, planned).await {
             Ok(renewed) => Ok(renewed.map(|written| (written, after))),

@@ -1,6 +1,6 @@
 //! A job as the user names it: a file, standard input, or a ready-made one; and the job whose results come back.
 
-use std::{io, path::Path, sync::Arc};
+use std::{io, path::Path};
 
 use job::{JobFileErrors, JobSpec, plan::Plan};
 pub use program::job_file::CheckedJob;
@@ -51,8 +51,8 @@ pub fn of_result(stream: &mut ResultStream) -> Result<CheckedJob, CommandError> 
     let broken = |errors: JobFileErrors| CommandError::Broken(errors.to_string());
     let text = stream.text.clone();
     let spec = JobSpec::parse_recorded(&text).map_err(broken)?;
-    let file: Option<Arc<str>> = stream.file.take().map(Into::into);
-    let plan = Plan::new(&spec, file.clone()).map_err(broken)?;
+    let file = stream.file.take();
+    let plan = stream.plan.take().map_or_else(|| Plan::new(&spec, file.clone()), Ok).map_err(broken)?;
     Ok(CheckedJob { text, spec, file, plan })
 }
 

@@ -7,6 +7,7 @@ extern crate program as _;
 
 mod agreed;
 mod certificate;
+mod certified;
 pub mod display;
 pub mod exit;
 pub mod follow;
@@ -20,6 +21,7 @@ pub mod nonce;
 pub mod question;
 pub mod reach;
 pub mod ready_made;
+pub mod report;
 mod result;
 pub mod results_folder;
 mod standby;
@@ -577,28 +579,45 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn result(&self, job: JobId, file: bool) -> Result<ResultStream, CommandError> {
-        self.result_of(job, file, Wanted::Now).await
+        let stream =
+            self.open(Request::Result { job, file, brief: true, awaited: false, certified: false }).await?;
+        ResultStream::begin(&self.connection(), stream, PREPARATION_TIMEOUT).await
     }
 
-    async fn result_of(&self, job: JobId, file: bool, wanted: Wanted) -> Result<ResultStream, CommandError> {
-        let awaited = wanted == Wanted::AtItsEnd;
-        let stream = self.open(Request::Result { job, file, brief: true, awaited }).await?;
-        ResultStream::begin(&self.connection(), stream, wanted.patience()).await
-    }
-
-    /// Starts to collect the results of a job and its certificate without expression file and outcomes: the coordinator makes both
-    /// ready at once.
+    /// Collects the certificate of a job without its file and outcomes, and writes the report from it. A caller without the job's
+    /// `plan` gets its file too.
     ///
     /// # Errors
     /// As [`Client::ask`]. That there is no certificate is no error of the results.
     pub async fn result_and_certificate(
         &self,
         job: JobId,
-        file: bool,
+        plan: Option<job::plan::Plan>,
         wanted: Wanted,
     ) -> Result<(ResultStream, Result<CertificateStream, CommandError>), CommandError> {
-        let certificate = async { Ok(self.certificate_of(job, true, wanted).await) };
-        tokio::try_join!(self.result_of(job, file, wanted), certificate)
+        let (file, awaited) = (plan.is_none(), wanted == Wanted::AtItsEnd);
+        let mut stream =
+            self.open(Request::Result { job, file, brief: true, awaited, certified: true }).await?;
+        let result = match accepted(stream.reader.require_within(wanted.patience()).await?)? {
+            Response::Job { submitted_bytes, file_bytes } => {
+                match certified::receive(
+                    self.connection(),
+                    stream,
+                    (submitted_bytes, file_bytes),
+                    plan,
+                    wanted.patience(),
+                )
+                .await
+                {
+                    // A ledger with a damaged tree proves nothing, and may still have the value.
+                    Err(CommandError::Refused(_)) => self.result(job, file).await?,
+                    received => return received.map(|(result, certificate)| (result, Ok(certificate))),
+                }
+            }
+            // An older coordinator writes the report itself.
+            header => ResultStream::after(header, &self.connection(), stream).await?,
+        };
+        Ok((result, self.certificate(job, true).await))
     }
 
     /// Writes the results of a job that is over to a folder, as `coordinator result` does.
@@ -610,7 +629,7 @@ impl Client {
         job: JobId,
         folder: &Path,
     ) -> Result<results_folder::Written, CommandError> {
-        let (mut stream, certificate) = self.result_and_certificate(job, true, Wanted::Now).await?;
+        let (mut stream, certificate) = self.result_and_certificate(job, None, Wanted::Now).await?;
         let known = job_file::of_result(&mut stream)?;
         let planned = (&known.plan, known.file.as_deref());
         let moment = results_folder::Moment::Over;
@@ -622,18 +641,8 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn certificate(&self, job: JobId, abridged: bool) -> Result<CertificateStream, CommandError> {
-        self.certificate_of(job, abridged, Wanted::Now).await
-    }
-
-    async fn certificate_of(
-        &self,
-        job: JobId,
-        abridged: bool,
-        wanted: Wanted,
-    ) -> Result<CertificateStream, CommandError> {
-        let awaited = wanted == Wanted::AtItsEnd;
-        let stream = self.open(Request::Certificate { job, abridged, awaited }).await?;
-        CertificateStream::begin(stream, wanted.patience()).await
+        let stream = self.open(Request::Certificate { job, abridged, awaited: false }).await?;
+        CertificateStream::begin(stream).await
     }
 
     /// Collects a copy of the coordinator's ledger as it is now, the file of a database, piece by piece.
@@ -741,6 +750,8 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Entry(_) => "entry",
         Response::Health(_) => "health",
         Response::Match(_) => "match",
+        Response::Job { .. } => "job",
+        Response::Context { .. } => "context",
         Response::Archived(_) => "archived",
     };
     CommandError::Broken(format!("it answered with `{kind}`, which was not asked for"))

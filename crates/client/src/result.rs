@@ -1,9 +1,14 @@
 //! The results of a job as they arrive at a client, piece by piece: a report and ballots of a million tasks are gigabytes. Only
 //! the job's own text is held whole.
 
-use std::time::Duration;
+use std::{
+    io::{self, Read},
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::Bytes;
+use job::plan::Plan;
 use transport::{Connection, Stream, blob};
 use wire::{
     digest::Digest,
@@ -12,14 +17,19 @@ use wire::{
 };
 
 use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, unexpected};
-use crate::exit::CommandError;
+use crate::{
+    exit::CommandError,
+    report::{Part, WrittenReport},
+};
 
 /// The results of a job as they arrive: its text, the report, the signed ballots, and the outcomes of its tasks.
 pub struct ResultStream {
     /// The job file's text.
     pub text: String,
     /// The expression file's text, where the job names one and it was asked for.
-    pub file: Option<String>,
+    pub file: Option<Arc<str>>,
+    /// The job's plan, if it was needed for the report.
+    pub plan: Option<Plan>,
     /// What people are told of a long report: the same with the first few verdicts. None where the report is short.
     pub brief: Option<Vec<u8>>,
     /// How many tasks' outcomes follow.
@@ -27,13 +37,69 @@ pub struct ResultStream {
     /// Over which long outcomes are fetched.
     connection: Connection,
     stream: Stream,
-    report_left_bytes: u64,
-    ballots_left_bytes: u64,
+    report: Json,
+    ballots: Json,
     /// How many tasks without an outcome are next.
     absent: u64,
 }
 
+/// What is left of the report or of the ballots.
+enum Json {
+    /// The coordinator sends this many bytes.
+    Arriving(u64),
+    /// This client wrote it.
+    Local(Vec<Part>),
+}
+
+impl Json {
+    async fn next_piece(&mut self, stream: &mut Stream) -> Result<Option<Vec<u8>>, CommandError> {
+        let parts = match self {
+            Self::Arriving(left_bytes) => return next_piece(stream, left_bytes).await,
+            Self::Local(parts) => parts,
+        };
+        let mut piece = Vec::new();
+        while let Some(part) = parts.first_mut() {
+            match part {
+                Part::Bytes(bytes) => piece.append(bytes),
+                Part::File(file, _) => {
+                    file.take(PIECE_BYTES_MAX).read_to_end(&mut piece).map(drop).map_err(temporary)?;
+                }
+            }
+            if !piece.is_empty() {
+                return Ok(Some(piece));
+            }
+            parts.remove(0);
+        }
+        Ok(None)
+    }
+}
+
+pub(super) fn temporary(source: io::Error) -> CommandError {
+    CommandError::File { action: "write the report in", path: tempfile::env::temp_dir(), source }
+}
+
 impl ResultStream {
+    /// A result of which only the outcomes are still to come.
+    pub(super) fn with_report(
+        (connection, stream): (Connection, Stream),
+        (text, file, plan): (String, Option<Arc<str>>, Plan),
+        written: WrittenReport,
+    ) -> Self {
+        let (report, ballots) = (Json::Local(written.report), Json::Local(written.ballots));
+        Self {
+            text,
+            file,
+            brief: written.brief,
+            tasks: plan.tasks(),
+            plan: Some(plan),
+            connection,
+            stream,
+            report,
+            ballots,
+            absent: 0,
+        }
+    }
+
     /// The coordinator may take so long until it begins to answer.
     pub(super) async fn begin(
         connection: &Connection,
@@ -41,6 +107,14 @@ impl ResultStream {
         patience: Duration,
     ) -> Result<Self, CommandError> {
         let header = accepted(stream.reader.require_within(patience).await?)?;
+        Self::after(header, connection, stream).await
+    }
+
+    pub(super) async fn after(
+        header: Response,
+        connection: &Connection,
+        mut stream: Stream,
+    ) -> Result<Self, CommandError> {
         let Response::Result { job_bytes, file_bytes, brief_bytes, report_bytes, ballots_bytes, tasks } =
             header
         else {
@@ -53,7 +127,7 @@ impl ResultStream {
         };
         let text = text_of(job_bytes).await?;
         let file = match file_bytes {
-            Some(count) => Some(text_of(count).await?),
+            Some(count) => Some(text_of(count).await?.into()),
             None => None,
         };
         let brief = match brief_bytes {
@@ -67,8 +141,9 @@ impl ResultStream {
             tasks,
             connection: connection.clone(),
             stream,
-            report_left_bytes: report_bytes,
-            ballots_left_bytes: ballots_bytes,
+            plan: None,
+            report: Json::Arriving(report_bytes),
+            ballots: Json::Arriving(ballots_bytes),
             absent: 0,
         })
     }
@@ -78,7 +153,7 @@ impl ResultStream {
     /// # Errors
     /// [`CommandError`] when the connection breaks.
     pub async fn next_report_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
-        next_piece(&mut self.stream, &mut self.report_left_bytes).await
+        self.report.next_piece(&mut self.stream).await
     }
 
     /// The next piece of the signed ballots, as JSON; none after the last. What is left of the report is passed over.
@@ -87,7 +162,7 @@ impl ResultStream {
     /// [`CommandError`] when the connection breaks.
     pub async fn next_ballots_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
         while self.next_report_piece().await?.is_some() {}
-        next_piece(&mut self.stream, &mut self.ballots_left_bytes).await
+        self.ballots.next_piece(&mut self.stream).await
     }
 
     /// The next task's accepted outcome, if it has one. What is left of the report and the ballots is passed over.

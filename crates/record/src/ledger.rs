@@ -26,7 +26,12 @@ use wire::{
     v1::{BrokenSeal, LocatedFault, Tested},
 };
 
-use crate::{agreed::Agreed, rule::Bar, standing::Quarantined, verdict::Verdict};
+use crate::{
+    agreed::Agreed,
+    rule::Bar,
+    standing::Quarantined,
+    verdict::{Certificate, Verdict},
+};
 
 /// Version of the entries; a program that does not know it does not touch the log.
 pub const LEDGER_VERSION: u32 = 1;
@@ -250,6 +255,18 @@ impl From<Ways> for WaysThen {
 }
 
 impl Decided {
+    /// The ballots that prove the verdict, if it accepts a digest.
+    pub fn certificate(&self) -> Option<Certificate> {
+        let [ballots, audits] =
+            [&self.ballots, &self.audits].map(|list| list.iter().map(|counted| counted.ballot.clone()));
+        Some(Certificate::of(
+            (self.job, self.index, self.task),
+            (self.verdict.accepted()?, self.quorum),
+            ballots,
+            audits,
+        ))
+    }
+
     /// What a digest needed to be accepted, by the policy of the job; `today` are the ways that are known now.
     #[must_use]
     pub fn bar(&self, policy: &Policy, today: Ways) -> Bar {
@@ -302,6 +319,20 @@ impl Entry {
 }
 
 impl Record {
+    /// All ballots in it, audits and equivocations included.
+    pub fn ballots(&self) -> Vec<&SignedBallot> {
+        match self {
+            Self::Decided(decided) => {
+                let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &counted.ballot);
+                counted.chain(decided.equivocations.iter().flatten()).collect()
+            }
+            Self::Late(counted) => vec![&counted.ballot],
+            Self::Tested(tested) => vec![&tested.counted.ballot],
+            Self::SealBroken(broken) => vec![&broken.ballot],
+            _ => Vec::new(),
+        }
+    }
+
     /// The job that it is about, as far as a certificate tells of it: that a value was removed changes nothing that was
     /// decided.
     #[must_use]

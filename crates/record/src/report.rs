@@ -2,9 +2,13 @@
 //!
 //! These are the shapes of `report.json` and of `--json`; internals never leak into them.
 
+use std::{collections::BTreeMap, sync::Arc};
+
 use job::{policy::Policy, programs::RefusedRun};
 use serde::{Deserialize, Serialize};
-use wire::{audited::Audited, domain::FailureDomain, status::JobState};
+use wire::{audited::Audited, domain::FailureDomain, names::JobId, status::JobState};
+
+use crate::state::{Members, Notes, TaskSet};
 
 /// `report.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -142,4 +146,31 @@ pub struct BallotReport {
     pub audit: Option<Audited>,
     /// Whether it came after the verdict.
     pub late: bool,
+}
+
+/// What a report needs beside the entries in its job's certificate.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportContext {
+    pub job: JobId,
+    pub name: String,
+    pub state: JobState,
+    pub submitted_ms: u64,
+    pub over_ms: u64,
+    /// At least the workers that voted.
+    pub members: Arc<Members>,
+    pub notes: Notes,
+    /// When and why the value was removed.
+    pub removed: Option<String>,
+    pub outcomes: OutcomeFindings,
+}
+
+/// What the coordinator found by looking at outcomes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutcomeFindings {
+    /// The accepted tasks whose outcome nobody has.
+    pub lost: TaskSet,
+    /// Where the two strongest answers to an undecided task first differ.
+    pub partings: BTreeMap<u64, String>,
+    pub refused_runs: u64,
+    pub first_refused: Vec<RefusedRun>,
 }

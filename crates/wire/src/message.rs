@@ -288,14 +288,17 @@ pub enum Request {
         /// Whether a job that runs is waited for, so that most of the answer can be written meanwhile.
         #[serde(default)]
         awaited: bool,
+        /// Whether the client writes the report itself. The answer then is a [`Response::Job`]; [`Response::Context`] and
+        /// [`Response::Entries`] as often as needed; the abridged [`Response::Certificate`] without its entries; and the outcomes.
+        #[serde(default)]
+        certified: bool,
     },
     /// The certificate of a job, as far as it is decided: a [`Response::Certificate`], then its bytes.
     Certificate {
         job: JobId,
         /// Whether the expression file and the outcomes are left out, for whoever has them with the result.
         abridged: bool,
-        /// Whether a job that runs is waited for. Then entries of the certificate come before it, each time with a
-        /// [`Response::Entries`], and it comes without them: their place is behind the expression file.
+        /// Whether a job that runs is waited for.
         #[serde(default)]
         awaited: bool,
     },
@@ -454,6 +457,15 @@ pub enum Response {
     Health(Health),
     Match(JobMatch),
     Archived(Archived),
+    /// The encoded submission of a job follows, and its file if that is wanted.
+    Job {
+        submitted_bytes: u64,
+        file_bytes: Option<u64>,
+    },
+    /// What a report needs beside the entries follows. It replaces the one before.
+    Context {
+        length_bytes: u64,
+    },
 }
 
 /// The length that stands for "no accepted outcome" in a result.

@@ -145,7 +145,7 @@ pub fn requests() -> Vec<Request> {
         Request::Status,
         Request::Workers,
         Request::Archive { folder: "/archive".to_owned(), before_ms: 7 },
-        Request::Result { job, file: true, brief: true, awaited: false },
+        Request::Result { job, file: true, brief: true, awaited: false, certified: true },
         Request::Certificate { job, abridged: true, awaited: true },
         Request::Revoke(NodeId([3; 32])),
         Request::Clients,
@@ -279,6 +279,8 @@ pub fn responses() -> Vec<Response> {
         Response::Status(vec![status.clone(), status]),
         Response::Workers(vec![worker.clone(), worker]),
         Response::Archived(wire::message::Archived { entries: 128, files: 1, bytes: 9 }),
+        Response::Job { submitted_bytes: 9, file_bytes: Some(7) },
+        Response::Context { length_bytes: 9 },
         Response::Result {
             job_bytes: 3,
             file_bytes: None,

@@ -10,8 +10,6 @@ use wire::{
     merkle::TreeRoot,
 };
 
-use super::enrolled::ballots_in;
-
 /// Most bundles that are remembered; the next begin a new list.
 const BUNDLES_MAX: usize = 1 << 16;
 
@@ -30,7 +28,7 @@ impl Signatures {
         let (mut first, mut rest): (Vec<Work<'_>>, Vec<Work<'_>>) = (Vec::new(), Vec::new());
         let mut begun = HashSet::new();
         for (position, entry) in entries {
-            for ballot in ballots_in(&entry.record) {
+            for ballot in entry.record.ballots() {
                 let is_company =
                     bundle_of(ballot).is_some_and(|b| self.bundles.contains(&b) || !begun.insert(b));
                 let list = if is_company { &mut rest } else { &mut first };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use record::ledger::{Enrolment, Record};
-use wire::{ballot::SignedBallot, domain::FailureDomain, identity::NodeId, message::EngineIntroduction};
+use wire::{domain::FailureDomain, identity::NodeId, message::EngineIntroduction};
 
 /// What the entries so far say of workers.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ impl Enrolled {
             Record::ClientEnrolled { client, .. } => Self::check_key("client", client, faults),
             _ => {}
         }
-        for signed in ballots_in(record) {
+        for signed in record.ballots() {
             self.check("a ballot", signed.ballot.worker, &signed.ballot.domain, faults);
         }
         if let Record::Located(fault) = record {
@@ -68,19 +68,5 @@ impl Enrolled {
                  enrolled with those"
             ));
         }
-    }
-}
-
-/// The ballots in a record.
-pub(super) fn ballots_in(record: &Record) -> Vec<&SignedBallot> {
-    match record {
-        Record::Decided(decided) => {
-            let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &counted.ballot);
-            counted.chain(decided.equivocations.iter().flatten()).collect()
-        }
-        Record::Late(counted) => vec![&counted.ballot],
-        Record::Tested(tested) => vec![&tested.counted.ballot],
-        Record::SealBroken(broken) => vec![&broken.ballot],
-        _ => Vec::new(),
     }
 }

@@ -1,16 +1,20 @@
-//! Answers to a task that was not accepted: the coordinator has only their digests, and the workers that gave them the rest.
+//! Looks at outcomes for what a report says of them. The coordinator has the accepted ones, and asks workers for the others.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::time::timeout;
+use client::report::{Parted, Side};
+use job::outcome::Outcome;
+use record::state::NOTES_MAX;
+use tokio::{runtime::Handle, time::timeout};
 use transport::blob;
-use wire::message::BlobName;
+use wire::{limits::REFUSED_RUNS_NAMED_MAX, message::BlobName, status::JobState};
 
 use super::ask;
+use crate::ledger::certificate::Verdicts;
 use crate::server::{
     Shared,
-    core::{Asked, Side},
+    core::{Asked, JobResult},
 };
 
 /// Longer answers are not looked at: both are in memory for as long as it takes to find where they part.
@@ -18,8 +22,39 @@ const ANSWER_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// Whoever waits for a result waits so long for the two.
 const ANSWERS_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// Adds the findings to the result's context. Blocks, unless the job is reconciled and runs no program.
+pub(super) fn inspect(JobResult { work, context, .. }: &mut JobResult, verdicts: &Verdicts, shared: &Shared) {
+    let may_be_lost = context.removed.is_none() && context.state == JobState::Incomplete;
+    let (job, found) = (context.job, &mut context.outcomes);
+    for (index, digest) in &verdicts.accepted {
+        if may_be_lost && !shared.outcomes.holds(job, digest) {
+            found.lost.insert(*index);
+        }
+        if work.plan.files().is_some()
+            && let Some(bytes) = shared.outcomes.get(job, digest)
+            && let Ok(outcome) = Outcome::to_show(&bytes, bytes.len())
+        {
+            let runs = work.plan.refused_runs(*index, &outcome);
+            found.refused_runs += runs.len() as u64;
+            found.first_refused.extend(runs);
+            found.first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
+        }
+    }
+    let parted = verdicts
+        .undecided
+        .iter()
+        .filter_map(|decided| Some((decided.index, Parted::of(decided, &work.submitted.policy)?)));
+    let parted: std::collections::BTreeMap<u64, Parted> = parted.collect();
+    found.partings.extend(parted.into_iter().take(NOTES_MAX).filter_map(|(index, parted)| {
+        let answers =
+            Handle::current().block_on(obtain(shared, parted.sides, work.plan.outcome_bytes_max(index)))?;
+        let [one, other] = answers.map(|bytes| Outcome::from_bytes(&bytes, bytes.len()).ok());
+        Some((index, work.plan.describe_parting(index, [&one?, &other?])?))
+    }));
+}
+
 /// Both answers, if workers that gave them are connected and still have them.
-pub(super) async fn obtain(shared: &Shared, [one, other]: [Side; 2], limit_bytes: u64) -> Option<[Bytes; 2]> {
+async fn obtain(shared: &Shared, [one, other]: [Side; 2], limit_bytes: u64) -> Option<[Bytes; 2]> {
     let limit_bytes = limit_bytes.min(ANSWER_BYTES_MAX);
     let both = async { tokio::join!(answer(shared, one, limit_bytes), answer(shared, other, limit_bytes)) };
     let (one, other) = timeout(ANSWERS_TIMEOUT, both).await.ok()?;

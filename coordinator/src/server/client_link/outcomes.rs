@@ -5,7 +5,6 @@
 use std::io;
 
 use bytes::Bytes;
-use tokio::io::AsyncReadExt;
 use tracing::warn;
 use transport::blob::{Blob, BlobSource};
 use wire::{
@@ -16,48 +15,29 @@ use wire::{
 };
 
 use super::{SEND_TOGETHER_BYTES, Stream, Unanswered};
-use crate::server::{Shared, core::AcceptedDigests};
+use crate::{
+    ledger::certificate::Verdicts,
+    server::{Shared, core::JobResult},
+};
 
-/// Sends the outcomes of a job with these digests.
-///
-/// # Errors
-/// When the connection breaks, or the list of digests cannot be read.
 pub(super) async fn send(
     stream: &mut Stream,
-    (job, outcomes): (JobId, AcceptedDigests),
+    result: &JobResult,
+    verdicts: &Verdicts,
     shared: &Shared,
 ) -> Result<(), Unanswered> {
-    let mut row = Row { stream, shared, job, together: Vec::new(), absent: 0 };
-    match outcomes {
-        AcceptedDigests::Few { digests, tasks } => {
-            let mut next = 0;
-            for (index, digest) in digests {
-                row.absent += index - next;
-                row.send(digest).await?;
-                next = index + 1;
-            }
-            row.absent += tasks - next;
-        }
-        AcceptedDigests::Many { file, tasks, .. } => {
-            let file = file.into_inner().map_err(|error| Unanswered::Temporary(error.into_error()))?;
-            let mut file =
-                tokio::io::BufReader::with_capacity(READ_TOGETHER_BYTES, tokio::fs::File::from_std(file));
-            for _ in 0..tasks {
-                let mut bytes = [0; AcceptedDigests::ROW_BYTES];
-                file.read_exact(&mut bytes).await.map_err(Unanswered::Temporary)?;
-                match AcceptedDigests::in_row(&bytes) {
-                    Some(digest) => row.send(digest).await?,
-                    None => row.absent += 1,
-                }
-            }
-        }
+    let mut row = Row { stream, shared, job: result.context.job, together: Vec::new(), absent: 0 };
+    let (tasks, mut next) = (result.work.plan.tasks(), 0);
+    // Another job may still hold the outcomes of a removed value.
+    for (index, digest) in verdicts.accepted.range(..tasks).filter(|_| result.context.removed.is_none()) {
+        row.absent += index - next;
+        row.send(*digest).await?;
+        next = index + 1;
     }
+    row.absent += tasks - next;
     row.count_absent();
     Ok(row.stream.writer.feed_bytes(&row.together).await?)
 }
-
-/// How much of the list of digests is read at once.
-const READ_TOGETHER_BYTES: usize = 256 * 1024;
 
 struct Row<'s> {
     stream: &'s mut Stream,

@@ -1,9 +1,10 @@
-//! The result and the certificate of a job: written from the ledger to nameless files, whose lengths are known then, and sent from
-//! there. Whoever waits for the end of a long job has most of that written while the job runs.
+//! Sends the result of a job: its entries as they stand in the certificate, and its outcomes. The client writes the report from
+//! them. If it waits for a long job, it gets most entries while the job runs.
 
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use record::{report::ReportContext, state::Members};
 use tokio::{
     runtime::Handle,
     sync::watch,
@@ -11,6 +12,7 @@ use tokio::{
 };
 use transport::{Connection, Stream, task};
 use wire::{
+    codec,
     message::Response,
     names::JobId,
     status::{JobProgress, JobState},
@@ -18,10 +20,10 @@ use wire::{
 
 use super::{Unanswered, answers, ask, outcomes, send_file};
 use crate::{
-    ledger::certificate::{self, Extent, Signers},
+    ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts},
     server::{
         Shared,
-        core::{Asked, Draft, JobResult, Part, ResultError, WrittenResult},
+        core::{Asked, JobResult, Work},
     },
 };
 
@@ -64,182 +66,187 @@ impl<'c> Waiting<'c> {
     }
 }
 
-/// Waits for the end of a job, and writes meanwhile what its result says of the tasks. What cannot be written now is tried once more
-/// when the job is over.
-pub(super) async fn write_early(
+pub(super) async fn until_decided(
     job: JobId,
     connection: &Connection,
-    shared: &Shared,
-) -> Result<Option<Early>, Unanswered> {
-    let mut waiting = Waiting::begin(job, connection, shared).await?;
-    let (mut early, mut has_failed) = (None, false);
-    while waiting.goes_on().await? {
-        if has_failed {
-            continue;
-        }
-        let Some(known) = ask(shared, |reply| Asked::Running { job, reply }).await? else { continue };
-        let draft = early.take().map(|(_, draft)| draft);
-        let (shared, runtime) = (shared.clone(), Handle::current());
-        let written = task::spawn_blocking(move || {
-            let obtain = |sides, limit_bytes| runtime.block_on(answers::obtain(&shared, sides, limit_bytes));
-            let draft = known.write_early(draft, &shared.ledger, &shared.outcomes, &obtain);
-            draft.map(|draft| (known, draft))
-        });
-        early = written.await.map_err(|_| Unanswered::Stopping)?.ok();
-        has_failed = early.is_none();
-    }
-    Ok(early)
-}
-
-/// Waits for the end of a job, and sends its certificate's entries meanwhile.
-pub(super) async fn certify_early(
-    stream: &mut Stream,
-    job: JobId,
-    connection: &Connection,
-    shared: &Shared,
-) -> Result<certificate::Draft, Unanswered> {
-    let mut waiting = Waiting::begin(job, connection, shared).await?;
-    let mut draft = certificate::Draft::of(job);
-    while waiting.goes_on().await? {
-        let ledger = shared.ledger.clone();
-        let followed = task::spawn_blocking(move || draft.follow(&ledger).map(|_| draft));
-        draft = followed.await.map_err(|_| Unanswered::Stopping)??;
-        loop {
-            let given = task::spawn_blocking(move || draft.give().map(|piece| (piece, draft)));
-            let (piece, rest) = given.await.map_err(|_| Unanswered::Stopping)??;
-            draft = rest;
-            if piece.is_empty() {
-                break;
-            }
-            stream.writer.feed(&Response::Entries { length_bytes: piece.len() as u64 }).await?;
-            stream.writer.send_bytes(Bytes::from(piece)).await?;
-        }
-    }
-    Ok(draft)
-}
-
-/// Writes the certificate to a nameless file, whose length is known then, and sends it from there.
-pub(super) async fn send_certificate(
-    stream: &mut Stream,
-    (job, extent): (JobId, Extent),
-    draft: certificate::Draft,
     shared: &Shared,
 ) -> Result<(), Unanswered> {
-    let (ledger, admission) = (shared.ledger.clone(), Arc::clone(&shared.admission));
-    let (outcomes, colleagues) = (Arc::clone(&shared.outcomes), shared.colleagues.clone());
-    let runtime = Handle::current();
-    let written = task::spawn_blocking(move || {
-        let cosign = |tree| runtime.block_on(colleagues.as_ref()?.cosign(tree));
-        let signers = Signers { coordinator: admission.key(), others: &cosign };
-        draft.write_to_file(&ledger, signers, extent, |digest| outcomes.get(job, digest))
-    });
-    let (file, length_bytes) = match written.await.map_err(|_| Unanswered::Stopping)? {
-        Ok(written) => written,
-        Err(error) => {
-            let reason = format!("job {job} has no certificate: {error}");
-            stream.writer.send(&Response::Error(reason)).await?;
-            return Ok(stream.writer.finish().await?);
+    let mut waiting = Waiting::begin(job, connection, shared).await?;
+    while waiting.goes_on().await? {}
+    Ok(())
+}
+
+/// Runs work that blocks on the disk.
+pub(super) async fn blocking<T: Send + 'static>(
+    shared: &Shared,
+    work: impl FnOnce(&Shared) -> Result<T, Unanswered> + Send + 'static,
+) -> Result<T, Unanswered> {
+    let shared = shared.clone();
+    task::spawn_blocking(move || work(&shared)).await.map_err(|_| Unanswered::Stopping)?
+}
+
+/// A job of which every task is decided. It is planned again unless the caller has its `work`.
+pub(super) async fn decided(
+    job: JobId,
+    work: Option<Work>,
+    shared: &Shared,
+) -> Result<JobResult, Unanswered> {
+    let context = *ask(shared, |reply| Asked::Result { job, reply }).await?.map_err(Unanswered::Refused)?;
+    let refused = move |why: String| Unanswered::Refused(format!("job {job} has no result: {why}"));
+    let work = match work {
+        None => {
+            blocking(shared, move |shared| {
+                Work::recalled(job, &shared.ledger).map_err(|error| refused(error.to_string()))
+            })
+            .await?
         }
+        work => work,
     };
-    stream.writer.send(&Response::Certificate { length_bytes }).await?;
-    send_file(stream, file).await?;
+    let work = work.ok_or_else(|| refused(match &context.removed {
+        Some(why) => format!("{why}, and its expression file with it, without which there is neither report nor certificate"),
+        None => "the ledger does not say what it was; run `coordinator ledger verify`".to_owned(),
+    }))?;
+    Ok(JobResult { work, context, entries: None })
+}
+
+fn unproven(job: JobId) -> impl Fn(CertificateError) -> Unanswered {
+    move |error| Unanswered::Refused(format!("job {job} has no certificate: {error}"))
+}
+
+fn with_signers<T>(shared: &Shared, write: impl FnOnce(Signers<'_>) -> T) -> T {
+    let cosign = |tree| Handle::current().block_on(shared.colleagues.as_ref()?.cosign(tree));
+    write(Signers { coordinator: shared.admission.key(), others: &cosign })
+}
+
+/// Answers a request for a certified result. `awaited_by` is the client's connection if the client waits for the job.
+pub(super) async fn send(
+    stream: &mut Stream,
+    (job, with_file): (JobId, bool),
+    awaited_by: Option<&Connection>,
+    shared: &Shared,
+) -> Result<(), Unanswered> {
+    let (mut draft, mut sent_work) = (Draft::of(job), None);
+    if let Some(connection) = awaited_by {
+        let mut waiting = Waiting::begin(job, connection, shared).await?;
+        while waiting.goes_on().await? {
+            draft = follow(job, draft, shared).await?;
+            let Some(running) = ask(shared, |reply| Asked::Running { job, reply }).await? else { continue };
+            if sent_work.is_none() {
+                send_job(stream, sent_work.insert(running.work), with_file).await?;
+            }
+            // The client may have to rewrite what it writes from this context.
+            send_context(
+                stream,
+                &ReportContext { state: JobState::Running, ..running.context },
+                &draft.verdicts,
+            )
+            .await?;
+            draft = send_entries(stream, draft, shared).await?;
+        }
+    }
+    let is_job_sent = sent_work.is_some();
+    let mut result = decided(job, sent_work, shared).await?;
+    if !is_job_sent {
+        send_job(stream, &result.work, with_file).await?;
+    }
+    draft = follow(job, draft, shared).await?;
+    (result, draft) = blocking(shared, move |shared| {
+        answers::inspect(&mut result, &draft.verdicts, shared);
+        Ok((result, draft))
+    })
+    .await?;
+    send_context(stream, &result.context, &draft.verdicts).await?;
+    draft = send_entries(stream, draft, shared).await?;
+    let (entries, (rest, verdicts)) =
+        blocking(shared, move |shared| sign(job, draft, shared).map_err(unproven(job))).await?;
+    send_framed(stream, |length_bytes| Response::Entries { length_bytes }, entries).await?;
+    send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, rest).await?;
+    outcomes::send(stream, &result, &verdicts, shared).await?;
     Ok(stream.writer.finish().await?)
 }
 
-/// What was written of a result while its job ran, and the job as it was then.
-type Early = (Box<JobResult>, Draft);
+/// The abridged certificate without its entries.
+type Signed = (Vec<u8>, Verdicts);
 
-/// Sends the result of a job, with the expression file and the brief where they are wanted.
-pub(super) async fn send(
+/// Signs the certificate. Also returns the late entries that the client does not have yet.
+fn sign(job: JobId, mut draft: Draft, shared: &Shared) -> Result<(Vec<u8>, Signed), CertificateError> {
+    let (end, mut entries) = (draft.follow(&shared.ledger)?, Vec::new());
+    while let piece = draft.give()?
+        && !piece.is_empty()
+    {
+        entries.extend(piece);
+    }
+    let outcome = |digest: &_| shared.outcomes.get(job, digest);
+    Ok((
+        entries,
+        with_signers(shared, |signers| {
+            draft.write_up_to((&shared.ledger, &end), signers, Extent::Abridged, outcome, Vec::new())
+        })?,
+    ))
+}
+
+async fn follow(job: JobId, mut draft: Draft, shared: &Shared) -> Result<Draft, Unanswered> {
+    blocking(shared, move |shared| draft.follow(&shared.ledger).map(|_| draft).map_err(unproven(job))).await
+}
+
+async fn send_framed(
     stream: &mut Stream,
-    (job, file, brief): (JobId, bool, bool),
-    early: Option<Early>,
+    header: fn(u64) -> Response,
+    bytes: Vec<u8>,
+) -> Result<(), Unanswered> {
+    stream.writer.feed(&header(bytes.len() as u64)).await?;
+    Ok(stream.writer.send_bytes(bytes.into()).await?)
+}
+
+async fn send_job(stream: &mut Stream, work: &Work, with_file: bool) -> Result<(), Unanswered> {
+    let (submitted, file) = (codec::encode(&work.submitted), work.file.clone().filter(|_| with_file));
+    let file_bytes = file.as_ref().map(|file| file.len() as u64);
+    stream.writer.feed(&Response::Job { submitted_bytes: submitted.len() as u64, file_bytes }).await?;
+    stream.writer.feed_bytes(&submitted).await?;
+    Ok(stream.writer.send_bytes(Bytes::from_owner(Arc::<[u8]>::from(file.unwrap_or_default()))).await?)
+}
+
+async fn send_context(
+    stream: &mut Stream,
+    context: &ReportContext,
+    verdicts: &Verdicts,
+) -> Result<(), Unanswered> {
+    // A job that ended may still get late ballots, from workers that have not voted on it yet.
+    let is_named = |worker| context.state != JobState::Running || verdicts.voters.contains(worker);
+    let workers = context.members.workers.iter().filter(|(worker, _)| is_named(*worker));
+    let members = Members {
+        workers: workers.map(|(worker, enrolment)| (*worker, enrolment.clone())).collect(),
+        ..Members::default()
+    };
+    let bytes = codec::encode_message(&ReportContext { members: Arc::new(members), ..context.clone() });
+    send_framed(stream, |length_bytes| Response::Context { length_bytes }, bytes).await
+}
+
+async fn send_entries(stream: &mut Stream, mut draft: Draft, shared: &Shared) -> Result<Draft, Unanswered> {
+    loop {
+        let piece;
+        (piece, draft) = blocking(shared, move |_| Ok((draft.give()?, draft))).await?;
+        if piece.is_empty() {
+            return Ok(draft);
+        }
+        send_framed(stream, |length_bytes| Response::Entries { length_bytes }, piece).await?;
+    }
+}
+
+/// Sends a certificate alone, by way of a temporary file.
+pub(super) async fn send_certificate(
+    stream: &mut Stream,
+    job: JobId,
+    extent: Extent,
     shared: &Shared,
 ) -> Result<(), Unanswered> {
-    let (known, draft) = early.unzip();
-    let recalled = match (ask(shared, |reply| Asked::Result { job, reply }).await?, known) {
-        (Ok(past), Some(known)) => Ok(known.renewed(*past)),
-        (Ok(past), None) => {
-            let ledger = shared.ledger.clone();
-            let recalled = task::spawn_blocking(move || past.recall(&ledger));
-            let recalled = recalled.await.map_err(|_| Unanswered::Stopping)?;
-            recalled.map_err(|error| format!("job {job} has no result: {error}"))
-        }
-        (Err(reason), _) => Err(reason),
-    };
-    match recalled {
-        Ok(mut result) => {
-            result.file = result.file.filter(|_| file);
-            let ready = write(Box::new(result), draft, shared).await?;
-            send_written(stream, (job, brief), ready, shared).await
-        }
-        Err(reason) => Ok(stream.writer.send(&Response::Error(reason)).await?),
-    }
-}
-
-/// A result, and what was written of it.
-pub(super) type Ready = (Arc<JobResult>, Result<WrittenResult, ResultError>);
-
-/// Writes the result of a job that is over, behind what was written of it before.
-pub(super) async fn write(
-    result: Box<JobResult>,
-    draft: Option<Draft>,
-    shared: &Shared,
-) -> Result<Ready, Unanswered> {
-    let (ledger, result) = (shared.ledger.clone(), Arc::new(*result));
-    let written = if result.is_short() && result.is_at_hand() {
-        result.write(&ledger, &shared.outcomes, &|_, _| None)
-    } else {
-        let (writer, shared, runtime) = (Arc::clone(&result), shared.clone(), Handle::current());
-        let written = task::spawn_blocking(move || {
-            let obtain = |sides, limit_bytes| runtime.block_on(answers::obtain(&shared, sides, limit_bytes));
-            match draft {
-                Some(draft) => writer.complete(draft, &ledger, &shared.outcomes, &obtain),
-                None => writer.write(&ledger, &shared.outcomes, &obtain),
-            }
-        });
-        written.await.map_err(|_| Unanswered::Stopping)?
-    };
-    Ok((result, written))
-}
-
-pub(super) async fn send_written(
-    stream: &mut Stream,
-    (job, is_brief_wanted): (JobId, bool),
-    (result, written): Ready,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
-    let WrittenResult { brief, report, ballots, outcomes } = match written {
-        Ok(written) => written,
-        Err(error) => {
-            let reason = format!("job {job} has no result: {error}");
-            return Ok(stream.writer.send(&Response::Error(reason)).await?);
-        }
-    };
-    let brief = brief.filter(|_| is_brief_wanted);
-    let header = Response::Result {
-        job_bytes: result.text.len() as u64,
-        file_bytes: result.file.as_ref().map(|file| file.len() as u64),
-        brief_bytes: brief.as_ref().map_or(0, |brief| brief.len() as u64),
-        report_bytes: report.iter().map(Part::length_bytes).sum(),
-        ballots_bytes: ballots.iter().map(Part::length_bytes).sum(),
-        tasks: outcomes.tasks(),
-    };
-    stream.writer.feed(&header).await?;
-    stream.writer.feed_bytes(result.text.as_bytes()).await?;
-    if let Some(file) = &result.file {
-        stream.writer.send_bytes(Bytes::from_owner(Arc::<[u8]>::from(Arc::clone(file)))).await?;
-    }
-    for part in brief.map(Part::Bytes).into_iter().chain(report).chain(ballots) {
-        send_part(stream, part).await?;
-    }
-    outcomes::send(stream, (job, outcomes), shared).await
-}
-
-async fn send_part(stream: &mut Stream, part: Part) -> Result<(), Unanswered> {
-    match part {
-        Part::Bytes(bytes) => stream.writer.feed_bytes(&bytes).await?,
-        Part::File(file, _) => send_file(stream, file).await?,
-    }
-    Ok(())
+    let (file, length_bytes) = blocking(shared, move |shared| {
+        let outcome = |digest: &_| shared.outcomes.get(job, digest);
+        with_signers(shared, |signers| Draft::of(job).write_to_file(&shared.ledger, signers, extent, outcome))
+            .map_err(unproven(job))
+    })
+    .await?;
+    stream.writer.send(&Response::Certificate { length_bytes }).await?;
+    send_file(stream, file).await?;
+    Ok(stream.writer.finish().await?)
 }

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::server::queries::PastJob;
 use job::{JobSpec, plan::Plan};
-use record::{ledger::Submitted, verdict::Certificate};
+use record::{ledger::Entry, ledger::Submitted, report::ReportContext, verdict::Certificate};
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::Connection;
 use wire::{
@@ -18,7 +17,7 @@ use wire::{
     status::{ClientStatus, JobProgress, JobStatus, ResultsRoom, WorkerStatus},
 };
 
-use super::{auditing::Obtained, result::JobResult};
+use super::{auditing::Obtained, work::Work};
 
 /// Something for the owner.
 #[derive(Debug)]
@@ -126,6 +125,15 @@ pub enum Received {
     Again(JobId),
 }
 
+/// A job, and what its report needs.
+#[derive(Debug)]
+pub struct JobResult {
+    pub work: Work,
+    pub context: ReportContext,
+    /// Its entries, if they need not be read from the ledger.
+    pub entries: Option<Vec<Entry>>,
+}
+
 /// A job that was taken.
 #[derive(Debug)]
 pub struct Taken {
@@ -175,7 +183,7 @@ pub enum Asked {
     Result {
         job: JobId,
         /// What is known of it, or why not.
-        reply: oneshot::Sender<Result<Box<PastJob>, String>>,
+        reply: oneshot::Sender<Result<Box<ReportContext>, String>>,
     },
     /// Remove the value of a job that is over.
     Forget {

@@ -14,15 +14,11 @@ mod members;
 mod notes;
 mod noting;
 mod orders;
-mod past;
-mod report;
 mod reporting;
-mod result;
 mod retention;
 mod submission;
 mod takeover;
 mod turns;
-mod undecided;
 mod work;
 
 use std::{
@@ -53,11 +49,9 @@ use wire::{
 };
 
 pub use auditing::Obtained;
-pub use event::{Asked, Event, Received, Submission, Taken, Word, WorkerIn};
-pub(super) use past::certificate_of;
-pub use result::{AcceptedDigests, Draft, JobResult, Part, ResultError, TaskBallots, WrittenResult};
+pub use event::{Asked, Event, JobResult, Received, Submission, Taken, Word, WorkerIn};
 pub use takeover::RestoreError;
-pub use undecided::Side;
+pub use work::Work;
 
 use crate::{
     ledger::LedgerError,

@@ -1,5 +1,6 @@
 //! What the owner tells clients: progress, workers, and what it knows of a job that is over.
 
+use record::report::ReportContext;
 use tokio::sync::{oneshot, watch};
 use vote::{Input, Job};
 use wire::{
@@ -8,8 +9,8 @@ use wire::{
     status::{JobProgress, JobStatus, WorkerStatus},
 };
 
-use super::{Answer, Asked, Core};
-use crate::server::queries::{self, PastJob, unknown};
+use super::{Answer, Asked, Core, JobResult};
+use crate::server::queries::{self, unknown};
 
 impl Core {
     pub(super) fn asked(&mut self, asked: Asked) {
@@ -60,7 +61,9 @@ impl Core {
             }
             Asked::Running { job, reply } => {
                 let work = self.jobs.get(&job).and_then(|record| record.work.clone());
-                let running = work.and_then(|work| Some(Box::new(self.past(job)?.with(work))));
+                let running = work.and_then(|work| {
+                    Some(Box::new(JobResult { work, context: self.past(job)?, entries: None }))
+                });
                 // Nobody hears of it before the job is decided, which is told when it is durable.
                 drop(reply.send(running));
             }
@@ -177,13 +180,13 @@ impl Core {
     }
 
     /// What the report of a job needs, as it stands now.
-    pub(super) fn past(&self, id: JobId) -> Option<PastJob> {
+    pub(super) fn past(&self, id: JobId) -> Option<ReportContext> {
         let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
         queries::result(self.state(), id, status, self.retention.missing.contains(&id))
     }
 
     /// The same, once every task is decided.
-    fn result(&self, id: JobId) -> Result<Box<PastJob>, String> {
+    fn result(&self, id: JobId) -> Result<Box<ReportContext>, String> {
         let past = self.past(id).filter(|past| past.state != wire::status::JobState::Running);
         past.map(Box::new).ok_or_else(|| queries::no_result(self.state(), id))
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::report::SHORT_TASKS_MAX;
 use record::ledger::Entry;
 use tokio::sync::{oneshot, watch};
 use tracing::info;
@@ -17,7 +18,6 @@ use wire::{
 use super::{
     Answer, Core, JobResult, Submission,
     event::{Received, Taken},
-    result::SHORT_TASKS_MAX,
     turns::submitter,
     work::{PlannedTasks, Work},
 };
@@ -70,8 +70,7 @@ impl Core {
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = job::is_question(&submitted.text);
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
-        let work =
-            Work { text: submitted.text.clone(), file, plan, policy: spec.policy, priority: spec.priority };
+        let work = Work { submitted: submitted.clone(), file, plan, priority: spec.priority };
         let tasks = Box::new(PlannedTasks::new(&work, submitter(self.state(), submitted.submitter, user)));
         let mut record = JobRecord::new(Some(work));
         let progress = record.progress.subscribe();
@@ -98,9 +97,9 @@ impl Core {
         let Some(record) = self.jobs.get_mut(&job) else { return };
         let past = record.past.take();
         let Some(follower) = record.follower.take() else { return };
-        if let (Some(work), Some(known)) = (record.work.clone(), self.past(job)) {
+        if let (Some(work), Some(context)) = (record.work.clone(), self.past(job)) {
             // Whoever waited may be gone.
-            let _ = follower.send(Box::new(JobResult { past, ..known.with(work) }));
+            let _ = follower.send(Box::new(JobResult { work, context, entries: past }));
         }
     }
 }

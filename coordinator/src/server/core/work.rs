@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use job::{Priority, is_question, plan::Plan, policy::Policy};
+use job::{Priority, is_question, plan::Plan};
 use record::ledger::{Record, Submitted};
 use vote::{Submitter, TaskTerms, Tasks};
 use wire::names::JobId;
@@ -12,13 +12,11 @@ use crate::ledger::{LedgerError, Reader};
 
 /// What a job is.
 #[derive(Debug, Clone)]
-pub(super) struct Work {
-    /// The job file's text.
-    pub(super) text: String,
-    /// The expression file's text, where the job names one.
-    pub(super) file: Option<Arc<str>>,
-    pub(super) plan: Arc<Plan>,
-    pub(super) policy: Policy,
+pub struct Work {
+    pub submitted: Submitted,
+    /// The text of the file that the job names.
+    pub file: Option<Arc<str>>,
+    pub plan: Arc<Plan>,
     pub(super) priority: Priority,
 }
 
@@ -39,15 +37,14 @@ impl Work {
             }
         };
         let Ok((spec, plan)) = submitted.plan(file.clone()) else { return Ok(None) };
-        let (text, policy) = (submitted.text.clone(), submitted.policy.clone());
-        Ok(Some(Self { text, file, plan: Arc::new(plan), policy, priority: spec.priority }))
+        Ok(Some(Self { submitted: submitted.clone(), file, plan: Arc::new(plan), priority: spec.priority }))
     }
 
     /// As [`Work::of`], of a job that the ledger knows.
     ///
     /// # Errors
     /// When the ledger cannot be read.
-    pub(super) fn recalled(job: JobId, ledger: &Reader) -> Result<Option<Self>, LedgerError> {
+    pub fn recalled(job: JobId, ledger: &Reader) -> Result<Option<Self>, LedgerError> {
         match ledger.job_entries(job)?.next().transpose()? {
             Some((_, entry)) => match &entry.record {
                 Record::Submitted(submitted) => Self::of(submitted, ledger),
@@ -70,7 +67,7 @@ impl PlannedTasks {
     pub(super) fn new(work: &Work, submitter: Submitter) -> Self {
         Self {
             plan: Arc::clone(&work.plan),
-            is_question: is_question(&work.text),
+            is_question: is_question(&work.submitted.text),
             submitter,
             priority: work.priority,
         }

@@ -26,7 +26,7 @@ pub use complete::{ABRIDGED_LEAD_BYTES, Completion, CompletionError, SIGNATURE_B
 pub use fault::CertificateFault;
 pub use findings::{AxisSpread, Cosigners, Findings, Over, Trusted, Unaccepted, WorkerFindings};
 pub use hashed::BuildError;
-pub use read::{Examination, heading, verify};
+pub use read::{Examination, heading, take_entries, verify};
 pub use value::DigitsHasher;
 pub use write::{Beginning, Builder};
 

@@ -48,6 +48,28 @@ pub fn heading<R: Read>(input: R) -> Result<Heading, CertificateFault> {
     Ok(Heading { head, cosigned })
 }
 
+/// Takes the complete entries from the front of `parts`, which is a stretch of a certificate's entries. Nothing is verified.
+///
+/// # Errors
+/// If a part is too long, or is not an entry.
+pub fn take_entries(parts: &mut Vec<u8>) -> Result<Vec<Entry>, CertificateFault> {
+    let (part, limit_bytes) = ("an entry of the ledger", LEDGER_ENTRY_BYTES_MAX as u64 + PROOF_BYTES_MAX);
+    let (mut rest, mut entries) = (parts.as_slice(), Vec::new());
+    while let Some((length, after)) = rest.split_first_chunk() {
+        let length = u32::from_be_bytes(*length);
+        if u64::from(length) > limit_bytes {
+            return Err(CertificateFault::PartTooLong { part, bytes: length.into(), limit_bytes });
+        }
+        let Some((bytes, after)) = after.split_at_checked(length as usize) else { break };
+        let entry = codec::decode(part, bytes, bytes.len())
+            .and_then(|ProvenEntry { entry, .. }| codec::decode(part, &entry, entry.len()));
+        entries.push(entry.map_err(|source| CertificateFault::Part { part, source })?);
+        rest = after;
+    }
+    parts.drain(..parts.len() - rest.len());
+    Ok(entries)
+}
+
 impl<R: Read> Examination<R> {
     /// Reads and checks a certificate as far as its outcomes. Nothing is proven before [`Examination::finish`]: the
     /// signature stands at the end.

@@ -1,23 +1,16 @@
-//! What became of the tasks of a job, as the ledger tells it: one task after the other, never all at once.
+//! Joins each verdict with the late ballots and corrections that follow it, in bounded memory.
 //!
-//! What is said about a task stands together in the log, but for what comes late. So the tasks pass through a window, in
-//! which late ballots and acknowledgements find theirs; what comes later still is rare, and costs another walk. A task leaves the
-//! window in the order of its number, but for those that were decided long after the others.
+//! Tasks wait in a window, and leave it in the order of their numbers. An entry that comes after its task has left is rare, and
+//! costs a second pass.
 
 use std::collections::BTreeMap;
 
-use record::{
-    ledger::{Decided, Entry, Record},
-    verdict::{Certificate, Verdict},
-};
+use record::ledger::{Decided, Entry, Record};
 use wire::{
     ballot::{CountedBallot, SignedBallot},
     digest::Digest,
     identity::NodeId,
-    names::JobId,
 };
-
-use crate::ledger::{LedgerError, Reader};
 
 /// How many tasks are held at a time.
 const WINDOW_TASKS: usize = 8 * 1024;
@@ -46,33 +39,6 @@ pub(super) enum Sequel {
 
 /// What came after its task had left the window.
 pub(super) type Strays = BTreeMap<u64, Vec<Sequel>>;
-
-/// Where it is told what became of the tasks.
-pub(super) enum Source<'a> {
-    /// In the ledger.
-    Ledger(&'a Reader, JobId),
-    /// Here: everything that the ledger has of the job.
-    Memory(&'a [Entry]),
-}
-
-impl Source<'_> {
-    /// The entries about the job behind the first `read`.
-    pub(super) fn entries(
-        &self,
-        read: u64,
-    ) -> Result<Box<dyn Iterator<Item = Result<Entry, LedgerError>> + '_>, LedgerError> {
-        Ok(match self {
-            Self::Ledger(ledger, job) => {
-                let entries = ledger.job_entries(*job)?.behind(read);
-                Box::new(entries.map(|found| found.map(|(_, entry)| entry)))
-            }
-            Self::Memory(entries) => {
-                let read = usize::try_from(read).unwrap_or(usize::MAX);
-                Box::new(entries.iter().skip(read).cloned().map(Ok))
-            }
-        })
-    }
-}
 
 /// The tasks of a job between their verdict and the moment when hardly anything can follow it. The memory is that of some
 /// thousand tasks.
@@ -123,11 +89,6 @@ impl Window {
     }
 }
 
-/// The ballots that prove a verdict, where it accepts something.
-pub(crate) fn certificate_of(decided: Decided) -> Option<Certificate> {
-    PastTask::new(decided, 0).certificate()
-}
-
 impl PastTask {
     fn new(decided: Decided, decided_ms: u64) -> Self {
         let ballots = decided.ballots.iter();
@@ -163,10 +124,7 @@ impl PastTask {
     }
 
     pub(super) fn accepted(&self) -> Option<Digest> {
-        match self.decided.verdict {
-            Verdict::Accepted(accepted) => Some(accepted),
-            Verdict::Undecided | Verdict::Failed(_) => None,
-        }
+        self.decided.verdict.accepted()
     }
 
     /// Who voted against what was accepted.
@@ -177,14 +135,5 @@ impl PastTask {
             .iter()
             .filter(move |(_, (cast, _))| dissents(cast))
             .map(|(worker, (cast, _))| (*worker, cast))
-    }
-
-    /// The ballots that prove it, where it is accepted.
-    pub(super) fn certificate(&self) -> Option<Certificate> {
-        let accepted = self.accepted()?;
-        let ballots = self.ballots.values().filter(|(_, late)| !late).map(|(cast, _)| cast.ballot.clone());
-        let audits = self.audits.iter().filter(|(_, late)| !late).map(|(cast, _)| cast.ballot.clone());
-        let Decided { job, index, task, quorum, .. } = self.decided;
-        Some(Certificate::of((job, index, task), (accepted, quorum), ballots, audits))
     }
 }

@@ -5,15 +5,14 @@ use std::{
     fmt::Write as _,
 };
 
-use job::programs::RefusedRun;
 use record::{
     report::{AuditsReport, BallotReport, Dissent, DissenterReport, JobReport, TaskReport},
     state::NOTES_MAX,
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId, limits::REFUSED_RUNS_NAMED_MAX};
+use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId};
 
-use super::{JobResult, past::PastTask};
+use super::{Reporter, tasks::PastTask};
 
 /// What the audits of all tasks come to.
 #[derive(Debug, Default)]
@@ -37,8 +36,6 @@ pub(super) struct ReportSums {
     /// The axes on which the winners of some task were all alike.
     alike: BTreeSet<Axis>,
     dissenters: BTreeMap<NodeId, DissenterReport>,
-    refused_runs: u64,
-    first_refused: Vec<RefusedRun>,
 }
 
 impl AuditSums {
@@ -69,7 +66,7 @@ impl AuditSums {
 
 impl ReportSums {
     /// Takes in a task.
-    pub(super) fn add(&mut self, job: &JobResult, task: &PastTask) {
+    pub(super) fn add(&mut self, job: &Reporter, task: &PastTask) {
         self.disputes += u64::from(task.decided.disputed);
         self.corrections += task.corrected.len() as u64;
         self.compute_us += task.ballots.values().map(|(cast, _)| cast.compute_us).sum::<u64>();
@@ -93,15 +90,7 @@ impl ReportSums {
         }
     }
 
-    /// Counts the runs of a task that failed, and keeps the first of the job.
-    pub(super) fn add_refused(&mut self, runs: Vec<RefusedRun>) {
-        self.refused_runs += runs.len() as u64;
-        self.first_refused.extend(runs);
-        self.first_refused.sort_by_key(|run| run.task_index);
-        self.first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
-    }
-
-    fn add_dissent(&mut self, job: &JobResult, task: &PastTask, worker: NodeId, cast: &CountedBallot) {
+    fn add_dissent(&mut self, job: &Reporter, task: &PastTask, worker: NodeId, cast: &CountedBallot) {
         let index = task.decided.index;
         let acknowledged_ms = task.corrected.get(&worker);
         let report = self.dissenter(job, worker);
@@ -113,16 +102,22 @@ impl ReportSums {
                 domain: Some(cast.ballot.ballot.domain.clone()),
                 place: None,
                 corrected_after_s: acknowledged_ms
-                    .map(|at_ms| seconds(at_ms.saturating_sub(job.submitted_ms))),
+                    .map(|at_ms| seconds(at_ms.saturating_sub(job.context.submitted_ms))),
             });
         }
     }
 
-    fn dissenter(&mut self, job: &JobResult, worker: NodeId) -> &mut DissenterReport {
+    fn dissenter(&mut self, job: &Reporter, worker: NodeId) -> &mut DissenterReport {
         self.dissenters.entry(worker).or_insert_with(|| DissenterReport {
             name: job.name_of(worker),
             worker: worker.to_string(),
-            operator: job.known.workers.get(&worker).map(|known| known.operator.clone()).unwrap_or_default(),
+            operator: job
+                .context
+                .members
+                .workers
+                .get(&worker)
+                .map(|known| known.operator.clone())
+                .unwrap_or_default(),
             dissents: 0,
             corrected: 0,
             equivocations: 0,
@@ -133,22 +128,23 @@ impl ReportSums {
     }
 
     /// The report without its verdicts.
-    pub(super) fn into_report(mut self, job: &JobResult, tasks: u64) -> JobReport {
+    pub(super) fn into_report(mut self, job: &Reporter, tasks: u64) -> JobReport {
         for (worker, report) in &mut self.dissenters {
             for dissent in &mut report.where_first {
-                dissent.place = job.notes.places.get(&(*worker, dissent.task_index)).cloned();
+                dissent.place = job.context.notes.places.get(&(*worker, dissent.task_index)).cloned();
             }
         }
-        for (worker, reason) in &job.notes.quarantines {
+        for (worker, reason) in &job.context.notes.quarantines {
             self.dissenter(job, *worker).quarantined = Some(reason.clone());
         }
-        for run in &mut self.first_refused {
-            run.stderr = job.notes.stderr.get(&(run.task_index, run.position)).cloned();
+        let mut first_refused = job.context.outcomes.first_refused.clone();
+        for run in &mut first_refused {
+            run.stderr = job.context.notes.stderr.get(&(run.task_index, run.position)).cloned();
         }
         JobReport {
-            job: job.name.clone(),
-            job_id: job.job.to_string(),
-            status: job.state,
+            job: job.context.name.clone(),
+            job_id: job.context.job.to_string(),
+            status: job.context.state,
             worth: describe_worth(self.fewest, self.accepted, &self.alike, self.audits.passes > 0),
             policy: job.policy.clone(),
             tasks,
@@ -156,17 +152,17 @@ impl ReportSums {
             disputes: self.disputes,
             dissenters: self.dissenters.into_values().collect(),
             corrections: self.corrections,
-            elapsed_s: seconds(job.over_ms.saturating_sub(job.submitted_ms)),
+            elapsed_s: seconds(job.context.over_ms.saturating_sub(job.context.submitted_ms)),
             compute_s: micro_to_seconds(self.compute_us),
             audits: self.audits.report(),
-            refused_runs: self.refused_runs,
-            first_refused: self.first_refused,
+            refused_runs: job.context.outcomes.refused_runs,
+            first_refused,
             verdicts: Vec::new(),
         }
     }
 }
 
-impl JobResult {
+impl Reporter {
     /// `reason` says why it has no value. Ballots of a task on which all agree are told only `with_all_ballots`.
     pub(super) fn task_report(
         &self,
@@ -217,7 +213,7 @@ impl JobResult {
     }
 
     fn name_of(&self, worker: NodeId) -> String {
-        self.known.workers.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
+        self.context.members.workers.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
     }
 }
 

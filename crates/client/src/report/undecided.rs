@@ -6,12 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
-use job::{outcome::Outcome, policy::Ways};
-use record::state::NOTES_MAX;
+use job::{policy::Policy, policy::Ways};
+use record::ledger::Decided;
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, status::JobState};
 
-use super::{JobResult, past::PastTask};
+use super::{Reporter, tasks::PastTask};
 
 /// An answer, and the workers that gave it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,55 +20,52 @@ pub struct Side {
 }
 
 /// Two answers of workers that were to differ in something, and to agree.
-struct Parted {
+pub struct Parted {
     axis: Axis,
     values: [String; 2],
-    sides: [Side; 2],
+    pub sides: [Side; 2],
 }
 
-impl JobResult {
-    /// Why a task is undecided. `obtain` asks workers for two answers of at most so many bytes; it is called for the first few
-    /// tasks, as `told` counts.
-    pub(super) fn why_undecided(
-        &self,
-        task: &PastTask,
-        told: &mut usize,
-        obtain: &dyn Fn([Side; 2], u64) -> Option<[Bytes; 2]>,
-    ) -> String {
+impl Reporter {
+    pub(super) fn why_undecided(&self, task: &PastTask) -> String {
         let index = task.decided.index;
-        let mut reason = match self.parted(task) {
-            Some(Parted { axis, values: [one, other], sides }) => {
-                *told += 1;
-                let answers = || obtain(sides, self.plan.outcome_bytes_max(index));
-                let place = if *told <= NOTES_MAX { answers() } else { None };
-                let place = place.and_then(|answers| self.place_of_parting(index, &answers));
-                let place = place.map(|place| format!(", first at {place}")).unwrap_or_default();
+        let mut reason = match Parted::of(&task.decided, &self.policy) {
+            Some(Parted { axis, values: [one, other], .. }) => {
+                let place = self
+                    .context
+                    .outcomes
+                    .partings
+                    .get(&index)
+                    .map(|place| format!(", first at {place}"))
+                    .unwrap_or_default();
                 // Formulas are for numbers.
                 let what = if axis == Axis::Formula { "numbers" } else { "answers" };
                 format!("the {axis}s {one} and {other} give different {what}{place}")
             }
-            None if self.state == JobState::Abandoned => {
+            None if self.context.state == JobState::Abandoned => {
                 "the job was stopped before enough workers gave the same answer".to_owned()
             }
             None => self.shortfall(task),
         };
-        if let Some(failure) = self.notes.failures.get(&index) {
+        if let Some(failure) = self.context.notes.failures.get(&index) {
             reason.push_str("; ");
             reason.push_str(failure);
         }
         reason
     }
+}
 
+impl Parted {
     /// The two strongest answers that part by an axis on which the policy wants winners to differ: no two values of it came to
     /// the same answer.
-    fn parted(&self, task: &PastTask) -> Option<Parted> {
+    pub fn of(decided: &Decided, policy: &Policy) -> Option<Self> {
         let mut answers: BTreeMap<Digest, Vec<&Ballot>> = BTreeMap::new();
-        for ballot in timely(task) {
+        for ballot in decided.ballots.iter().map(|counted| &counted.ballot.ballot) {
             answers.entry(ballot.digest).or_default().push(ballot);
         }
         let mut answers: Vec<_> = answers.into_iter().collect();
         answers.sort_by_key(|(_, ballots)| std::cmp::Reverse(ballots.len()));
-        self.policy.distinct.iter().find_map(|axis| {
+        policy.distinct.iter().find_map(|axis| {
             let shown = answers.iter().map(|(digest, ballots)| {
                 let values: BTreeSet<String> =
                     ballots.iter().map(|ballot| axis.value_in(&ballot.domain)).collect();
@@ -83,12 +79,9 @@ impl JobResult {
             Some(Parted { axis: *axis, values: [one, other], sides: [side, other_side] })
         })
     }
+}
 
-    fn place_of_parting(&self, index: u64, [one, other]: &[Bytes; 2]) -> Option<String> {
-        let decode = |bytes: &Bytes| Outcome::from_bytes(bytes, bytes.len()).ok();
-        self.plan.describe_parting(index, [&decode(one)?, &decode(other)?])
-    }
-
+impl Reporter {
     /// What the strongest answer lacks.
     fn shortfall(&self, task: &PastTask) -> String {
         let ways = self.plan.task(task.decided.index).map_or(Ways::ONE, |task| task.ways());

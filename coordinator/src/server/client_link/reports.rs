@@ -1,0 +1,96 @@
+//! Sends a result with a finished report, to a client that asks a question or is too old to write the report itself.
+
+use std::{io, sync::Arc};
+
+use bytes::Bytes;
+use client::report::{Part, Reporter, WrittenReport};
+use record::ledger::Entry;
+use transport::Stream;
+use wire::{message::Response, status::JobState};
+
+use super::{Unanswered, answers, outcomes, results::blocking, send_file};
+use crate::{
+    ledger::certificate::Verdicts,
+    server::{Shared, core::JobResult},
+};
+
+pub(super) struct ReadyResult {
+    result: JobResult,
+    verdicts: Verdicts,
+    written: WrittenReport,
+}
+
+/// Whether the report needs neither the disk nor a worker. It can then be written while the verdict is being committed.
+pub(super) fn is_at_hand(result: &JobResult) -> bool {
+    result.entries.is_some()
+        && result.work.plan.files().is_none()
+        && result.context.state == JobState::Reconciled
+}
+
+pub(super) async fn write(result: JobResult, shared: &Shared) -> Result<ReadyResult, Unanswered> {
+    let (job, is_at_hand) = (result.context.job, is_at_hand(&result));
+    let write = move |shared: &Shared| {
+        write_now(result, shared)
+            .map_err(|error| Unanswered::Refused(format!("job {job} has no result: {error}")))
+    };
+    if is_at_hand { write(shared) } else { blocking(shared, write).await }
+}
+
+fn write_now(mut result: JobResult, shared: &Shared) -> io::Result<ReadyResult> {
+    let (job, entries, mut verdicts) = (result.context.job, result.entries.take(), Verdicts::default());
+    let each_entry = |take: &mut dyn FnMut(Entry) -> io::Result<()>| match &entries {
+        Some(entries) => entries.iter().cloned().try_for_each(take),
+        None => shared
+            .ledger
+            .job_entries(job)
+            .map_err(io::Error::other)?
+            .try_for_each(|found| take(found.map_err(io::Error::other)?.1)),
+    };
+    each_entry(&mut |entry| {
+        verdicts.add(&entry.record);
+        Ok(())
+    })?;
+    answers::inspect(&mut result, &verdicts, shared);
+    let reporter = Reporter {
+        plan: (*result.work.plan).clone(),
+        policy: result.work.submitted.policy.clone(),
+        context: result.context.clone(),
+    };
+    let written = reporter.finish(None, |draft| each_entry(&mut |entry| reporter.add(draft, entry)))?;
+    Ok(ReadyResult { result, verdicts, written })
+}
+
+pub(super) async fn send(
+    stream: &mut Stream,
+    ready: ReadyResult,
+    (with_file, with_brief): (bool, bool),
+    shared: &Shared,
+) -> Result<(), Unanswered> {
+    let ReadyResult { result, verdicts, written: WrittenReport { brief, report, ballots } } = ready;
+    let (text, file, brief) = (
+        &result.work.submitted.text,
+        result.work.file.clone().filter(|_| with_file),
+        brief.filter(|_| with_brief),
+    );
+    let header = Response::Result {
+        job_bytes: text.len() as u64,
+        file_bytes: file.as_ref().map(|file| file.len() as u64),
+        brief_bytes: brief.as_ref().map_or(0, |brief| brief.len() as u64),
+        report_bytes: report.iter().map(Part::length_bytes).sum(),
+        ballots_bytes: ballots.iter().map(Part::length_bytes).sum(),
+        tasks: result.work.plan.tasks(),
+    };
+    stream.writer.feed(&header).await?;
+    stream.writer.feed_bytes(text.as_bytes()).await?;
+    if let Some(file) = file {
+        stream.writer.send_bytes(Bytes::from_owner(Arc::<[u8]>::from(file))).await?;
+    }
+    for part in brief.map(Part::Bytes).into_iter().chain(report).chain(ballots) {
+        match part {
+            Part::Bytes(bytes) => stream.writer.feed_bytes(&bytes).await?,
+            Part::File(file, _) => send_file(stream, file).await?,
+        }
+    }
+    outcomes::send(stream, &result, &verdicts, shared).await?;
+    Ok(stream.writer.finish().await?)
+}

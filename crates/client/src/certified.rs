@@ -1,0 +1,99 @@
+//! Receives the entries of a job once, for its certificate, and writes the report from them as they arrive.
+
+use std::{
+    io::{self, Read, Seek, Write},
+    sync::Arc,
+    time::Duration,
+};
+
+use job::plan::Plan;
+use record::{certificate::take_entries, ledger::Submitted};
+use serde::de::DeserializeOwned;
+use tempfile::SpooledTempFile;
+use transport::{Connection, FrameError, Stream, task};
+use wire::{codec, limits::EXPRESSION_FILE_BYTES_MAX, message::Response};
+
+use crate::{
+    ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted,
+    certificate::{CertificateStream, SPOOLED_BYTES},
+    exit::CommandError,
+    report::{ReportDraft, Reporter},
+    result::{ResultStream, next_piece, temporary},
+    unexpected,
+};
+
+async fn bytes(stream: &mut Stream, length_bytes: u64) -> Result<Vec<u8>, FrameError> {
+    stream.reader.exact_bytes(length_bytes, EXPRESSION_FILE_BYTES_MAX, ANSWER_TIMEOUT).await
+}
+
+async fn value<T: DeserializeOwned>(stream: &mut Stream, length_bytes: u64) -> Result<T, FrameError> {
+    let bytes = bytes(stream, length_bytes).await?;
+    Ok(codec::decode("part of a result", &bytes, bytes.len())?)
+}
+
+/// Reads what follows a [`Response::Job`] with these lengths, up to the outcomes. `plan` is the job's, if the caller has it.
+pub(super) async fn receive(
+    connection: Connection,
+    mut stream: Stream,
+    (submitted_bytes, file_bytes): (u64, Option<u64>),
+    plan: Option<Plan>,
+    patience: Duration,
+) -> Result<(ResultStream, CertificateStream), CommandError> {
+    let damaged = || CommandError::Broken("the result is damaged".to_owned());
+    let submitted: Submitted = value(&mut stream, submitted_bytes).await?;
+    let file: Option<Arc<str>> = match file_bytes {
+        Some(length) => {
+            Some(String::from_utf8(bytes(&mut stream, length).await?).map_err(|_| damaged())?.into())
+        }
+        None => None,
+    };
+    let plan = match plan.filter(|plan| plan.answers() == submitted.answers || submitted.file.is_some()) {
+        Some(plan) => plan,
+        None => submitted.plan(file.clone()).map_err(|errors| CommandError::Broken(errors.to_string()))?.1,
+    };
+    let (mut entries, mut unread, mut writing) = (SpooledTempFile::new(SPOOLED_BYTES), Vec::new(), None);
+    let rest = loop {
+        match accepted(stream.reader.require_within(patience).await?)? {
+            Response::Context { length_bytes } => {
+                let context = value(&mut stream, length_bytes).await?;
+                let reporter = Reporter { plan: plan.clone(), policy: submitted.policy.clone(), context };
+                let draft =
+                    writing.map_or_else(|| reporter.begin(), |(_, draft)| Ok(draft)).map_err(temporary)?;
+                writing = Some((reporter, draft));
+            }
+            Response::Entries { mut length_bytes } => {
+                let (reporter, draft) = writing.as_mut().ok_or_else(damaged)?;
+                while let Some(piece) = next_piece(&mut stream, &mut length_bytes).await? {
+                    entries.write_all(&piece).map_err(temporary)?;
+                    unread.extend(piece);
+                    add_entries(reporter, draft, &mut unread).map_err(temporary)?;
+                }
+            }
+            Response::Certificate { length_bytes } => break bytes(&mut stream, length_bytes).await?,
+            other => return Err(unexpected(&other)),
+        }
+    };
+    let (reporter, draft) = writing.filter(|_| unread.is_empty()).ok_or_else(damaged)?;
+    let finished = task::spawn_blocking(move || {
+        let written = reporter.finish(Some(draft), |draft| {
+            entries.rewind()?;
+            while (&mut entries).take(PIECE_BYTES_MAX).read_to_end(&mut unread)? > 0 {
+                add_entries(&reporter, draft, &mut unread)?;
+            }
+            Ok(())
+        })?;
+        entries.rewind().map(|()| (written, entries))
+    });
+    let (written, entries) = finished.await.map_err(io::Error::other).flatten().map_err(temporary)?;
+    Ok((
+        ResultStream::with_report((connection, stream), (submitted.text, file, plan), written),
+        CertificateStream::arrived(entries, rest),
+    ))
+}
+
+fn add_entries(reporter: &Reporter, draft: &mut ReportDraft, parts: &mut Vec<u8>) -> io::Result<()> {
+    take_entries(parts)
+        .map_err(io::Error::other)?
+        .into_iter()
+        .try_for_each(|entry| reporter.add(draft, entry))
+}

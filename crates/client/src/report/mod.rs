@@ -1,0 +1,307 @@
+//! Writes `report.json` and `ballots.json` from the entries of a job. Long lists go to temporary files, so a job of any length
+//! takes little memory.
+//!
+//! A client does this with the entries of the certificate. A coordinator does it only for questions, and for older clients.
+
+mod sums;
+mod tasks;
+mod undecided;
+
+use std::{
+    fs::File,
+    io::{self, BufWriter, Seek, Write},
+};
+
+use job::{plan::Plan, policy::Policy};
+use record::{
+    ledger::Entry,
+    report::{JobReport, ReportContext, TaskReport},
+    verdict::{Certificate, Verdict},
+};
+use serde::Serialize;
+use wire::{ballot::SignedBallot, status::JobState};
+
+pub use self::undecided::{Parted, Side};
+use self::{
+    sums::ReportSums,
+    tasks::{PastTask, Strays, Window},
+};
+
+/// Most tasks of a job whose report is for reading by eye.
+pub const SHORT_TASKS_MAX: u64 = 16;
+/// How many accepted verdicts a brief holds, and how many others.
+const BRIEF_VERDICTS_MAX: usize = 16;
+/// Of more tasks the ballots are told by the certificate and the ledger only, and the report has those of tasks where not all agree:
+/// as JSON they would take more than all the rest.
+const BALLOTS_TASKS_MAX: u64 = 10_000;
+/// Room for the report of a job of one task, so that it is not moved again and again while it is written.
+const SHORT_JSON_BYTES: usize = 4 * 1024;
+
+/// Writes the report of one job.
+#[derive(Debug)]
+pub struct Reporter {
+    pub plan: Plan,
+    pub policy: Policy,
+    pub context: ReportContext,
+}
+
+/// A part of what is sent, with its length known.
+#[derive(Debug)]
+pub enum Part {
+    /// Bytes.
+    Bytes(Vec<u8>),
+    /// A file from its beginning, and how long it is.
+    File(File, u64),
+}
+
+impl Part {
+    /// Its length in bytes.
+    #[must_use]
+    pub fn length_bytes(&self) -> u64 {
+        match self {
+            Self::Bytes(bytes) => bytes.len() as u64,
+            Self::File(_, length) => *length,
+        }
+    }
+}
+
+#[derive(Debug)]
+pub struct WrittenReport {
+    /// What people are told of a long report, as JSON: the same with the first few verdicts; none where the report is short.
+    pub brief: Option<Vec<u8>>,
+    /// The report, as JSON.
+    pub report: Vec<Part>,
+    /// The signed ballots, as JSON; nothing where the tasks are too many.
+    pub ballots: Vec<Part>,
+}
+
+/// The signed ballots of one task, as they stand in `ballots.json`.
+#[derive(Debug, Serialize)]
+pub struct TaskBallots {
+    /// Number of the task in the job.
+    pub index: u64,
+    /// The ballots that decided it.
+    pub certificate: Option<Certificate>,
+    /// Ballots of a task that was not accepted, and those that came after the verdict.
+    pub others: Vec<SignedBallot>,
+    /// Pairs of different ballots of one worker for one replica.
+    pub equivocations: Vec<[SignedBallot; 2]>,
+}
+
+impl TaskBallots {
+    fn of(task: PastTask) -> Self {
+        let certificate = task.decided.certificate();
+        let is_certified = certificate.is_some();
+        let others = task.ballots.into_values().filter(|(_, late)| *late || !is_certified);
+        Self {
+            index: task.decided.index,
+            others: others.map(|(cast, _)| cast.ballot).collect(),
+            equivocations: task.equivocations.into_values().collect(),
+            certificate,
+        }
+    }
+}
+
+/// A report that has some of its entries.
+#[derive(Debug)]
+pub struct ReportDraft {
+    /// Whether the job was still running when the draft began.
+    is_early: bool,
+    window: Window,
+    sums: ReportSums,
+    verdicts: JsonList<TaskReport>,
+    first: FirstVerdicts,
+    ballots: Option<JsonList<TaskBallots>>,
+}
+
+impl Reporter {
+    /// # Errors
+    /// If there is no room for a temporary file.
+    pub fn begin(&self) -> io::Result<ReportDraft> {
+        let tasks = self.plan.tasks();
+        Ok(ReportDraft {
+            is_early: self.context.state == JobState::Running,
+            window: Window::default(),
+            sums: ReportSums::default(),
+            verdicts: JsonList::new(tasks)?,
+            first: FirstVerdicts::default(),
+            ballots: (tasks <= BALLOTS_TASKS_MAX).then(|| JsonList::new(tasks)).transpose()?,
+        })
+    }
+
+    /// Adds the job's next entry.
+    ///
+    /// # Errors
+    /// As [`Reporter::begin`].
+    pub fn add(&self, draft: &mut ReportDraft, entry: Entry) -> io::Result<()> {
+        draft.window.take(entry).map_or(Ok(()), |task| self.add_task(draft, task))
+    }
+
+    /// Completes a draft that has all entries. `add_all` adds them to a new draft, which is needed if there is none, if the end of
+    /// the job changed what an early one says, or if an entry came too late for its task.
+    ///
+    /// # Errors
+    /// As [`Reporter::begin`], and those of `add_all`.
+    pub fn finish(
+        &self,
+        draft: Option<ReportDraft>,
+        mut add_all: impl FnMut(&mut ReportDraft) -> io::Result<()>,
+    ) -> io::Result<WrittenReport> {
+        let ReportContext { removed, state, outcomes, .. } = &self.context;
+        let has_news = removed.is_some()
+            || matches!(state, JobState::Incomplete | JobState::Abandoned)
+            || !outcomes.partings.is_empty();
+        let mut pass = |strays| {
+            let mut draft = ReportDraft { window: Window::knowing(strays), ..self.begin()? };
+            add_all(&mut draft)?;
+            self.complete(draft)
+        };
+        let (written, strays) = match draft.filter(|draft| !(draft.is_early && has_news)) {
+            Some(draft) => self.complete(draft)?,
+            None => pass(Strays::new())?,
+        };
+        Ok(if strays.is_empty() { written } else { pass(strays)?.0 })
+    }
+
+    fn complete(&self, mut draft: ReportDraft) -> io::Result<(WrittenReport, Strays)> {
+        while let Some(task) = draft.window.pop() {
+            self.add_task(&mut draft, task)?;
+        }
+        let ReportDraft { window, sums, verdicts, first, ballots, .. } = draft;
+        let report = sums.into_report(self, self.plan.tasks());
+        let brief = || serde_json::to_vec(&JobReport { verdicts: first.held, ..report.clone() });
+        let written = WrittenReport {
+            brief: (report.tasks > SHORT_TASKS_MAX).then(brief).transpose()?,
+            report: verdicts.finish_report(report)?,
+            ballots: ballots.map(JsonList::finish).transpose()?.unwrap_or_default(),
+        };
+        Ok((written, window.into_strays()))
+    }
+
+    fn add_task(&self, draft: &mut ReportDraft, task: PastTask) -> io::Result<()> {
+        draft.sums.add(self, &task);
+        let reason = match &task.decided.verdict {
+            Verdict::Accepted(_) if self.context.outcomes.lost.contains(task.decided.index) => {
+                Some("its value was accepted, and then lost with the workers that had it".to_owned())
+            }
+            Verdict::Accepted(_) => self.context.removed.clone(),
+            Verdict::Failed(reason) => Some(reason.clone()),
+            Verdict::Undecided => Some(self.why_undecided(&task)),
+        };
+        let verdict = self.task_report(&task, reason, draft.ballots.is_some());
+        draft.first.look_at(&verdict);
+        draft.verdicts.push(verdict)?;
+        draft.ballots.as_mut().map_or(Ok(()), |ballots| ballots.push(TaskBallots::of(task)))
+    }
+}
+
+/// The first few verdicts of each sort.
+#[derive(Debug, Default)]
+struct FirstVerdicts {
+    held: Vec<TaskReport>,
+    accepted: usize,
+}
+
+impl FirstVerdicts {
+    fn look_at(&mut self, verdict: &TaskReport) {
+        let is_accepted = verdict.verdict == "accepted";
+        let alike = if is_accepted { self.accepted } else { self.held.len() - self.accepted };
+        if alike < BRIEF_VERDICTS_MAX {
+            self.accepted += usize::from(is_accepted);
+            self.held.push(verdict.clone());
+        }
+    }
+}
+
+/// A list in JSON: short ones are indented, long ones go to a file item by item.
+#[derive(Debug)]
+enum JsonList<T> {
+    Short(Vec<T>),
+    Long(BufWriter<File>, bool),
+}
+
+impl<T: Serialize> JsonList<T> {
+    fn new(tasks: u64) -> io::Result<Self> {
+        if tasks <= SHORT_TASKS_MAX {
+            return Ok(Self::Short(Vec::new()));
+        }
+        Ok(Self::Long(BufWriter::new(tempfile::tempfile()?), true))
+    }
+
+    fn push(&mut self, item: T) -> io::Result<()> {
+        match self {
+            Self::Short(items) => items.push(item),
+            Self::Long(file, is_first) => {
+                if !std::mem::replace(is_first, false) {
+                    file.write_all(b",")?;
+                }
+                serde_json::to_writer(file, &item)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> io::Result<Vec<Part>> {
+        Ok(match self {
+            Self::Short(items) => vec![Part::Bytes(pretty(&items)?)],
+            Self::Long(file, _) => {
+                vec![Part::Bytes(b"[".to_vec()), file_part(file)?, Part::Bytes(b"]".to_vec())]
+            }
+        })
+    }
+}
+
+impl JsonList<TaskReport> {
+    /// The report whose last field this list is.
+    fn finish_report(self, mut report: JobReport) -> io::Result<Vec<Part>> {
+        let items = match self {
+            Self::Short(verdicts) => {
+                report.verdicts = verdicts;
+                return Ok(vec![Part::Bytes(pretty(&report)?)]);
+            }
+            Self::Long(file, _) => file_part(file)?,
+        };
+        let mut before = serde_json::to_vec(&report)?;
+        let after = before.split_off(before.len().saturating_sub(b"]}".len()));
+        Ok(vec![Part::Bytes(before), items, Part::Bytes(after)])
+    }
+}
+
+/// Indented JSON of what is short.
+fn pretty(value: &impl Serialize) -> serde_json::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(SHORT_JSON_BYTES);
+    serde_json::to_writer_pretty(&mut bytes, value)?;
+    Ok(bytes)
+}
+
+fn file_part(file: BufWriter<File>) -> io::Result<Part> {
+    let mut file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
+    let length = file.stream_position()?;
+    file.rewind()?;
+    Ok(Part::File(file, length))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn people_are_told_the_first_verdicts_and_the_first_that_were_not_accepted() {
+        let verdict = |index: u64| TaskReport {
+            index,
+            task: String::new(),
+            summary: String::new(),
+            verdict: if index < 5_000 { "accepted" } else { "failed" }.to_owned(),
+            digest: None,
+            disputed: false,
+            reason: None,
+            elapsed_s: 0.0,
+            ballots: Vec::new(),
+        };
+        let mut first = FirstVerdicts::default();
+        (0..10_000).for_each(|index| first.look_at(&verdict(index)));
+        let held: Vec<u64> = first.held.iter().map(|verdict| verdict.index).collect();
+        let count = BRIEF_VERDICTS_MAX as u64;
+        assert_eq!(held, (0..count).chain(5_000..5_000 + count).collect::<Vec<_>>());
+    }
+}
