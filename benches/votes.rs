@@ -67,11 +67,11 @@ impl Tasks for Light {
 /// What a worker says to a lease.
 fn answer(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Error>> {
     let domain = FailureDomain {
-        operator: "operator".to_owned(),
+        operator: "operator".into(),
         engine: Engine::Cpu,
         formula: Formula::Direct,
-        device: "processor".to_owned(),
-        build: "0.1.0".to_owned(),
+        device: "processor".into(),
+        build: "0.1.0".into(),
     };
     let ballot =
         Ballot { replica, worker: key.node_id(), digest: replica.task.0, domain, audit: None, trace: None };

@@ -26,7 +26,7 @@ use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::{TcpListener, TcpStream},
     sync::{OwnedSemaphorePermit, Semaphore},
-    time::{sleep, timeout},
+    time::timeout,
 };
 use tokio_rustls::TlsAcceptor;
 use tower::ServiceExt;
@@ -43,7 +43,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// After so long a silent peer is asked whether it is there.
 const SILENCE: Duration = Duration::from_mins(1);
 /// How long to wait where the system gives no further connection.
-const PAUSE: Duration = Duration::from_millis(100);
+fn backoff() -> transport::Backoff {
+    transport::Backoff::between_ms(25, 200)
+}
 
 /// Lets this program have as many connections as the system allows: often only a thousand files may be open at first.
 pub(crate) fn open_wide() {
@@ -60,11 +62,11 @@ pub(crate) fn open_wide() {
 /// Listens on `address`. If the port is taken it tries again for `patience`: the gateway of a coordinator that was just killed
 /// holds it for a moment.
 pub(crate) async fn listen(address: SocketAddr, patience: Duration) -> io::Result<TcpListener> {
-    let began = std::time::Instant::now();
+    let (began, mut backoff) = (std::time::Instant::now(), backoff());
     loop {
         match TcpListener::bind(address).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && began.elapsed() < patience => {
-                sleep(PAUSE).await;
+                backoff.wait().await;
             }
             bound => return bound,
         }
@@ -95,7 +97,7 @@ pub(crate) async fn serve(
 ) {
     let [places, refusals] = [PLACES, REFUSALS].map(|count| Arc::new(Semaphore::new(count)));
     let doors = Arc::new(Doors { routes, certificates, places, refusals });
-    let graceful = GracefulShutdown::new();
+    let (graceful, mut backoff) = (GracefulShutdown::new(), backoff());
     let mut ended = std::pin::pin!(ended);
     loop {
         let accepted = tokio::select! {
@@ -103,9 +105,10 @@ pub(crate) async fn serve(
             () = &mut ended => break,
         };
         let Ok((stream, _)) = accepted else {
-            sleep(PAUSE).await;
+            backoff.wait().await;
             continue;
         };
+        backoff.reset();
         let free = |places: &Arc<Semaphore>, is_served| {
             let held = Arc::clone(places).try_acquire_owned().ok()?;
             Some(Place { is_served, _held: held })

@@ -127,7 +127,7 @@ impl Read {
             job,
             task,
             worker: known.map_or_else(|| ballot.worker.short(), |worker| worker.name.clone()),
-            operator: ballot.domain.operator.clone(),
+            operator: ballot.domain.operator.to_string(),
             engine: ballot.domain.engine.to_string(),
             formula: ballot.domain.formula.to_string(),
             agrees: self

@@ -56,11 +56,11 @@ impl Intruder {
 
     fn ballot(&self, replica: ReplicaId) -> Ballot {
         let domain = FailureDomain {
-            operator: "mallory".to_owned(),
+            operator: "mallory".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: "a CPU".to_owned(),
-            build: "1".to_owned(),
+            device: "a CPU".into(),
+            build: "1".into(),
         };
         Ballot {
             replica,
@@ -154,7 +154,7 @@ fn a_worker_that_says_what_it_must_not_is_dropped_with_the_reason() {
                 "another's signature" => key = SecretKey::from_seed(&[1; 32]),
                 "another outcome" => outcome = Some(vec![1, 2, 3]),
                 "a long outcome" => outcome = Some(vec![0; 5000]),
-                "a long build" => ballot.domain.build = "b".repeat(30_000),
+                "a long build" => ballot.domain.build = "b".repeat(30_000).into(),
                 _ => {}
             }
             if what == "a client's message" {

@@ -117,3 +117,37 @@ fn a_running_coordinator_lists_the_same_entries_as_a_stopped_one_without_a_copy(
     group.stop();
     assert_eq!(show(&group), running);
 }
+
+#[test]
+fn a_follower_answers_from_its_own_state_and_its_archive() {
+    let mut group = Group::start(2);
+    let _workers = group.workers(&["ada", "bea"]);
+    let (leader, follower) = (group.leader(), 1 - group.leader());
+    write_checks(group.folder(), "checks", 400);
+    succeeds(&group.ask(&["submit", "checks.toml", "--out", "led"]));
+    succeeds(&group.ask(&["propose", "key", "value"]));
+    until(
+        || succeeds(&group.typed(follower, &["ledger", "show", "--last", "1"])),
+        |last| last.contains("agreed"),
+    );
+    let archive = |group: &Group, number, before| {
+        group.typed(number, &["ledger", "archive", "old", "--before", before])
+    };
+    assert!(succeeds(&archive(&group, follower, "2020-01-01")).contains("nothing to archive"));
+    assert_eq!(archive(&group, follower, "yesterday").status.code(), Some(2));
+    assert!(succeeds(&archive(&group, follower, "0s")).contains("archived 256 entries"));
+    group.kill(leader);
+
+    let reads = [&["result", "checks", "--out", "followed"][..], &["get", "key", "--stale"]];
+    for read in reads.map(|read| Process::start(&mut group.client(read))) {
+        let (code, said) = read.wait();
+        assert!(code == Some(0) && said.contains("its newest entry is from 20"), "{said}");
+    }
+    for file in ["value.txt", "report.json", "ballots.json"] {
+        let [led, followed] =
+            ["led", "followed"].map(|out| fs::read(group.folder().join(out).join(file)).expect("a file"));
+        assert!(led == followed, "{file}");
+    }
+    succeeds(&archive(&group, leader, "0s"));
+    assert_eq!(group.verified(leader)["tree"], group.verified(follower)["tree"]);
+}

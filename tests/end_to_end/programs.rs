@@ -266,3 +266,22 @@ fn inputs_over_the_limit_are_refused_with_their_size() {
         assert!(said.contains("have 201600000 bytes and the limit is 201326592"), "{said}");
     }
 }
+
+#[test]
+fn outputs_from_before_a_crash_of_the_coordinator_are_folded_after_it() {
+    let mut cluster = Cluster::start();
+    let _workers = workers(&mut cluster, &["ada", "bea"]);
+    let keys = "arguments = [\"sieve\"]\nfirst = 1\nlast = 100_000_000\nstep = 5_000_000\nfold = true\n";
+    let submitted = cluster.submit(&job(&cluster, &programs(), keys));
+    until(
+        || {
+            serde_json::from_slice::<serde_json::Value>(&cluster.ask(&["status", "--json"]).stdout)
+                .expect("JSON")
+        },
+        |jobs| jobs[0]["progress"]["accepted"].as_u64() > Some(0),
+    );
+    cluster.crash_coordinator();
+    let (code, printed) = submitted.wait();
+    assert_eq!(code, Some(0), "{printed}");
+    assert_eq!(cluster.results().value, "5761455\n");
+}

@@ -69,7 +69,7 @@ fn every_ballot_of_the_results_is_signed_by_the_worker_that_it_names() {
         serde_json::from_value(certificates[0]["certificate"].clone()).expect("a certificate");
     assert_eq!(certificate.verify(2), Ok(()));
     let mut forged = certificate.clone();
-    forged.winning[0].ballot.domain.operator = "somebody else".to_owned();
+    forged.winning[0].ballot.domain.operator = "somebody else".into();
     assert!(forged.verify(2).is_err());
 }
 

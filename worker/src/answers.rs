@@ -84,11 +84,11 @@ mod tests {
     fn cast(index: u64) -> Said<Ballot> {
         let key = SecretKey::from_seed(&[3; 32]);
         let domain = FailureDomain {
-            operator: "alice".to_owned(),
+            operator: "alice".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: "a processor".to_owned(),
-            build: "1".to_owned(),
+            device: "a processor".into(),
+            build: "1".into(),
         };
         let digest = Digest::of(Domain::Outcome, &index.to_le_bytes());
         let ballot = Ballot {

@@ -104,11 +104,11 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         executor,
         peer: None,
         domain: FailureDomain {
-            operator: String::new(),
+            operator: "".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: compute::engine::processor_name(),
-            build: WorkerConfig::build(),
+            device: compute::engine::processor_name().into(),
+            build: WorkerConfig::build().into(),
         },
         under_way: BTreeMap::new(),
         uncounted: BTreeMap::new(),
@@ -313,7 +313,7 @@ impl Service {
             }
             LinkEvent::Up { outbox, connection, operator, heartbeat } => {
                 self.peer = Some(Peer { outbox, connection, heartbeat });
-                self.domain.operator = operator;
+                self.domain.operator = operator.into();
                 let computing = self.under_way.iter().filter_map(|(id, work)| Some((work.question?, *id)));
                 let said = self.uncounted.values().flatten().filter(|said| said.ballot.audit.is_none());
                 let said = said.map(|said| (answers::answered(&said.ballot), said.ballot.replica));
@@ -440,7 +440,7 @@ impl Service {
         let engines = &self.engines;
         let stands = |said: &Said<Ballot>| {
             let domain = &said.ballot.domain;
-            engines.iter().any(|known| known.engine == domain.engine && known.device == domain.device)
+            engines.iter().any(|known| known.engine == domain.engine && *known.device == *domain.device)
         };
         self.uncounted.retain(|_, said| said.iter().all(stands));
         self.answers.retain(stands);
@@ -505,7 +505,8 @@ impl Service {
     fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<Said<Ballot>> {
         let Computed { short, digest, contradiction, formula, engine, elapsed, audited, .. } = computed;
         let FailureDomain { operator, build, .. } = self.domain.clone();
-        let domain = FailureDomain { operator, engine: engine.engine, formula, device: engine.device, build };
+        let domain =
+            FailureDomain { operator, engine: engine.engine, formula, device: engine.device.into(), build };
         let compute_us = u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX);
         let said = |digest, outcome| {
             let ballot = Ballot {

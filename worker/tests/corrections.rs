@@ -53,11 +53,11 @@ fn replica() -> ReplicaId {
 
 fn ballot(number: u8, replica: ReplicaId, digest: Digest) -> SignedBallot {
     let domain = FailureDomain {
-        operator: "o".to_owned(),
+        operator: "o".into(),
         engine: Engine::Cpu,
         formula: Formula::Chudnovsky,
-        device: "d".to_owned(),
-        build: "b".to_owned(),
+        device: "d".into(),
+        build: "b".into(),
     };
     Ballot { replica, worker: key(number).node_id(), digest, domain, audit: None, trace: None }
         .sign(&key(number))

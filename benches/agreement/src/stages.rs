@@ -154,16 +154,16 @@ impl Vote {
         for number in 2..5 {
             let key = SecretKey::from_seed(&[number; 32]);
             let domain = FailureDomain {
-                operator: "bench".to_owned(),
+                operator: "bench".into(),
                 engine: Engine::Cpu,
                 formula: wire::formula::Formula::Direct,
-                device: "a processor of this machine".to_owned(),
-                build: env!("CARGO_PKG_VERSION").to_owned(),
+                device: "a processor of this machine".into(),
+                build: env!("CARGO_PKG_VERSION").into(),
             };
-            let engine = EngineIntroduction { engine: Engine::Cpu, device: domain.device.clone() };
+            let engine = EngineIntroduction { engine: Engine::Cpu, device: domain.device.to_string() };
             let joined = Input::WorkerJoined {
                 worker: key.node_id(),
-                operator: domain.operator.clone(),
+                operator: domain.operator.to_string(),
                 engines: vec![engine],
                 slots: 8,
                 abilities: Abilities::default(),

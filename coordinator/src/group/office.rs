@@ -10,7 +10,7 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{info, warn};
-use transport::{CertificateFiles, Listener, task};
+use transport::{Backoff, CertificateFiles, Listener, task};
 use wire::{group::Standing, identity::SecretKey};
 
 use super::{
@@ -41,8 +41,6 @@ const PROPOSING_PATIENCE: Duration = Duration::from_secs(1);
 const SEEN_WITHIN: Duration = Duration::from_millis(500);
 /// After so long one that was elected asks the others again whether it leads.
 const ASKED_AGAIN: Duration = Duration::from_millis(50);
-/// How soon one that follows looks for files that it lacks after the group has changed, and how often at least.
-const GATHERING_EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_mins(1);
 
 /// Who a coordinator is, and how it behaves.
 #[derive(Clone)]
@@ -237,7 +235,8 @@ impl Office {
     /// Follows whoever leads, and leads when it is elected.
     async fn follow(&self, group: &Group, rooms: &Rooms) -> Ended {
         let mut views = group.views();
-        let (mut told, mut pause) = (String::new(), *GATHERING_EVERY.start());
+        // A follower looks for missing files soon after the group has changed, and at least once a minute.
+        let (mut told, mut backoff) = (String::new(), Backoff::between_ms(500, 60_000));
         let mut surplus = BTreeSet::new();
         while !rooms.stop.is_cancelled() {
             let view = views.now();
@@ -256,11 +255,11 @@ impl Office {
                     if !is_there {
                         return Err(out_of_service(&views.failed().unwrap_or_default()));
                     }
-                    pause = *GATHERING_EVERY.start();
+                    backoff.reset();
                 }
                 // It breaks off when this one is elected: the one that it asks may hang.
                 was_removed = async {
-                    tokio::time::sleep(pause).await;
+                    backoff.wait().await;
                     rooms.circle.mirror(&mut surplus).await;
                     joining::was_removed(&self.state_dir, &self.target(&view.addresses().join(","))).await
                 } => {
@@ -269,8 +268,7 @@ impl Office {
                             &"it was taken out of its group; start it with --join TOKEN to share the ledger again",
                         ));
                     }
-                    pause = (2 * pause).min(*GATHERING_EVERY.end());
-                }
+                                    }
             }
         }
         Ok(())

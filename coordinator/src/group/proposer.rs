@@ -112,8 +112,8 @@ impl Clerk {
         Ok(())
     }
 
-    async fn propose_piece(&mut self, batch: Batch) -> Result<(), Arc<LedgerError>> {
-        let change = self.outline.add(&batch)?;
+    async fn propose_piece(&mut self, mut batch: Batch) -> Result<(), Arc<LedgerError>> {
+        let change = self.outline.add(&mut batch)?;
         let reason = match self.group.propose(change).await {
             Ok(true) => return Ok(()),
             Ok(false) => "another coordinator has written to the ledger".to_owned(),

@@ -81,14 +81,19 @@ pub fn fit(
             Err(error) => Err(Misfit::Ledger(error.into())),
         };
     }
-    let entries = entries.iter().map(|bytes| Entry::from_bytes(bytes)).collect::<Result<_, _>>()?;
+    // The leader encoded them, and `then` vouches for these very bytes.
+    let encoded: Vec<Vec<u8>> = entries.into_iter().map(ByteBuf::into_vec).collect();
+    let entries = encoded
+        .iter()
+        .map(|bytes| codec::decode::<Entry>("ledger entry", bytes, bytes.len()))
+        .collect::<Result<_, _>>()?;
     let outcomes = outcomes
         .into_iter()
         .map(|(job, digest, bytes)| ShortOutcome { job, digest, bytes: bytes.into_vec() })
         .collect();
     *tree = then;
     Ok(Some((
-        Batch { entries, outcomes, forget, comes_again: true, then: Some(then), ..Batch::default() },
+        Batch { entries, encoded, outcomes, forget, comes_again: true, then: Some(then), ..Batch::default() },
         head,
     )))
 }

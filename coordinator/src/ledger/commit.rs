@@ -62,7 +62,7 @@ impl Prepared {
     ///
     /// # Errors
     /// When something in it is too long, or is not what it is said to be.
-    pub(super) fn new(batch: &Batch, frontier: &Frontier, last_ms: u64) -> Result<Self, LedgerError> {
+    pub(super) fn new(batch: &mut Batch, frontier: &Frontier, last_ms: u64) -> Result<Self, LedgerError> {
         for ShortOutcome { digest, bytes, .. } in &batch.outcomes {
             if bytes.len() > ROW_OUTCOME_BYTES_MAX {
                 return Err(too_long("a short outcome", bytes.len(), ROW_OUTCOME_BYTES_MAX));
@@ -74,25 +74,33 @@ impl Prepared {
         if batch.entries.iter().any(|entry| matches!(entry.record, Record::Founded { .. })) {
             return Err(LedgerError::FoundedAgain);
         }
-        Self::encode(&batch.entries, frontier, last_ms)
+        Self::encode(&batch.entries, std::mem::take(&mut batch.encoded), frontier, last_ms)
     }
 
     /// As [`Prepared::new`], also for the entry that founds a ledger.
     ///
     /// # Errors
     /// When an entry is too long.
-    pub(super) fn encode(entries: &[Entry], frontier: &Frontier, last_ms: u64) -> Result<Self, LedgerError> {
+    pub(super) fn encode(
+        entries: &[Entry],
+        encoded: Vec<Vec<u8>>,
+        frontier: &Frontier,
+        last_ms: u64,
+    ) -> Result<Self, LedgerError> {
         let (mut frontier, mut at_ms) = (frontier.clone(), last_ms);
         let first = frontier.size();
         let mut leaves = Vec::with_capacity(entries.len());
-        let mut complete = Vec::new();
+        let (mut complete, mut encoded) = (Vec::new(), encoded.into_iter());
         for entry in entries {
             let mut entry = Cow::Borrowed(entry);
             if !may_follow(at_ms, entry.at_ms) {
                 entry.to_mut().at_ms = at_ms;
             }
             at_ms = entry.at_ms;
-            let bytes = entry.to_bytes();
+            let bytes = encoded
+                .next()
+                .filter(|_| matches!(entry, Cow::Borrowed(_)))
+                .unwrap_or_else(|| entry.to_bytes());
             if bytes.len() > LEDGER_ENTRY_BYTES_MAX {
                 return Err(too_long("an entry", bytes.len(), LEDGER_ENTRY_BYTES_MAX));
             }

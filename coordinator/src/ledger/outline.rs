@@ -31,7 +31,7 @@ impl Outline {
     ///
     /// # Errors
     /// When the ledger would refuse it; then nothing is added.
-    pub fn add(&mut self, batch: &Batch) -> Result<Vec<u8>, LedgerError> {
+    pub fn add(&mut self, batch: &mut Batch) -> Result<Vec<u8>, LedgerError> {
         let prepared = Prepared::new(batch, &self.frontier, self.at_ms)?;
         let change = super::change::encode(self.tree(), batch, &prepared, None);
         (self.frontier, self.at_ms) = (prepared.frontier, prepared.at_ms);

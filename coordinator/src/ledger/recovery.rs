@@ -30,7 +30,7 @@ pub(super) fn replay(
     let recovered = read_journal(file, path)?;
     let mut tree = end.1.head.tree;
     let mut append = |batch: Batch, head: Option<SignedHead>| {
-        let prepared = Prepared::encode(&batch.entries, &end.0, end.1.head.at_ms)?;
+        let prepared = Prepared::encode(&batch.entries, Vec::new(), &end.0, end.1.head.at_ms)?;
         let fits = |signed: &SignedHead| {
             signed.head.coordinator == end.1.head.coordinator
                 && signed.head.tree == prepared.frontier.root()

@@ -70,6 +70,8 @@ pub enum Durability {
 pub struct Batch {
     /// What happened, in order.
     pub entries: Vec<Entry>,
+    /// The canonical bytes of the first entries, if they were decoded from bytes.
+    pub encoded: Vec<Vec<u8>>,
     /// Accepted outcomes that are needed after a restart.
     pub outcomes: Vec<ShortOutcome>,
     /// Jobs whose outcomes are needed no longer.
@@ -92,9 +94,12 @@ impl Batch {
 
     /// Adds one that follows.
     pub fn extend(&mut self, next: Self) {
-        let Self { entries, outcomes, forget, comes_again, settles, then } = next;
+        let Self { entries, encoded, outcomes, forget, comes_again, settles, then } = next;
         self.settles |= settles;
         self.then = if entries.is_empty() { then.or(self.then) } else { then };
+        if self.encoded.len() == self.entries.len() {
+            self.encoded.extend(encoded);
+        }
         self.entries.extend(entries);
         self.outcomes.extend(outcomes);
         self.forget.extend(forget);
@@ -216,12 +221,12 @@ impl Ledger {
             let reader = Reader::new(database, path, files);
             let (ours, marked) = (Some(key.node_id()), marked.as_ref());
             let mut end = check_base(&reader, ours, marked)?;
-            let is_old = !reader.snapshot()?.has_current_layout()?;
+            let (is_old, stored) = (!reader.snapshot()?.has_current_layout()?, end.1);
             let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
             let (frontier, head) = end;
             check_acknowledged(&reader, head.head.coordinator, marked)?;
             // The layout is durable before the journal has records that older versions cannot read.
-            if is_old || recovered.contents.payload_bytes() > 0 {
+            if is_old || head != stored || recovered.contents.payload_bytes() > 0 {
                 commit::write(&reader.database, path, &[])?;
                 reader.database.persist()?;
             }
@@ -286,14 +291,14 @@ impl Ledger {
     ///
     /// # Errors
     /// [`LedgerError`]; then nothing of the batch counts as written.
-    pub fn commit(&mut self, batch: Batch) -> Result<Appended, LedgerError> {
+    pub fn commit(&mut self, mut batch: Batch) -> Result<Appended, LedgerError> {
         if self.stopped {
             return Err(LedgerError::Stopped { path: self.reader.path().to_owned() });
         }
         // Only Raft appends to a member's journal, and a journal must continue the durable database without a gap.
         let may_append = self.unwritten_bytes == 0 && self.journal.look(|contents| contents.member.is_none());
         let settles = batch.settles || !(batch.comes_again || may_append);
-        let prepared = Prepared::new(&batch, &self.frontier, self.head.head.at_ms)?;
+        let prepared = Prepared::new(&mut batch, &self.frontier, self.head.head.at_ms)?;
         let first = prepared.first;
         let head = if prepared.leaves.is_empty() { self.head } else { prepared.head(&self.key) };
         batch.check_root(head.head.tree)?;
@@ -453,9 +458,9 @@ impl Drop for Ledger {
 
 impl Reader {
     /// Appends a batch to a ledger from [`Reader::open`], whose changes stay in memory.
-    pub(crate) fn append_in_memory(&self, batch: Batch, key: &SecretKey) -> Result<(), LedgerError> {
+    pub(crate) fn append_in_memory(&self, mut batch: Batch, key: &SecretKey) -> Result<(), LedgerError> {
         let last = self.head()?.head;
-        let prepared = Prepared::new(&batch, &self.frontier(last.tree.size)?, last.at_ms)?;
+        let prepared = Prepared::new(&mut batch, &self.frontier(last.tree.size)?, last.at_ms)?;
         let head = prepared.head(key);
         batch.check_root(head.head.tree)?;
         guarded(&self.path, || {
@@ -492,7 +497,7 @@ fn found(database: &OpenDatabase, path: &Path, key: &SecretKey) -> Result<(), Le
     let coordinator = key.node_id();
     let record = Record::Founded { coordinator, version: LEDGER_VERSION };
     let batch = Batch { entries: vec![Entry { at_ms: unix_now_ms(), record }], ..Batch::default() };
-    let prepared = Prepared::encode(&batch.entries, &Frontier::default(), 0)?;
+    let prepared = Prepared::encode(&batch.entries, Vec::new(), &Frontier::default(), 0)?;
     let head = prepared.head(key);
     commit::write(database, path, &[Pending { batch, prepared, head }])?;
     database.persist()

@@ -14,6 +14,9 @@ use crate::{
     server::{ServeError, core::RestoreError},
 };
 
+/// A longer batch means load, under which the vote should keep its processor.
+const YIELD_ENTRIES_MAX: usize = 16;
+
 /// Where a coordinator keeps its state, and who it is.
 #[derive(Debug, Clone, Copy)]
 pub struct Home<'h> {
@@ -145,9 +148,12 @@ impl Disk {
 /// those that it was given.
 impl Committer for Disk {
     fn try_submit(&mut self, batch: Batch) -> Result<u64, Refused> {
+        let is_short = batch.entries.len() <= YIELD_ENTRIES_MAX;
         let number = self.submit(batch)?;
-        // The ledger's thread may have been woken on this processor, where it would wait for this thread.
-        std::thread::yield_now();
+        if is_short {
+            // The ledger's thread may have been woken on this processor, where it would wait for this thread.
+            std::thread::yield_now();
+        }
         Ok(number)
     }
 

@@ -52,11 +52,11 @@ fn job() -> (JobId, Vec<Record>, Vec<u8>) {
         let cast = |by: u8| {
             let replica = ReplicaId { job, index, task, number: by.into() };
             let domain = FailureDomain {
-                operator: format!("operator-{by}"),
+                operator: format!("operator-{by}").into(),
                 engine: Engine::Cpu,
                 formula: Formula::Direct,
-                device: "a processor".to_owned(),
-                build: "0.1.0".to_owned(),
+                device: "a processor".into(),
+                build: "0.1.0".into(),
             };
             let ballot =
                 Ballot { replica, worker: worker(by).node_id(), digest, domain, audit: None, trace: None };

@@ -301,3 +301,25 @@ fn what_would_come_again_may_be_lost_and_nothing_else() {
     ledger.settle().expect("room");
     assert_eq!(crash(), ledger.head());
 }
+
+#[test]
+fn the_journal_that_layout_2_left_in_a_crash_is_replayed_once() {
+    let disk = Disk::holding(Images::default());
+    drop(open(&disk).expect("a new ledger"));
+    let (mut files, mut ledger) = (images(&disk), open(&disk).expect("a sound ledger"));
+    let head = ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("room").head;
+    let entries = ledger
+        .reader()
+        .entries(1..)
+        .expect("sound")
+        .map(|found| serde_bytes::ByteBuf::from(found.expect("sound").1.to_bytes()));
+    let body = wire::codec::encode(&(1, entries.collect::<Vec<_>>(), [0; 0], [0; 0], head, (1, 1), ()));
+    let covered = [&u32::try_from(body.len()).expect("short").to_le_bytes()[..], &body].concat();
+    files[2] = [&wire::merkle::leaf_digest(&covered).0[..], &covered].concat();
+    for _ in 0..2 {
+        let disk = Disk::holding(files);
+        let ledger = open(&disk).expect("the journal is read");
+        assert_eq!(ledger.head(), head);
+        files = disk.lock().expect("the disk").durable.clone();
+    }
+}

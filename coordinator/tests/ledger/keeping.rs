@@ -429,11 +429,11 @@ impl Slow {
             }
         };
         let domain = FailureDomain {
-            operator: "tests".to_owned(),
+            operator: "tests".into(),
             engine: Engine::Cpu,
             formula: leases[0].formula,
-            device: "a CPU".to_owned(),
-            build: "1".to_owned(),
+            device: "a CPU".into(),
+            build: "1".into(),
         };
         let ballot = Ballot {
             replica: leases[0].replica,

@@ -76,11 +76,11 @@ pub(crate) fn task(index: u64) -> TaskId {
 pub(crate) fn ballot(job: JobId, index: u64, by: u8, digest: Digest) -> Ballot {
     let replica = ReplicaId { job, index, task: task(index), number: u32::from(by) };
     let domain = FailureDomain {
-        operator: format!("operator-{by}"),
+        operator: format!("operator-{by}").into(),
         engine: Engine::Cpu,
         formula: Formula::Direct,
-        device: "a processor".to_owned(),
-        build: "0.1.0".to_owned(),
+        device: "a processor".into(),
+        build: "0.1.0".into(),
     };
     Ballot { replica, worker: worker(by).node_id(), digest, domain, audit: None, trace: None }
 }

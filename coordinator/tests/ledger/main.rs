@@ -12,6 +12,7 @@ mod keeping;
 mod log;
 mod results;
 mod retired;
+mod state;
 mod store;
 mod verify;
 mod writer;

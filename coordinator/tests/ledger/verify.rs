@@ -116,11 +116,11 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
     assert_eq!((found.ballots, found.signatures), (40, 2));
     // The first ballot of a bundle that is looked at may be the one that was never in it.
     let sound = bundles.clone();
-    bundles[0][0].ballot.domain.build.push('!');
+    bundles[0][0].ballot.domain.build = "other".into();
     only_fault(log(&bundles), "2: a ballot in it does not carry its worker's signature");
     bundles = sound;
     // A ballot that was never in the bundle has no path to its root.
-    bundles[0][7].ballot.domain.build.push('!');
+    bundles[0][7].ballot.domain.build = "other".into();
     only_fault(log(&bundles), "9: a ballot in it does not carry its worker's signature");
     // Nor does a bundle hold that nobody signed: each of its ballots is told, the first and those that only stand with it.
     for signed in &mut bundles[0] {
@@ -137,7 +137,7 @@ fn a_verdict_that_its_ballots_do_not_bear_is_told() {
     only_fault(with_verdict(|decided| decided.ballots.swap(0, 1)), "the order of their workers' keys");
     only_fault(with_verdict(|decided| decided.task = task(9)), "a ballot is not about task 0");
     only_fault(
-        with_verdict(|decided| decided.ballots[0].ballot.ballot.domain.build.push('!')),
+        with_verdict(|decided| decided.ballots[0].ballot.ballot.domain.build = "other".into()),
         "2: a ballot in it does not carry its worker's signature",
     );
     let twice = with_verdict(|_| {});
@@ -258,8 +258,8 @@ fn a_ballot_of_a_worker_that_was_not_let_in_as_what_it_claims_is_told() {
         })
     };
     let never = "it was never enrolled with those";
-    only_fault(with(|ballot| ballot.domain.operator.push('!')), never);
-    only_fault(with(|ballot| ballot.domain.device.push('!')), never);
+    only_fault(with(|ballot| ballot.domain.operator = "other".into()), never);
+    only_fault(with(|ballot| ballot.domain.device = "other".into()), never);
     only_fault(with(|ballot| ballot.domain.engine = Engine::Gpu), never);
     // What it came as later does not make up for it, and what it came as before still stands.
     let again = || {
@@ -270,7 +270,7 @@ fn a_ballot_of_a_worker_that_was_not_let_in_as_what_it_claims_is_told() {
     assert_eq!(faults_of(&[vec![again()], with_verdict(|_| {})].concat()), Vec::<String>::new());
     let late = || {
         let mut ballot = ballot(job, 0, 1, outcome(0).0);
-        ballot.domain.operator = "somebody else".to_owned();
+        ballot.domain.operator = "somebody else".into();
         entry(Record::Late(CountedBallot { ballot: ballot.sign(&worker(1)), compute_us: 1 }))
     };
     only_fault([with_verdict(|_| {}), vec![late(), again()]].concat(), never);

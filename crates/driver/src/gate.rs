@@ -12,7 +12,7 @@ const WAITING_MAX: usize = 64 * 1024;
 /// How long entries wait for others where nobody is in a hurry.
 const PATIENCE_MS: u64 = 20;
 /// So many entries wait for no others.
-const PATIENT_ENTRIES_MAX: usize = 64;
+const PATIENT_ENTRIES_MAX: usize = 256;
 
 /// What one commit makes durable, all of it or nothing.
 #[derive(Debug, Default)]

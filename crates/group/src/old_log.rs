@@ -71,3 +71,30 @@ pub fn read_old_log(folder: &Path) -> io::Result<Vec<Operation>> {
     }
     Ok(operations)
 }
+
+#[cfg(test)]
+mod tests {
+    use raft_log::api::raft_log_writer::RaftLogWriter;
+
+    use super::*;
+
+    #[test]
+    fn the_vote_and_the_entries_of_an_old_log_are_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut log = RaftLog::<Format>::open(Arc::new(Config::new(folder.path().display()))).unwrap();
+        let (blank, change) = (b"\xa5Blank".to_vec(), b"\x81\xa6Normal\xc4\x02hi".to_vec());
+        log.save_vote((5, 3)).unwrap();
+        log.append([((2, 0), blank.clone()), ((2, 1), blank.clone()), ((2, 2), change)]).unwrap();
+        log.purge((2, 0)).unwrap();
+        let (told, synced) = std::sync::mpsc::sync_channel(1);
+        log.flush(true, Some(told)).unwrap();
+        synced.recv().unwrap().unwrap();
+        let expected = [
+            Operation::Vote((5, 3)),
+            Operation::Purge((2, 0)),
+            Operation::Append((2, 1), Payload::Control(Arc::new(blank.into()))),
+            Operation::Append((2, 2), Payload::Change(Arc::new(b"hi".to_vec().into()))),
+        ];
+        assert_eq!(read_old_log(folder.path()).unwrap(), expected);
+    }
+}

@@ -306,7 +306,9 @@ impl Entry {
     /// The canonical bytes, which are the leaf.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        codec::encode(self)
+        // A ballot with its path takes about 600 bytes.
+        let ballots = if let Record::Decided(decided) = &self.record { decided.ballots.len() } else { 1 };
+        codec::encode_with_room(self, 128 + 640 * ballots)
     }
 
     /// Reads the canonical bytes.

@@ -104,11 +104,11 @@ pub(crate) fn cast(jobs: &mut Jobs, roster: &mut Roster, number: u8, replica: Re
     let tally = jobs.tally_mut((JOB, 0)).expect("it was leased");
     let issued = tally.replica(replica.number).expect("it was leased");
     let domain = FailureDomain {
-        operator: issued.operator.to_string(),
+        operator: issued.operator.to_string().into(),
         engine: issued.engine,
         formula: issued.formula,
-        device: issued.device.to_string(),
-        build: String::new(),
+        device: issued.device.to_string().into(),
+        build: "".into(),
     };
     let ballot = Ballot { replica, worker: worker(number), digest, domain, audit: None, trace: None };
     tally.cast(ballot.sign(&key(number)).authenticate().expect("its own key signed it"), false, 1);

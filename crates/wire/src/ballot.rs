@@ -4,7 +4,7 @@
 //! says what else might be wrong together with it. The signature is over the ballot's digest, in a domain of its own, or
 //! over the root of a bundle of ballots: then the ballot brings its path to that root.
 
-use std::cmp::Ordering;
+use std::{cmp::Ordering, sync::Arc};
 
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 
@@ -164,7 +164,7 @@ fn with_paths(mut ballots: Vec<Ballot>, signature: Signature) -> (Vec<SignedBall
     let root = tree.root();
     let in_bundle = |(position, ballot): (u64, Ballot)| {
         let path = tree.path(position)?;
-        Some(SignedBallot { ballot, bundle: Some(Box::new(Bundled { root, path })), signature })
+        Some(SignedBallot { ballot, bundle: Some(Arc::new(Bundled { root, path })), signature })
     };
     let signed = (0..).zip(ballots).filter_map(in_bundle).collect();
     (signed, (root.size <= BUNDLE_BALLOTS_MAX).then(|| bundle_digest(&root)))
@@ -190,7 +190,7 @@ pub struct SignedBallot {
     /// What is said.
     pub ballot: Ballot,
     /// Where it stands among the ballots that were signed with it; none where it was signed alone.
-    pub bundle: Option<Box<Bundled>>,
+    pub bundle: Option<Arc<Bundled>>,
     /// By the worker that the ballot names: over the ballot's digest, or over the bundle's root.
     pub signature: Signature,
 }

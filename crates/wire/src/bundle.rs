@@ -123,7 +123,7 @@ impl BallotBundle {
             return Err(BundleError::Domains { domains: domains.len(), ballots: ballots.len() });
         }
         let names = domains.iter().flat_map(|domain| [&domain.operator, &domain.device, &domain.build]);
-        if let Some(long) = names.map(String::len).find(|length_bytes| *length_bytes > NAME_BYTES_MAX) {
+        if let Some(long) = names.map(|name| name.len()).find(|length_bytes| *length_bytes > NAME_BYTES_MAX) {
             return Err(BundleError::LongName { length_bytes: long });
         }
         let mut unpacked = Vec::with_capacity(ballots.len());

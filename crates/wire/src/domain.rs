@@ -3,7 +3,7 @@
 //! Three ballots from one broken driver agree perfectly. So each ballot states where it comes from, and a policy can
 //! ask that winning ballots differ on named axes.
 
-use std::fmt;
+use std::{fmt, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
@@ -28,19 +28,19 @@ impl fmt::Display for Engine {
     }
 }
 
-/// What one ballot depends on.
+/// What one ballot depends on. The ballots of a bundle share their texts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureDomain {
     /// Who runs the worker, as its join token says.
-    pub operator: String,
+    pub operator: Arc<str>,
     /// What computed.
     pub engine: Engine,
     /// By which method.
     pub formula: Formula,
     /// Processor, or GPU and driver.
-    pub device: String,
+    pub device: Arc<str>,
     /// Version of the worker.
-    pub build: String,
+    pub build: Arc<str>,
 }
 
 /// An axis of the failure domain on which a policy can ask winners to differ.
@@ -76,10 +76,10 @@ impl Axis {
     #[must_use]
     pub fn value_in(self, domain: &FailureDomain) -> String {
         match self {
-            Self::Operator => domain.operator.clone(),
+            Self::Operator => domain.operator.to_string(),
             Self::Engine => domain.engine.to_string(),
             Self::Formula => domain.formula.to_string(),
-            Self::Device => domain.device.clone(),
+            Self::Device => domain.device.to_string(),
         }
     }
 }

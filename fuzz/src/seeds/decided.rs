@@ -112,7 +112,13 @@ pub fn ballot(replica: ReplicaId, key: &SecretKey, outcome: &Outcome) -> Ballot 
         replica,
         worker: key.node_id(),
         digest: Outcome::digest_of_bytes(&outcome.to_bytes()),
-        domain: FailureDomain { operator, engine: Engine::Cpu, formula, device, build },
+        domain: FailureDomain {
+            operator: operator.into(),
+            engine: Engine::Cpu,
+            formula,
+            device: device.into(),
+            build: build.into(),
+        },
         audit: None,
         trace: None,
     }

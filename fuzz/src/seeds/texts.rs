@@ -73,11 +73,11 @@ pub const NAMES: [&str; 8] = [
 #[must_use]
 pub fn report() -> JobReport {
     let domain = FailureDomain {
-        operator: "alice".to_owned(),
+        operator: "alice".into(),
         engine: Engine::Gpu,
         formula: Formula::GaussLegendre,
-        device: "a card".to_owned(),
-        build: "0.1.0".to_owned(),
+        device: "a card".into(),
+        build: "0.1.0".into(),
     };
     let ballot = BallotReport {
         name: "w1".to_owned(),

@@ -58,8 +58,8 @@ impl Enrolled {
         };
         let is_it = |(operator, engines): &(String, Vec<EngineIntroduction>)| {
             let of =
-                |known: &EngineIntroduction| known.engine == domain.engine && known.device == domain.device;
-            *operator == domain.operator && engines.iter().any(of)
+                |known: &EngineIntroduction| known.engine == domain.engine && *known.device == *domain.device;
+            **operator == *domain.operator && engines.iter().any(of)
         };
         if !known.iter().any(is_it) {
             let (operator, engine, device) = (&domain.operator, domain.engine, &domain.device);

@@ -326,7 +326,7 @@ impl Checking {
         self.findings.wrong_together_min = Some(least(self.findings.wrong_together_min, signers(winners)));
         let axes =
             Axis::ALL.iter().map(|axis| (axis.name(), values(winners, |domain| axis.value_in(domain))));
-        let build = (BUILD, values(winners, |domain| domain.build.clone()));
+        let build = (BUILD, values(winners, |domain| domain.build.to_string()));
         for (axis, shown) in axes.chain([build]) {
             let fewest = self.spread.entry(axis).or_insert(shown);
             *fewest = shown.min(*fewest);
@@ -391,8 +391,8 @@ impl Checking {
             audits: 0,
             trusted,
         });
-        if !worker.operators.contains(&ballot.domain.operator) {
-            worker.operators.insert(ballot.domain.operator.clone());
+        if !worker.operators.contains(&*ballot.domain.operator) {
+            worker.operators.insert(ballot.domain.operator.to_string());
         }
         worker
     }

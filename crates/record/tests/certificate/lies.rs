@@ -172,12 +172,12 @@ fn a_ballot_of_another_job_or_task_is_refused() {
 #[test]
 fn a_ballot_that_its_worker_did_not_sign_is_refused() {
     let fault = lie(expressions(), |story| {
-        decided(story, 0).ballots[1].ballot.ballot.domain.operator = "nobody".to_owned();
+        decided(story, 0).ballots[1].ballot.ballot.domain.operator = "nobody".into();
     });
     assert_fault!(fault, Fault::Forged { index: 0, .. });
     // In a bundle as well, whose signature is good for its other ballots.
     let fault = lie(expressions(), |story| {
-        decided(story, 2).ballots[1].ballot.ballot.domain.operator = "nobody".to_owned();
+        decided(story, 2).ballots[1].ballot.ballot.domain.operator = "nobody".into();
     });
     assert_fault!(fault, Fault::Forged { index: 2, .. });
     let fault = lie(expressions(), |story| {
@@ -208,7 +208,7 @@ fn winners_must_differ_as_the_policy_asks() {
     let fault = lie(expressions(), |story| {
         let ballots = (1..=3).map(|number| {
             let mut ballot = story.ballot(0, number, &truth(1));
-            ballot.domain.operator = "one and the same".to_owned();
+            ballot.domain.operator = "one and the same".into();
             ballot.sign(&worker(number))
         });
         let ballots = ballots.collect();

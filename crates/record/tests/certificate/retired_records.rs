@@ -20,11 +20,11 @@ const PLACE: TracePlace = TracePlace { tree: 0, from: 561, to: 1_072 };
 
 fn domain() -> FailureDomain {
     FailureDomain {
-        operator: "alice".to_owned(),
+        operator: "alice".into(),
         engine: Engine::Gpu,
         formula: Formula::Chudnovsky,
-        device: "a card, 1.2".to_owned(),
-        build: "0.1.0".to_owned(),
+        device: "a card, 1.2".into(),
+        build: "0.1.0".into(),
     }
 }
 

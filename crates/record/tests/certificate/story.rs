@@ -88,14 +88,14 @@ impl Story {
             worker: worker(number).node_id(),
             digest: Outcome::digest_of_bytes(&outcome.to_bytes()),
             domain: FailureDomain {
-                operator: format!("operator-{number}"),
+                operator: format!("operator-{number}").into(),
                 engine: Engine::Cpu,
                 formula: formulas
                     .get(usize::from(number) % formulas.len())
                     .copied()
                     .unwrap_or(Formula::Direct),
-                device: "a processor".to_owned(),
-                build: "0.1.0".to_owned(),
+                device: "a processor".into(),
+                build: "0.1.0".into(),
             },
             audit: None,
             trace: None,

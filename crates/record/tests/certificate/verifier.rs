@@ -97,7 +97,7 @@ fn agreed_with(text: &str, file: Option<&str>, workers: u8) -> Story {
         let ballots = (1..=workers).map(|number| {
             let mut ballot = story.ballot(index, number, &outcome);
             ballot.domain.engine = engines[usize::from(number) % engines.len()];
-            ballot.domain.device = format!("device {number}");
+            ballot.domain.device = format!("device {number}").into();
             ballot.sign(&worker(number))
         });
         let mut decided = story.decided(index, Some(&outcome), ballots.collect());

@@ -164,11 +164,11 @@ impl Worker {
             seed: [0; 32],
         });
         let domain = FailureDomain {
-            operator: self.member.operator.clone(),
+            operator: self.member.operator.clone().into(),
             engine: work.engine,
             formula: work.formula,
-            device: device_of(work.engine),
-            build: BUILD.to_owned(),
+            device: device_of(work.engine).into(),
+            build: BUILD.into(),
         };
         Ballot { replica: work.replica, worker: values::node_id(voter), digest, domain, audit, trace: None }
     }

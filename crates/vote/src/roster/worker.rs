@@ -21,6 +21,10 @@ const LIGHT_AHEAD_US: u64 = 2_000_000;
 /// The fewest light leases for a slot, so that one is computed while the next travels. A worker whose slots are all taken
 /// by heavy tasks still has room for this many.
 const LIGHT_MIN: u32 = 2;
+/// Tasks this quick take less time than their messages. A worker gets extra leases of them, so that it computes one frame while
+/// the coordinator counts another.
+const QUICK_US: u64 = 50;
+const QUICK_EXTRA: u32 = 64;
 /// The fewest places for light questions. They come on top of the slots.
 const QUESTIONS_MIN: u32 = 8;
 
@@ -184,7 +188,9 @@ impl Worker {
     /// A heavy task may take a slot as soon as one light task leaves it. If it waited for all of them, a job of light tasks
     /// would never give the slot up.
     fn fits(&self, weight: Weight) -> bool {
-        let light_max = self.slots.saturating_sub(self.heavy) * self.light_per_slot;
+        let free_slots = self.slots.saturating_sub(self.heavy);
+        let is_quick = free_slots > 0 && self.pace_us.is_some_and(|pace_us| pace_us <= QUICK_US);
+        let light_max = free_slots * self.light_per_slot + if is_quick { QUICK_EXTRA } else { 0 };
         match weight {
             Weight::Question => self.questions < QUESTIONS_MIN.max(self.slots * LIGHT_MIN),
             Weight::Light => self.light < light_max.max(LIGHT_MIN),

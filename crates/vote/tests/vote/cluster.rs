@@ -288,11 +288,11 @@ impl Cluster {
     ) -> SignedBallot {
         let worker = self.worker(id);
         let domain = FailureDomain {
-            operator: worker.operator.clone(),
+            operator: worker.operator.clone().into(),
             engine: worker.engine,
             formula,
-            device: worker.device.clone(),
-            build: worker.build.clone(),
+            device: worker.device.clone().into(),
+            build: worker.build.clone().into(),
         };
         Ballot { replica, worker: id, digest, domain, audit: None, trace: None }.sign(&worker.key)
     }

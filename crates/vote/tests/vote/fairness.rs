@@ -143,11 +143,11 @@ impl Farm {
 
     fn cast(&mut self, worker: NodeId, replica: ReplicaId) {
         let domain = FailureDomain {
-            operator: "o".to_owned(),
+            operator: "o".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: "d".to_owned(),
-            build: String::new(),
+            device: "d".into(),
+            build: "".into(),
         };
         let ballot = Ballot { replica, worker, digest: truth(0), domain, audit: None, trace: None };
         let key = self.keys.iter().find(|key| key.node_id() == worker).expect("one of the three");

@@ -91,11 +91,11 @@ impl Crew {
         }
         let replica = held.remove(0);
         let domain = FailureDomain {
-            operator: "o".to_owned(),
+            operator: "o".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: "d".to_owned(),
-            build: "1".to_owned(),
+            device: "d".into(),
+            build: "1".into(),
         };
         let ballot =
             Ballot { replica, worker, digest: truth(replica.index), domain, audit: None, trace: None }

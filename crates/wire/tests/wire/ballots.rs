@@ -28,11 +28,11 @@ fn ballot(key: &SecretKey, index: u64) -> Ballot {
         worker: key.node_id(),
         digest: Digest::of(Domain::Outcome, &index.to_le_bytes()),
         domain: FailureDomain {
-            operator: "alice".to_owned(),
+            operator: "alice".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: "a processor".to_owned(),
-            build: "1".to_owned(),
+            device: "a processor".into(),
+            build: "1".into(),
         },
         audit: None,
         trace: index.is_multiple_of(3).then(|| Box::new(Digest::of(Domain::Values, &index.to_le_bytes()))),
@@ -150,7 +150,7 @@ fn a_bundle_of_another_worker_or_of_nobody_is_refused() {
 #[test]
 fn a_bundle_with_a_name_over_the_limit_is_refused_before_it_is_copied() {
     let mut long = said(2);
-    long[1].ballot.domain.device = "d".repeat(65);
+    long[1].ballot.domain.device = "d".repeat(65).into();
     assert_eq!(opened(BallotBundle::sign(long, &key(1))), Err(BundleError::LongName { length_bytes: 65 }));
 }
 
