@@ -144,9 +144,9 @@ fn a_follower_answers_from_its_own_state_and_its_archive() {
         assert!(code == Some(0) && said.contains("its newest entry is from 20"), "{said}");
     }
     for file in ["value.txt", "report.json", "ballots.json"] {
-        let [led, followed] =
+        let [one, other] =
             ["led", "followed"].map(|out| fs::read(group.folder().join(out).join(file)).expect("a file"));
-        assert!(led == followed, "{file}");
+        assert!(one == other, "{file}");
     }
     succeeds(&archive(&group, leader, "0s"));
     assert_eq!(group.verified(leader)["tree"], group.verified(follower)["tree"]);

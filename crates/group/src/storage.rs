@@ -98,7 +98,7 @@ impl Storage {
             let old = read_old_log(old_folder)?;
             journal.stage(|_| [Operation::Reset { member: Some(member) }].into_iter().chain(old));
             let applied = journal.look(read_kept)?.applied;
-            journal.stage(|_| applied.map(|applied| Operation::Checkpoint(from_log_id(&applied))));
+            journal.stage(|_| applied.map(|applied| Operation::Purge(from_log_id(&applied))));
             journal.sync()?;
         }
         if old_folder.exists() {

@@ -40,7 +40,7 @@ impl Work {
         Ok(Some(Self { submitted: submitted.clone(), file, plan: Arc::new(plan), priority: spec.priority }))
     }
 
-    /// As [`Work::of`], of a job that the ledger knows.
+    /// Reads a job from the ledger and plans it; none if it is unknown or its file is gone.
     ///
     /// # Errors
     /// When the ledger cannot be read.
