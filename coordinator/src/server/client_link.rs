@@ -22,6 +22,7 @@ use tokio::{
     io::AsyncReadExt,
     sync::{oneshot, watch},
 };
+use tokio_util::task::TaskTracker;
 use tracing::debug;
 use transport::{
     Connection, FrameError, Opening, Stream, StreamError,
@@ -96,15 +97,15 @@ pub(crate) enum Unanswered {
 }
 
 /// Serves a client that was let in until its connection ends.
-pub(crate) async fn serve(connection: Connection, shared: &Shared) {
+pub(crate) async fn serve(connection: Connection, shared: &Shared, tasks: &TaskTracker) {
     loop {
         let mut stream = match connection.accept_stream().await {
             Ok(stream) => stream,
             Err(lost) => return debug!(client = %connection.peer().short(), %lost, "a client left"),
         };
         let shared = shared.clone();
-        let connection = connection.clone();
-        task::spawn(async move {
+        let (connection, watched, stop) = (connection.clone(), connection.clone(), shared.stop.clone());
+        let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => match answer(&mut stream, request, &connection, &shared)
                     .await
@@ -123,6 +124,14 @@ pub(crate) async fn serve(connection: Connection, shared: &Shared) {
                 debug!(%error, "a request was not answered");
             }
         });
+        // A request holds the ledger open, so the server has not stopped before it ends.
+        tasks.spawn(task::boxed(async move {
+            tokio::select! {
+                biased;
+                () = answer => {}
+                _ = async { stop.cancelled().await; watched.closed().await } => {}
+            }
+        }));
     }
 }
 

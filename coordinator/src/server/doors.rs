@@ -226,8 +226,9 @@ async fn let_in(
             return;
         }
     }
+    let requests = tasks.clone();
     tasks.spawn(task::boxed(async move {
-        let serving = client_link::serve(connection.clone(), &shared);
+        let serving = client_link::serve(connection.clone(), &shared, &requests);
         unless_stopped(&connection, &shared.stop, serving).await;
         if is_member {
             // The owner is gone only when the coordinator stops.

@@ -24,7 +24,11 @@ const LIGHT_MIN: u32 = 2;
 /// Tasks this quick take less time than their messages. A worker gets extra leases of them, so that it computes one frame while
 /// the coordinator counts another.
 const QUICK_US: u64 = 50;
-const QUICK_EXTRA: u32 = 64;
+const EXTRA_LEASES_MAX: u32 = 64;
+/// A short job gains nothing from them.
+const BALLOTS_BEFORE_EXTRA: u32 = 256;
+/// Extra leases come one at a time. Workers that got many at once would share the same run of tasks.
+const BALLOTS_PER_EXTRA: u32 = 16;
 /// The fewest places for light questions. They come on top of the slots.
 const QUESTIONS_MIN: u32 = 8;
 
@@ -69,6 +73,8 @@ pub(crate) struct Worker {
     pub(crate) is_draining: bool,
     /// How long light tasks take it, in microseconds, once a ballot has told.
     pace_us: Option<u64>,
+    /// Each quick ballot adds one, and each slower one takes an extra lease away.
+    quick_ballots: u32,
 }
 
 /// What a worker's record says.
@@ -118,6 +124,7 @@ impl Worker {
             is_draining: false,
             light: 0,
             pace_us: None,
+            quick_ballots: 0,
         }
     }
 
@@ -189,8 +196,13 @@ impl Worker {
     /// would never give the slot up.
     fn fits(&self, weight: Weight) -> bool {
         let free_slots = self.slots.saturating_sub(self.heavy);
-        let is_quick = free_slots > 0 && self.pace_us.is_some_and(|pace_us| pace_us <= QUICK_US);
-        let light_max = free_slots * self.light_per_slot + if is_quick { QUICK_EXTRA } else { 0 };
+        let may_have_extra = free_slots > 0 && self.light_per_slot == LIGHT_PER_HEAVY;
+        let extra = if may_have_extra {
+            self.quick_ballots.saturating_sub(BALLOTS_BEFORE_EXTRA) / BALLOTS_PER_EXTRA
+        } else {
+            0
+        };
+        let light_max = free_slots * self.light_per_slot + extra;
         match weight {
             Weight::Question => self.questions < QUESTIONS_MIN.max(self.slots * LIGHT_MIN),
             Weight::Light => self.light < light_max.max(LIGHT_MIN),
@@ -210,6 +222,11 @@ impl Worker {
     pub(super) fn note_pace(&mut self, compute_us: u64) {
         let pace_us = smoothed(self.pace_us.unwrap_or(compute_us), compute_us);
         self.pace_us = Some(pace_us);
+        self.quick_ballots = if compute_us <= QUICK_US {
+            (self.quick_ballots + 1).min(BALLOTS_BEFORE_EXTRA + EXTRA_LEASES_MAX * BALLOTS_PER_EXTRA)
+        } else {
+            self.quick_ballots.saturating_sub(BALLOTS_PER_EXTRA)
+        };
         let ahead = u32::try_from(LIGHT_AHEAD_US / pace_us.max(1)).unwrap_or(u32::MAX);
         self.light_per_slot = ahead.clamp(LIGHT_MIN, LIGHT_PER_HEAVY);
     }

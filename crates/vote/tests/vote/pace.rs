@@ -163,3 +163,15 @@ fn a_slow_worker_keeps_its_lease_where_nobody_else_can_take_the_seat() {
     crew.answer(workers[1], 10, 30_000);
     assert_eq!(crew.decided(), 1);
 }
+
+#[test]
+fn a_worker_gets_extra_leases_while_its_tasks_take_microseconds() {
+    let mut crew = Crew::new(3, 10_000);
+    let workers: Vec<_> = crew.keys.keys().copied().collect();
+    for (compute_us, held) in [(10, 128), (1_000, 64)] {
+        for worker in workers.iter().cycle().take(3 * 1500) {
+            crew.answer(*worker, compute_us, 0);
+        }
+        assert_eq!(crew.held(workers[0]), held);
+    }
+}
