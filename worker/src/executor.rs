@@ -58,6 +58,8 @@ use line::Line;
 
 /// How many light tasks share the slot of a heavy one; coordinators lease by the same measure.
 pub const LIGHT_PER_HEAVY: u32 = 64;
+/// A longer task is usually a heavy batch. In the queue of light tasks it would wake a thread only to be passed on.
+const QUEUED_BYTES_MAX: usize = 4096;
 
 /// The fewest threads for questions, so that one slow question does not hold up the next.
 const QUESTION_THREADS_MIN: usize = 2;
@@ -233,7 +235,11 @@ impl Executor {
                 continue;
             }
             match task {
-                Some(bytes) if engine == Engine::Cpu && !is_delayed => {
+                Some(bytes)
+                    if engine == Engine::Cpu
+                        && !is_delayed
+                        && (question || bytes.len() <= QUEUED_BYTES_MAX) =>
+                {
                     let line = if question { &mut questions } else { &mut light };
                     line.push((work, bytes));
                 }
