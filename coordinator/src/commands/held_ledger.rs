@@ -91,7 +91,7 @@ fn create(path: &Path) -> Result<File, CommandError> {
 /// Connects to the coordinator that has the ledger open. Returns `held` if its address is unknown.
 pub(super) async fn connect(state: &StateDir, held: LedgerError) -> Result<Client, CommandError> {
     let state_dir = &state::coordinator_dir(state.state_dir.as_deref());
-    // In a group this machine's ledger is wanted, whoever leads.
+    // In a group, the command reads this member's ledger and not the leader's.
     let own = Membership::read(state_dir).ok().flatten().map(|membership| membership.address);
     let Some(address) = own.clone().or_else(|| state::read_address(state_dir)) else {
         return Err(held.into());

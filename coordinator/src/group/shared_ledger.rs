@@ -28,7 +28,8 @@ pub(super) struct SharedLedger {
     pub(super) state_dir: std::path::PathBuf,
 }
 
-/// Queues the changes that fit the ledger, and says for each whether it did. `last` is the number of the last queued batch.
+/// Queues the changes that fit the ledger. Returns whether each change was queued.
+/// `last` is the number of the last queued batch.
 pub(super) async fn take(disk: &Disk, last: &mut u64, changes: Vec<Bytes>) -> Result<Vec<bool>, Misfit> {
     // Waiting for the previous call bounds the memory of a member that is behind.
     let mut tree = disk.written(*last).await?.head.tree;

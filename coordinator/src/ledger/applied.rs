@@ -55,9 +55,9 @@ pub(super) struct SharedState {
 /// The accepted outcomes of an ended job.
 #[derive(Debug, Default)]
 pub struct StoredValue {
-    /// Those that are files.
+    /// The outcomes that are stored as files.
     pub long: Vec<Digest>,
-    /// The size of those that are rows.
+    /// The size of the outcomes that are stored in the database.
     pub short_bytes: u64,
 }
 

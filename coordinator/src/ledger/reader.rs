@@ -147,7 +147,7 @@ impl Reader {
             Err(LedgerError::Absent { .. }) => return Ok((reader, acknowledged)),
             journal => journal?,
         };
-        // If the database is unsound, whoever checks it says why.
+        // An unsound database gets no replay; `Reader::check` and `verify` report its fault.
         if let Ok(mut end) = check_base(&reader, None, acknowledged.as_ref()) {
             recovery::replay(&reader, &mut end, &journal, &journal_path)?;
         }

@@ -82,7 +82,7 @@ pub struct TaskBallots {
     pub index: u64,
     /// The ballots that decided it.
     pub certificate: Option<Certificate>,
-    /// Ballots of a task that was not accepted, and those that came after the verdict.
+    /// The late ballots of an accepted task, or all ballots of any other task.
     pub others: Vec<SignedBallot>,
     /// Pairs of different ballots of one worker for one replica.
     pub equivocations: Vec<[SignedBallot; 2]>,

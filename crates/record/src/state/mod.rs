@@ -60,7 +60,7 @@ pub struct State {
 }
 
 impl State {
-    /// A state that keeps every task and every question, for whoever verifies a whole ledger.
+    /// A state that keeps every task and every question, for `ledger verify`.
     #[must_use]
     pub fn unbounded() -> Self {
         Self { is_unbounded: true, ..Self::default() }

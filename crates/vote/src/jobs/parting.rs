@@ -4,8 +4,8 @@
 //! A tally is needed while its vote is open, while its accepted outcome is fetched, and while a dissenter has not
 //! acknowledged what was accepted. Beyond that it waits for the workers that were asked and have not answered, for as long as
 //! [`Tally::closes_at_ms`] says: their ballots are evidence, and may call for a correction. Of those whose replicas are
-//! cancelled a ballot may be under way, and is waited for on the last [`RECENT_TASKS_MAX`] tasks that were decided. Whoever speaks
-//! later about the task hears that nobody waits for its answer.
+//! cancelled a ballot may be under way, and is waited for on the last [`RECENT_TASKS_MAX`] tasks that were decided. The
+//! machine answers a later ballot with a cancel.
 //!
 //! So a machine holds a tally for each task that is open or about to be settled, some thousand others at most, those that
 //! stubborn dissenters owe an acknowledgement for, and a few numbers for all the rest.
