@@ -1,17 +1,21 @@
 //! Transfers the leadership, which openraft 0.9 lacks (Ongaro's dissertation, section 3.10). The leader holds back proposals
-//! until the successor has its whole log, and then asks it to start an election.
+//! until the successor has its whole log, stops its heartbeats, and asks the successor to start an election.
+//!
+//! The successor must win its first election. After a lost one the old leader is a follower whose election timer runs, and any
+//! member may win the next.
 
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use transport::task::BoxFuture;
 
 use crate::{ELECTION_MS, Group};
 
 /// How long proposals wait for a successor that does not take over.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// Followers refuse their votes until the old leader's lease ends, and start elections of their own 250 ms later at the earliest.
-const LEASE_OVER: Duration = Duration::from_millis(ELECTION_MS.end + 50);
+/// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, and start elections of their own
+/// `ELECTION_MS.start` later at the earliest. This time lies between the two.
+const LEASE_OVER: Duration = Duration::from_millis(ELECTION_MS.end + 100);
 
 impl Group {
     /// Hands over to `successor`, whom `ask_to_campaign` tells to call [`Group::campaign`]. The views show whether it was elected.
@@ -20,6 +24,7 @@ impl Group {
             let handover = async {
                 let _no_proposals = self.proposals.write().await;
                 self.until_within(successor, 0).await.ok()?;
+                let _no_heartbeats = PausedHeartbeats::new(self);
                 ask_to_campaign.await;
                 self.raft.metrics().wait_for(|metrics| !metrics.state.is_leader()).await.ok().map(drop)
             };
@@ -30,21 +35,37 @@ impl Group {
     /// Starts an election, as the leader of `term` has asked.
     pub fn campaign(&self, term: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let mut metrics = self.raft.metrics();
-            // The old leader's vote is enough in a group of three. A larger group needs the second round.
-            for term in [term, term.saturating_add(1)] {
-                if metrics.borrow().current_term != term
-                    || !self.standstill.goes()
-                    || self.raft.trigger().elect().await.is_err()
-                {
-                    return;
-                }
-                let elected = metrics
-                    .wait_for(|metrics| metrics.current_term > term && metrics.current_leader.is_some());
-                if timeout(LEASE_OVER, elected).await.is_ok() {
-                    return;
-                }
+            // Among three voters the old leader's vote is enough. A larger group also needs the votes of followers.
+            let voters = self.views().now().members.iter().filter(|member| member.votes).count();
+            if voters > 3 && timeout(HANDOVER_TIMEOUT, self.until_lease_is_over()).await.is_err() {
+                return;
+            }
+            if self.views().now().term == term && self.standstill.goes() {
+                let _ = self.raft.trigger().elect().await;
             }
         })
+    }
+
+    async fn until_lease_is_over(&self) {
+        let left = || LEASE_OVER.checked_sub(self.leader_heard.borrow().elapsed());
+        while let Some(left) = left() {
+            sleep(left).await;
+        }
+    }
+}
+
+/// Stops the leader's heartbeats until it is dropped.
+struct PausedHeartbeats<'a>(&'a Group);
+
+impl<'a> PausedHeartbeats<'a> {
+    fn new(group: &'a Group) -> Self {
+        group.raft.runtime_config().heartbeat(false);
+        Self(group)
+    }
+}
+
+impl Drop for PausedHeartbeats<'_> {
+    fn drop(&mut self) {
+        self.0.raft.runtime_config().heartbeat(true);
     }
 }

@@ -190,19 +190,19 @@ async fn propose(members: &[Option<Member>], taken: &Taken, count: usize) -> usi
     leader
 }
 
-/// A group of three, each of which has taken ten changes.
-async fn three(folder: &TempDir) -> (Vec<Option<Member>>, Vec<Taken>) {
+/// Starts a group of `size` members and commits ten changes.
+async fn group_of(size: usize, folder: &TempDir) -> (Vec<Option<Member>>, Vec<Taken>) {
     // Each has a list of its own.
-    let taken: Vec<Taken> = (0..3).map(|_| Taken::default()).collect();
+    let taken: Vec<Taken> = (0..size).map(|_| Taken::default()).collect();
     let listen = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).to_string();
     let mut members = Vec::new();
-    for number in 0..3 {
+    for number in 0..size as u64 {
         members.push(Some(Member::start(folder.path(), number, &listen, &taken).await));
     }
     let first = members[0].as_ref().expect("it runs");
     first.group.found().await.expect("it belongs to none");
-    for number in [1, 2] {
-        let address = members[number].as_ref().expect("it runs").address.clone();
+    for (number, member) in members.iter().enumerate().skip(1) {
+        let address = member.as_ref().expect("it runs").address.clone();
         while first.group.admit(HIGH + number as u64, &address, true).await.is_err() {
             tokio::task::yield_now().await;
         }
@@ -223,7 +223,7 @@ async fn until_alike(taken: &[Taken]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_leads_may_be_gone_and_comes_back_to_what_the_others_have_taken() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (mut members, taken) = three(&folder).await;
+    let (mut members, taken) = group_of(3, &folder).await;
     until_alike(&taken).await;
     let leader = propose(&members, &taken[0], 1).await;
     let other = &taken[(leader + 1) % 3].clone();
@@ -244,7 +244,7 @@ async fn whoever_leads_may_be_gone_and_comes_back_to_what_the_others_have_taken(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_does_not_fit_what_was_decided_before_is_skipped_by_all_and_its_proposer_hears_so() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (members, taken) = three(&folder).await;
+    let (members, taken) = group_of(3, &folder).await;
     let leader = propose(&members, &taken[0], 1).await;
     let group = &members[leader].as_ref().expect("it runs").group;
     let next = taken[leader].all().len();
@@ -261,7 +261,7 @@ async fn a_change_that_does_not_fit_what_was_decided_before_is_skipped_by_all_an
 #[tokio::test(flavor = "multi_thread")]
 async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_harm() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (mut members, taken) = three(&folder).await;
+    let (mut members, taken) = group_of(3, &folder).await;
     until_alike(&taken).await;
     let leader = propose(&members, &taken[0], 1).await;
     let lost = (leader + 1) % 3;
@@ -291,7 +291,7 @@ async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_h
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgraded() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (mut members, taken) = three(&folder).await;
+    let (mut members, taken) = group_of(3, &folder).await;
     until_alike(&taken).await;
     let leader = propose(&members, &taken[0], 1).await;
     let (older, third) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -311,6 +311,32 @@ async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgr
     taken[older].cannot_read(0);
     members[older] = Some(Member::start(folder.path(), older as u64, &address, &taken).await);
     until_alike(&taken).await;
+    for member in members.into_iter().flatten() {
+        member.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_successor_in_a_group_of_five_wins_its_first_election() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let (members, taken) = group_of(5, &folder).await;
+    let group = |number: usize| &members[number].as_ref().expect("it runs").group;
+    let handovers = async {
+        // A busy machine can delay the successor until another member's timer fires, so the test tries again.
+        loop {
+            let leader = propose(&members, &taken[0], 1).await;
+            let (successor, term) = (group((leader + 1) % 5), group(leader).views().now().term);
+            group(leader).hand_over(successor.member(), successor.campaign(term)).await;
+            let mut views = successor.views();
+            while views.now().leader.is_none() {
+                assert!(views.changed().await, "the successor stopped");
+            }
+            if views.now().leads && views.now().term == term + 1 {
+                break;
+            }
+        }
+    };
+    timeout(PATIENCE, handovers).await.expect("a handover that takes one term");
     for member in members.into_iter().flatten() {
         member.stop().await;
     }
