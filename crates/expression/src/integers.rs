@@ -198,11 +198,11 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
                 }
                 Infix::Binary(operator) => {
                     let left = left.number()?;
-                    let right = self.expression(power + 1)?.number()?;
+                    let right = self.right_number(power)?;
                     Operand::Number(self.algebra.binary(operator, left, right)?)
                 }
                 Infix::Comparison(operator) => {
-                    let right = self.expression(power + 1)?.number()?;
+                    let right = self.right_number(power)?;
                     let truth = self.comparison(operator, &left, right)?;
                     Operand::Truth { truth, tail: Some(right) }
                 }
@@ -215,6 +215,22 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
             };
         }
         Some(left)
+    }
+
+    /// Reads the right side of a left-associative operator of this `power`. Most right sides are a single literal, which
+    /// needs no recursion.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "a call returns its 128-bit result through memory")]
+    fn right_number(&mut self, power: u8) -> Option<A::Number> {
+        let start = self.at;
+        if self.bytes.get(start)?.is_ascii_digit() {
+            let value = self.integer()?;
+            if !self.is_at_factorial() && self.infix().is_none_or(|(next, _)| next.power() <= power) {
+                return Some(self.algebra.integer(value));
+            }
+            self.at = start;
+        }
+        self.expression(power + 1)?.number()
     }
 
     /// One comparison, or the next link of a chain.
@@ -282,7 +298,8 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
     }
 
     /// A number of digits only, below 2^127.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "a call returns its 128-bit result through memory")]
     fn integer(&mut self) -> Option<i128> {
         // So many digits fit 64 bits, whatever they are.
         const SHORT_DIGITS: usize = 19;
@@ -308,7 +325,8 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
     }
 
     /// The operator that stands here, and its length.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "each caller branches on the operator")]
     fn infix(&self) -> Option<(Infix, usize)> {
         use BinaryOperator as B;
         use Comparison as C;

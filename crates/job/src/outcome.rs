@@ -10,7 +10,7 @@ use wire::{
 };
 
 pub use crate::kinds::Outcome;
-use crate::kinds::expressions::truths;
+use crate::kinds::expressions::{decode_all_true, encode_all_true};
 
 impl Outcome {
     /// What the canonical bytes of digits begin with.
@@ -19,6 +19,11 @@ impl Outcome {
     /// The canonical bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
+        if let Self::Answers(answers) = self
+            && let Some(bytes) = encode_all_true(answers)
+        {
+            return bytes;
+        }
         codec::encode_with_room(self, self.kind().room_bytes())
     }
 
@@ -75,7 +80,7 @@ impl Outcome {
     /// # Errors
     /// [`DecodeError`] when they are no outcome.
     pub fn to_show(bytes: &[u8], limit_bytes: usize) -> Result<Self, DecodeError> {
-        match truths(bytes) {
+        match decode_all_true(bytes) {
             Some(answers) if bytes.len() <= limit_bytes => Ok(Self::Answers(answers)),
             _ => codec::decode("outcome", bytes, limit_bytes),
         }
@@ -153,7 +158,7 @@ mod tests {
         }
 
         #[test]
-        fn outcomes_of_truths_are_read_as_all_others_are(
+        fn all_true_outcomes_are_encoded_and_decoded_as_serde_does(
             others in prop::collection::vec((0..4_u8, any::<u8>()), 0..2),
             (count, byte) in (prop_oneof![40 => 0..40_usize, 1 => 65_530..65_540_usize], any::<u8>()),
             damage in prop::option::of((0..3000_usize, any::<u8>())),
@@ -161,7 +166,9 @@ mod tests {
         ) {
             let others = others.into_iter().map(|(kind, byte)| answer(kind, byte));
             let answers = std::iter::repeat_n(answer(9, byte), count).chain(others).collect();
-            let mut bytes = Outcome::Answers(answers).to_bytes();
+            let outcome = Outcome::Answers(answers);
+            let mut bytes = outcome.to_bytes();
+            prop_assert_eq!(&bytes, &codec::encode(&outcome));
             if let Some((place, byte)) = damage {
                 let place = place % bytes.len();
                 bytes[place] = byte;
@@ -191,6 +198,6 @@ mod tests {
     #[test]
     fn a_long_outcome_of_truths_is_one_of_those_that_are_read_at_once() {
         let bytes = |kind| Outcome::Answers(vec![answer(kind, 7); 16]).to_bytes();
-        assert!(truths(&bytes(9)).is_some() && truths(&bytes(0)).is_none());
+        assert!(decode_all_true(&bytes(9)).is_some() && decode_all_true(&bytes(0)).is_none());
     }
 }

@@ -197,6 +197,7 @@ fn has_integer_form(function: Function) -> bool {
     )
 }
 
+#[inline]
 pub(super) fn binary(operator: BinaryOperator, left: i128, right: i128) -> Option<i128> {
     match operator {
         BinaryOperator::Add => left.checked_add(right),

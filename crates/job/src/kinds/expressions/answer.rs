@@ -172,12 +172,29 @@ impl Outcome {
     }
 }
 
-/// The answers of an outcome that says "true" to everything, as most long ones do: they are all alike but for their checksums,
-/// and read several times as fast as what has to be found out byte by byte. None of any other outcome.
-pub(crate) fn truths(bytes: &[u8]) -> Option<Vec<Answer>> {
-    const TRUE: &[u8] = b"\x81\xa4True\x91\xc4\x10";
-    // Shorter lists have another header, and are read quickly anyway.
-    let list = bytes.strip_prefix(b"\x81\xa7Answers\xdc")?;
+/// The start of an encoded outcome of 16 to 65,535 answers. Their number follows, in two bytes.
+const ANSWERS: &[u8] = b"\x81\xa7Answers\xdc";
+/// The start of an encoded [`Answer::True`]. Its checksum follows.
+const TRUE: &[u8] = b"\x81\xa4True\x91\xc4\x10";
+
+/// Encodes an outcome of 16 to 65,535 answers that are all true, several times as fast as serde. Most long outcomes are
+/// like that. Returns `None` for any other.
+pub(crate) fn encode_all_true(answers: &[Answer]) -> Option<Vec<u8>> {
+    let count = u16::try_from(answers.len()).ok().filter(|count| *count >= 16)?;
+    let mut bytes = Vec::with_capacity(ANSWERS.len() + 2 + answers.len() * (TRUE.len() + 16));
+    bytes.extend_from_slice(ANSWERS);
+    bytes.extend_from_slice(&count.to_be_bytes());
+    for answer in answers {
+        let Answer::True { checksum } = answer else { return None };
+        bytes.extend_from_slice(TRUE);
+        bytes.extend_from_slice(&checksum.0);
+    }
+    Some(bytes)
+}
+
+/// The inverse of [`encode_all_true`]. Returns `None` for the bytes of any other outcome.
+pub(crate) fn decode_all_true(bytes: &[u8]) -> Option<Vec<Answer>> {
+    let list = bytes.strip_prefix(ANSWERS)?;
     let (count, list) = list.split_first_chunk()?;
     let (answers, []) = list.as_chunks::<{ TRUE.len() + 16 }>() else { return None };
     if answers.len() != usize::from(u16::from_be_bytes(*count)) {

@@ -17,8 +17,8 @@ use std::sync::Arc;
 
 use wire::limits::{AGREE_DIGITS_MAX, EXPRESSIONS_MAX, TASK_EXPRESSIONS_MAX, TASKS_MAX};
 
-pub(crate) use answer::truths;
 pub use answer::{Answer, Checksum, RangeAnswer};
+pub(crate) use answer::{decode_all_true, encode_all_true};
 pub use batch::{Batch, RangePiece};
 pub use body::RangeBody;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
