@@ -257,7 +257,10 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
             });
         }
         match arguments.copies {
-            None => service::run(config, stop).await,
+            // On the main thread, every lease and every outcome would wake one more thread.
+            None => tokio::spawn(service::run(config, stop))
+                .await
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())),
             Some(copies) => run_copies(&config, copies.get(), &stop).await,
         }
     });
