@@ -1,72 +1,68 @@
-//! A first look at a text: integers, `+ - * / // % ^ !`, comparisons, and, or, not, and nothing else.
+//! Parses integer-only expressions on a fast path: integers, `+ - * / // % ^ !`, comparisons, `and`, `or` and
+//! `not`.
 //!
-//! Most checks that people send in bulk are made of these, and they are read in one pass that builds nothing: whoever
-//! reads says what an [`IntegerAlgebra`] makes of each operation. Nothing at all is enough to know that a text is an
-//! expression; 128-bit integers are enough to answer it.
+//! Most bulk checks use only this subset. The parser makes one pass and builds no syntax tree. Instead, the
+//! caller supplies an [`IntegerAlgebra`] that interprets each operation. A no-op algebra is enough to check
+//! the syntax, and 128-bit integers are enough to compute the answer.
 //!
-//! The look never says that a text is wrong. Whatever it does not know (a name, a decimal, a mistake, more nesting than
-//! is usual) ends it, and the grammar is asked, which has the last word and all the messages. What it does take means
-//! what the grammar says, which a test holds equal.
+//! The fast path never reports an error. It gives up on anything it does not support (a name, a decimal, a
+//! syntax error, deep nesting), and the caller falls back to the full grammar, which is authoritative and
+//! produces all messages. A property test checks that both parsers agree on every input that the fast path
+//! accepts.
 
 use super::{BinaryOperator, Comparison};
 use crate::limits::EXPRESSION_BYTES_MAX;
 
-/// Deepest nesting that the first look follows, so that it needs little of the stack; far below the grammar's own.
+/// The maximum nesting depth of the fast path. Far below the grammar's limit, to keep stack use small.
 const DEPTH_MAX: u32 = 32;
 
-/// Longer texts are first searched for what the look does not know: to give up near the end of one costs much.
+/// Longer inputs are first scanned for unsupported bytes, because giving up near the end of one is expensive.
 const SHORT_BYTES_MAX: usize = 64;
 
-/// Two formulas joined by a word, or by the next link of a chain of comparisons, which is an `and`.
+/// A boolean operator. Each further link in a chain of comparisons is an `And`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Connective {
-    /// True where both are.
     And,
-    /// True where one is.
     Or,
 }
 
-/// What operations on numbers and formulas make, for [`read_integers`]. Operands come before operators, and from left to
-/// right. An operation that gives no number ends the look.
+/// Interprets the operations that [`read_integers`] parses. Methods are called in postfix order, from left to
+/// right. A method that returns `None` aborts the parse.
 pub trait IntegerAlgebra {
-    /// What stands for a number.
+    /// The representation of a number.
     type Number: Copy;
-    /// What stands for a formula.
+    /// The representation of a boolean.
     type Truth: Copy;
 
-    /// A number as it is written.
+    /// An integer literal.
     fn integer(&mut self, value: i128) -> Self::Number;
-    /// Unary minus.
     fn negate(&mut self, operand: Self::Number) -> Option<Self::Number>;
-    /// `n!`
     fn factorial(&mut self, operand: Self::Number) -> Option<Self::Number>;
-    /// An operator between two numbers.
     fn binary(
         &mut self,
         operator: BinaryOperator,
         left: Self::Number,
         right: Self::Number,
     ) -> Option<Self::Number>;
-    /// Two numbers compared.
     fn compare(&mut self, operator: Comparison, left: Self::Number, right: Self::Number) -> Self::Truth;
-    /// The opposite of a formula.
     fn not(&mut self, operand: Self::Truth) -> Self::Truth;
-    /// What follows, up to the [`IntegerAlgebra::join`] that goes with it, is the right side of a connective.
+    /// Starts the right operand of a connective, which extends to the matching [`IntegerAlgebra::join`].
     fn begin_right(&mut self, connective: Connective, left: Self::Truth);
-    /// Both sides of a connective are there.
+    /// Combines the two operands of a connective.
     fn join(&mut self, connective: Connective, left: Self::Truth, right: Self::Truth) -> Self::Truth;
 }
 
-/// What a text was read as.
+/// The result of [`read_integers`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IntegerReading<N, T> {
-    /// A value: it holds no comparison.
+    /// An expression without a comparison.
     Value(N),
-    /// A claim.
+    /// A boolean expression.
     Claim(T),
 }
 
-/// Reads a text with an algebra. `None` says nothing about the text: ask [`super::parse`].
+/// Parses `text` and interprets it with `algebra`. Returns `None` if the fast path gives up. The input may
+/// still be valid, so the caller must then use [`super::parse`].
 pub fn read_integers<A: IntegerAlgebra>(
     text: &str,
     algebra: &mut A,
@@ -86,23 +82,23 @@ pub fn read_integers<A: IntegerAlgebra>(
     })
 }
 
-/// Whether every byte is one that the look may know: none of a decimal, a separator or a name.
+/// A quick filter that returns `false` if a byte can only belong to a decimal, a digit separator or a name.
 fn is_familiar(bytes: &[u8]) -> bool {
     let is_known = |byte: u8| {
         let is_sign = (byte <= b'>' && byte != b'.') || byte == b'^';
         is_sign | matches!(byte, b'a' | b'n' | b'd' | b'o' | b'r' | b't')
     };
-    // No early end: like this, many bytes are looked at in one instruction.
+    // No early exit, so that the compiler can vectorize the loop.
     bytes.iter().fold(true, |is_familiar, &byte| is_familiar & is_known(byte))
 }
 
-/// Whether the first look is enough to know that a text is an expression.
+/// Returns whether the fast path accepts `text`, which proves that it is a valid expression.
 #[must_use]
 pub fn is_of_integers(text: &str) -> bool {
     read_integers(text, &mut Recognition).is_some()
 }
 
-/// Makes nothing of anything.
+/// A no-op algebra, used to check syntax only.
 struct Recognition;
 
 impl IntegerAlgebra for Recognition {
@@ -127,7 +123,7 @@ impl IntegerAlgebra for Recognition {
 
 enum Operand<A: IntegerAlgebra> {
     Number(A::Number),
-    /// `tail` is the right side of the last comparison, while a chain may still go on from it.
+    /// `tail` is the right operand of the last comparison, as long as a chain can continue from it.
     Truth {
         truth: A::Truth,
         tail: Option<A::Number>,
@@ -146,7 +142,6 @@ impl<A: IntegerAlgebra> Operand<A> {
     }
 }
 
-/// An operator between two operands.
 #[derive(Clone, Copy)]
 enum Infix {
     Binary(BinaryOperator),
@@ -155,7 +150,7 @@ enum Infix {
 }
 
 impl Infix {
-    /// How tightly it binds, as in the grammar.
+    /// Returns the binding power, which matches the full grammar's.
     #[inline]
     fn power(self) -> u8 {
         match self {
@@ -181,7 +176,7 @@ struct Reader<'t, 'a, A> {
 }
 
 impl<A: IntegerAlgebra> Reader<'_, '_, A> {
-    /// Reads as far as operators bind at least as tightly as `power_min`.
+    /// Parses an expression whose operators have a binding power of at least `power_min`.
     fn expression(&mut self, power_min: u8) -> Option<Operand<A>> {
         let mut left = self.operand()?;
         while let Some((operator, bytes)) = self.infix() {
@@ -233,7 +228,7 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
         self.expression(power + 1)?.number()
     }
 
-    /// One comparison, or the next link of a chain.
+    /// Interprets a comparison, which may be the next link of a chain.
     #[inline]
     fn comparison(&mut self, operator: Comparison, left: &Operand<A>, right: A::Number) -> Option<A::Truth> {
         match *left {
@@ -247,7 +242,7 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
         }
     }
 
-    /// Reads one level deeper.
+    /// Parses a subexpression, counting it against `DEPTH_MAX`.
     fn nested(&mut self, power_min: u8) -> Option<Operand<A>> {
         if self.depth == DEPTH_MAX {
             return None;
@@ -297,11 +292,10 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
         Some(operand)
     }
 
-    /// A number of digits only, below 2^127.
+    /// Parses a literal that consists only of digits and is below 2^127.
     #[inline(always)]
-    #[expect(clippy::inline_always, reason = "a call returns its 128-bit result through memory")]
     fn integer(&mut self) -> Option<i128> {
-        // So many digits fit 64 bits, whatever they are.
+        // Any number with at most 19 digits fits in a `u64`.
         const SHORT_DIGITS: usize = 19;
         let rest = self.bytes.get(self.at..)?;
         let mut short = 0_u64;
@@ -324,9 +318,8 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
         Some(value)
     }
 
-    /// The operator that stands here, and its length.
+    /// Returns the operator at the current position and its length in bytes.
     #[inline(always)]
-    #[expect(clippy::inline_always, reason = "each caller branches on the operator")]
     fn infix(&self) -> Option<(Infix, usize)> {
         use BinaryOperator as B;
         use Comparison as C;
@@ -352,7 +345,7 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
         })
     }
 
-    /// In `5!==120` the first sign is the factorial's, in `5 != 3` it is not.
+    /// The `!` is a factorial in `5!==120`, but not in `5 != 3`.
     #[inline]
     fn is_at_factorial(&self) -> bool {
         let next = |bytes: usize| self.bytes.get(self.at + bytes).copied();
@@ -365,7 +358,7 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
         rest.starts_with(word) && rest.get(word.len()).is_none_or(|&next| !is_word(next))
     }
 
-    /// Goes over a token and the white space after it.
+    /// Skips a token and the white space after it.
     #[inline]
     fn skip(&mut self, bytes: usize) {
         self.at += bytes;
@@ -392,7 +385,7 @@ mod tests {
     use super::*;
     use crate::{Expression, Formula, Function, Number, Statement, Step, Term, parse};
 
-    /// Builds what the grammar builds.
+    /// An algebra that builds the same `Expression` as the full grammar.
     #[derive(Default)]
     struct Building {
         steps: Vec<Step>,
@@ -456,7 +449,7 @@ mod tests {
         Some(Expression { steps, formulas })
     }
 
-    /// Signs and words of which the look knows most, and a few that it must leave alone.
+    /// Random token sequences. The fast path supports most of the tokens and must give up on the others.
     fn tokens() -> impl Strategy<Value = Vec<&'static str>> {
         let token = prop::sample::select(vec![
             "0",
@@ -506,7 +499,7 @@ mod tests {
         prop::collection::vec(token, 0..14)
     }
 
-    /// Well-formed texts, so that deep ones occur too.
+    /// Well-formed expressions, so that deep nesting is covered too.
     fn formula() -> impl Strategy<Value = String> {
         let leaf = (0_u64..30).prop_map(|value| value.to_string());
         let term = leaf.prop_recursive(4, 12, 2, |inner| {
