@@ -1,8 +1,9 @@
-//! Who is asked next: the choice of engine and formula for a worker on a task, so that the winners can be spread.
+//! Decides whether a worker may take a seat on a task, and chooses its engine and formula so that the winners
+//! can be as diverse as the policy requires.
 //!
-//! A seat is given to a worker only if the seats left after it can still bring the spread that the policy asks for.
-//! Workers of one operator (or device) never share a task where that axis is named; engines and formulas are
-//! balanced over the seats.
+//! A worker gets a seat only if the remaining seats can still provide the required spread. If the policy
+//! names the operator or device axis, workers with the same operator or device never share a task. Engines
+//! and formulas are balanced over the seats.
 
 use std::sync::Arc;
 
@@ -18,29 +19,28 @@ use crate::{
     tally::{Placement, Tally, Trial},
 };
 
-/// Why a worker is not asked.
+/// Why a worker cannot take a seat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Unfit {
-    /// It voted, has a lease, or failed here before.
+    /// The worker has already voted on this task, holds a lease on it, or has failed it.
     Asked,
-    /// It would not differ from the others on this axis.
+    /// The worker would not differ from the seated workers on this axis.
     NotDistinct(Axis),
-    /// It has too little memory, as it said.
+    /// The worker reported too little memory for this task.
     TooSmall,
-    /// It does not know the version by which the task is answered.
+    /// The worker does not support the task's answer version.
     TooOld,
-    /// It does not run programs that jobs bring, or by other rules.
+    /// The worker runs no user programs, or runs them under different rules.
     WithoutPrograms,
-    /// The engines of it that could are in quarantine.
+    /// All of the worker's suitable engines are quarantined.
     Quarantined,
-    /// It gets no new leases.
     Draining,
 }
 
-/// How `worker` would compute the next replica of a task, or why it is not asked.
+/// Chooses how `worker` would compute the next replica of a task.
 ///
 /// # Errors
-/// [`Unfit`] when it may not take a seat.
+/// Returns the reason if the worker cannot take a seat.
 pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Placement, Unfit> {
     if worker.is_draining {
         return Err(Unfit::Draining);
@@ -60,7 +60,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     if !tally.may_ask(id) {
         return Err(Unfit::Asked);
     }
-    // A replica that is run only for the outcome of a decided task changes no vote: any worker will do.
+    // A replica that only recomputes the outcome of a decided task does not affect the vote, so no spread is
+    // required.
     let spread: &[(Axis, u32)] = if tally.is_open() { &tally.rules().bar.spread } else { &[] };
     let named = |axis: Axis| spread.iter().any(|(named, _)| *named == axis);
     if named(Axis::Operator) && tally.anyone_on(Axis::Operator, &worker.operator) {
@@ -72,8 +73,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     {
         return Err(Unfit::Quarantined);
     }
-    // A light task would wait at the GPU for the heavy task that runs there. It must wait if the policy needs the GPU's ballot,
-    // because a worker votes only once.
+    // On the GPU, a light task would queue behind the running heavy task. That wait is unavoidable if the
+    // policy needs a GPU ballot, because a worker votes only once.
     let may_need_gpu = named(Axis::Engine) || named(Axis::Device);
     let avoids_gpu = !may_need_gpu && tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
     let engine = worker
@@ -82,7 +83,7 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
         .filter(|(_, device)| !named(Axis::Device) || !tally.anyone_on(Axis::Device, device))
         .min_by_key(|(engine, _)| {
             let shown = || occurrences(&tally.values_on(Axis::Engine), &engine.to_string());
-            // A GPU is preferred where neither is needed more.
+            // Ties go to the GPU, unless a heavy task would delay this one there.
             (if named(Axis::Engine) { shown() } else { 0 }, (*engine == Engine::Cpu) != avoids_gpu)
         })
         .ok_or(Unfit::NotDistinct(Axis::Device))?;
@@ -103,8 +104,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     Ok(placement)
 }
 
-/// Whether `worker` may test what is on trial, and by which engine: of those that it has, one of the kind that the fewest
-/// auditors were asked for.
+/// Checks that `worker` may audit the outcome on trial, and chooses its engine with the fewest auditors so
+/// far.
 pub(crate) fn place_auditor(
     tally: &Tally,
     trial: &Trial,
@@ -135,7 +136,7 @@ pub(crate) fn place_auditor(
     Ok(Placement { engine, device, formula: Formula::Audit, audit: Some(trial.order) })
 }
 
-/// Those who computed what is on trial test it only where nobody else is here who could.
+/// Lets the workers that computed the outcome on trial audit it, but only if no other present worker can.
 pub(crate) fn admit_insiders(tally: &mut Tally, roster: &Roster) {
     let Some(trial) = tally.trial().filter(|trial| !trial.insiders) else { return };
     let mut present = roster.iter().filter(|(_, worker)| worker.is_present() && !worker.is_draining);
@@ -146,7 +147,7 @@ pub(crate) fn admit_insiders(tally: &mut Tally, roster: &Roster) {
     }
 }
 
-/// Whether a worker that has nothing to do, and is not this one, could take a seat.
+/// Returns whether an idle worker other than `but` could take a seat.
 pub(crate) fn somebody_idle_fits(tally: &Tally, roster: &Roster, but: &NodeId) -> bool {
     roster.iter().any(|(id, worker)| {
         id != but
@@ -160,7 +161,8 @@ fn occurrences(values: &[String], value: &str) -> usize {
     values.iter().filter(|shown| *shown == value).count()
 }
 
-/// A seat that adds no new value on an axis is given only if the other vacant seats can bring the missing ones.
+/// Rejects a placement that adds no new value on an axis, unless the other vacant seats can provide the
+/// missing values.
 fn leaves_room_for_spread(tally: &Tally, spread: &[(Axis, u32)], placement: &Placement) -> Result<(), Unfit> {
     for (axis, needed) in spread {
         let value = match axis {

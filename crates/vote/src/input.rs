@@ -1,4 +1,5 @@
-//! What the machine is told and what it tells: past facts in, imperatives out.
+//! Defines the interface of the vote's state machine: the events that it consumes, the commands that it
+//! emits, and the reasons for rejecting an event.
 
 use std::collections::VecDeque;
 
@@ -24,26 +25,28 @@ use wire::{
     status::{JobState, Liveness},
 };
 
-/// A task: its job, and its number there.
+/// A job and the index of a task in it.
 pub(crate) type TaskKey = (JobId, u64);
 
-/// What was ordered, and not polled yet.
+/// Commands that the driver has not polled yet.
 pub(crate) type Outputs = VecDeque<Output>;
 
-/// The tasks of a job, by number, made when they are asked for.
+/// The tasks of a job, generated on demand by index.
 pub trait Tasks: Send {
     fn count(&self) -> u64;
-    /// The task with this number, below [`Tasks::count`]; the same at every call.
+    /// `index` must be below [`Tasks::count`]. Every call with the same index returns the same terms.
     fn terms(&self, index: u64) -> TaskTerms;
-    /// So many tasks, from the first on, are decided, and their outcomes held, before this one begins: it rests on them.
+    /// Returns how many leading tasks this task depends on. They must be decided, and their outcomes held,
+    /// before it starts.
     fn after(&self, _index: u64) -> u64 {
         0
     }
-    /// Whether the job is a question, whose asker waits for the answer and does not come back for it.
+    /// Returns whether the job is a question. The client of a question waits for the answer and never fetches
+    /// it later.
     fn is_question(&self) -> bool {
         false
     }
-    /// Who is charged for the workers' time.
+    /// The submitter that is charged for the workers' time.
     fn submitter(&self) -> Submitter {
         Submitter::default()
     }
@@ -62,26 +65,24 @@ pub struct Submitter {
     pub user: [u8; 16],
 }
 
-/// What the vote needs to know of a task.
+/// The properties of a task that the vote needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskTerms {
     pub id: TaskId,
-    /// The ways to compute it, the fastest first; empty only where it was decided and nobody can be given it again.
+    /// The applicable formulas, fastest first. Empty only for a decided task that can never be leased again.
     pub formulas: &'static [Formula],
-    /// The engines that can compute it; not empty.
+    /// The engines that can compute the task. Never empty.
     pub engines: &'static [Engine],
-    /// How long it takes, coarsely.
+    /// A coarse estimate of the running time.
     pub weight: Weight,
-    /// How its outcomes are audited.
     pub audits: Audits,
-    /// By which version it is answered.
     pub answers: Version,
-    /// By which rules it runs a program that the job brings; 0 where it runs none.
+    /// The version of the rules under which the task runs a user program, or 0 if it runs none.
     pub rules: u32,
 }
 
 impl TaskTerms {
-    /// The terms of a task that no plan has: no worker can run it.
+    /// Placeholder terms for a task that is in no plan. No worker can run it.
     #[must_use]
     pub fn impossible() -> Self {
         Self {
@@ -95,13 +96,11 @@ impl TaskTerms {
         }
     }
 
-    /// In how many ways it can be computed.
     #[must_use]
     pub fn ways(&self) -> Ways {
         Ways::of(self.formulas, self.engines, self.audits)
     }
 
-    /// The terms of `task`.
     #[must_use]
     pub fn of(task: &Task) -> Self {
         Self {
@@ -116,108 +115,99 @@ impl TaskTerms {
     }
 }
 
-/// Which tasks a worker can compute, beside its engines.
+/// The capabilities of a worker other than its engines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Abilities {
-    /// The number of the newest [`Version`] of answers that it knows.
+    /// The number of the newest answer [`Version`] that the worker supports.
     pub answers: u32,
-    /// By which rules it runs programs that jobs bring; 0 where it runs none.
+    /// The version of the rules under which the worker runs user programs, or 0 if it runs none.
     pub programs: u32,
 }
 
-/// Those of a worker of this version that runs no programs.
+/// A worker of the current version that runs no user programs.
 impl Default for Abilities {
     fn default() -> Self {
         Self { answers: Version::NEWEST.number(), programs: 0 }
     }
 }
 
-/// Something that happened.
+/// An event that the driver reports to the machine.
 #[expect(clippy::large_enum_variant, reason = "nearly all inputs are ballots")]
 pub enum Input {
-    /// A worker was let in, or came back.
+    /// A worker was admitted or has reconnected.
     WorkerJoined {
         worker: NodeId,
-        /// Who runs it.
         operator: String,
-        /// What it computes with; not empty.
+        /// Never empty.
         engines: Vec<EngineIntroduction>,
-        /// How many heavy tasks it computes at once, at least 1.
+        /// How many heavy tasks the worker computes at once, at least 1.
         slots: u32,
         abilities: Abilities,
-        /// Replicas of earlier leases that it still computes or has ballots for.
+        /// Replicas from earlier leases that the worker is still computing or has ballots for.
         resumes: Vec<ReplicaId>,
     },
-    /// A worker's connection is gone.
+    /// A worker disconnected.
     WorkerLost { worker: NodeId },
-    /// A job was submitted.
     JobSubmitted { submitted: Box<Submitted>, tasks: Box<dyn Tasks> },
-    /// Nobody wants the job any more.
+    /// The job's result is not wanted any more.
     JobAbandoned { job: JobId },
-    /// A worker cast a ballot.
     BallotCast {
-        /// The ballot, from the worker that it names.
+        /// Authenticated as coming from the worker that it names.
         ballot: AuthenticBallot,
         /// Whether the driver already holds an outcome with this digest.
         outcome_held: bool,
-        /// How long the worker computed, in microseconds.
         compute_us: u64,
     },
-    /// A worker cannot run a replica.
     ReplicaFailed {
-        /// Who says so.
         worker: NodeId,
         replica: ReplicaId,
         reason: String,
     },
-    /// A worker was heard, and these replicas are under way.
     Heartbeat {
         worker: NodeId,
-        /// Which, and how far in thousandths.
+        /// The replicas in progress, each with its progress in thousandths.
         under_way: Vec<(ReplicaId, u16)>,
     },
     /// The driver holds the accepted outcome of a task.
     OutcomeHeld { job: JobId, index: u64 },
-    /// A worker did not hand out the outcome that it voted for.
+    /// A worker did not deliver the outcome that it voted for.
     OutcomeWithheld {
         job: JobId,
         index: u64,
-        /// Who was asked.
         worker: NodeId,
     },
-    /// The driver holds what auditors need: the outcome on trial, and its prover's witness where there is one.
+    /// The driver holds the evidence for an audit: the outcome on trial and the prover's witness, if there is
+    /// one.
     EvidenceHeld {
         job: JobId,
         index: u64,
-        /// Whose it is.
         prover: NodeId,
     },
-    /// A prover did not hand out its outcome, or its witness.
+    /// A prover did not deliver its outcome or its witness.
     EvidenceWithheld {
         job: JobId,
         index: u64,
-        /// Who was asked.
         prover: NodeId,
     },
     /// A dissenter replaced its outcome.
     CorrectionAcknowledged {
         worker: NodeId,
         replica: ReplicaId,
-        /// What it holds now.
+        /// The digest of the outcome that the worker now holds.
         digest: Digest,
     },
-    /// An operator lets the engines of a worker out of their quarantine.
+    /// An operator lifted the quarantine of a worker's engines.
     Readmitted { worker: NodeId },
     /// A job was paused or resumed. Pausing cancels the leases of its open tasks.
     JobPaused { job: JobId, paused: bool },
-    /// A worker began or ceased to drain. A draining worker keeps its leases and gets no new ones.
+    /// A worker started or stopped draining. A draining worker keeps its leases and gets no new ones.
     WorkerDraining { worker: NodeId, draining: bool },
     /// The operator set the weight of a [`Submitter::account`]; the default is 1.
     ShareSet { account: [u8; 16], share: u32 },
 }
 
 impl Input {
-    /// The submission of a job that has no job file, in a simulation or a benchmark.
+    /// Submits a job without a job file, for simulations and benchmarks.
     pub fn synthetic_job(job: JobId, policy: Policy, tasks: Box<dyn Tasks>) -> Self {
         let text = if tasks.is_question() { job::ask_job_text("0") } else { String::new() };
         let submitted = Submitted {
@@ -233,38 +223,36 @@ impl Input {
     }
 }
 
-/// Something to be done.
+/// A command for the driver.
 ///
-/// Outputs come in order, and what follows a [`Output::Record`] rests on it: whatever tells anybody anything waits until
-/// the record is durable. Only [`Output::Lease`], [`Output::Cancel`], [`Output::Fetch`] and [`Output::Obtain`] may go ahead, as they
-/// tell nobody that anything is decided.
+/// Outputs are ordered. The driver must hold back everything after an [`Output::Record`] until that record is
+/// durable. Only [`Output::Lease`], [`Output::Cancel`], [`Output::Fetch`] and [`Output::Obtain`] may overtake
+/// a record, because they reveal no decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// Write this down, so that it survives a crash, before what follows is done.
+    /// Make this entry durable before executing later outputs.
     Record(Box<Entry>),
     /// Send a lease.
     Lease {
         worker: NodeId,
-        /// For which execution.
         replica: ReplicaId,
-        /// By which engine.
         engine: Engine,
-        /// By which method.
         formula: Formula,
-        /// How long without a heartbeat, in milliseconds.
+        /// How long the lease lasts without a heartbeat.
         lease_ms: u64,
         /// How many agreeing ballots a verdict needs.
         quorum: u32,
-        /// What to test instead of computing.
+        /// The outcome to audit, if this lease is for an audit.
         audit: Option<AuditOrder>,
-        /// Whether to keep what an audit needs.
+        /// Whether the worker must retain a witness for audits.
         witness: bool,
     },
-    /// Tell a worker that nobody waits for a replica any more.
+    /// Tell a worker to stop computing a replica.
     Cancel { worker: NodeId, replica: ReplicaId },
-    /// Tell a worker that its ballot is recorded, so that it need not offer it again: once the tally has ended.
+    /// Tell a worker that its ballot is recorded and need not be resent. Emitted only after the tally has
+    /// ended.
     Counted { worker: NodeId, replica: ReplicaId },
-    /// A task is decided.
+    /// Announce the verdict on a task.
     Announce { job: JobId, index: u64, verdict: Verdict },
     /// Get the accepted outcome from a worker that voted for it, then report [`Input::OutcomeHeld`] or
     /// [`Input::OutcomeWithheld`].
@@ -275,77 +263,64 @@ pub enum Output {
         /// The accepted digest.
         digest: Digest,
     },
-    /// Get an outcome that is to be audited from its prover, and its witness where `witness`, then report
+    /// Get the outcome on trial from its prover, with the witness if `witness` is set, then report
     /// [`Input::EvidenceHeld`] or [`Input::EvidenceWithheld`].
     Obtain {
         job: JobId,
         index: u64,
-        /// Which outcome, and whose.
         order: AuditOrder,
-        /// Whether there is a witness.
         witness: bool,
     },
-    /// Tell a dissenter what was accepted.
+    /// Send the accepted outcome to a dissenter.
     Correct {
         worker: NodeId,
-        /// Its replica.
         replica: ReplicaId,
-        /// What was accepted.
         accepted: Digest,
     },
-    /// Note how a worker is heard from now on.
+    /// Report a change in a worker's liveness.
     Note { worker: NodeId, liveness: Liveness },
-    /// Tell people that an engine of a worker gets no leases for a while.
+    /// Report that a worker's engine is quarantined and temporarily gets no leases.
     Quarantine { worker: NodeId, engine: Engine, reason: QuarantineReason },
-    /// Tell people that an engine is let back.
+    /// Report that an engine's quarantine has ended.
     Readmit { worker: NodeId, engine: Engine },
-    /// Nothing more will happen to a job, except late ballots.
+    /// A job has finished. Only late ballots can still arrive.
     JobOver {
         job: JobId,
-        /// How it ended.
         state: JobState,
     },
 }
 
-/// An input that cannot be; it changed nothing.
+/// Why an input is invalid. A rejected input changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Rejected {
     /// The worker never joined.
     #[error("worker {} is not enrolled", .0.short())]
     UnknownWorker(NodeId),
-    /// No such job, or it ended long ago.
+    /// The job never existed, or ended long ago.
     #[error("job {0} is not known here")]
     UnknownJob(JobId),
-    /// A job of that id exists.
     #[error("job {0} was already submitted")]
     DuplicateJob(JobId),
     /// The job has no such task, or the task was not opened yet.
     #[error("job {job} has no open task number {index}")]
     UnknownTask { job: JobId, index: u64 },
-    /// The replica was never leased to this worker.
     #[error("replica {number} of task {index} was not leased to worker {}", worker.short())]
     NotLeased {
-        /// Who spoke.
         worker: NodeId,
         index: u64,
-        /// The replica's number.
         number: u32,
     },
-    /// The ballot names an operator, engine or formula that cannot be.
-    #[error("the ballot of worker {} claims {claim}, which it cannot", worker.short())]
+    /// The ballot's operator, engine or formula does not match the worker or its lease.
+    #[error("the ballot of worker {} claims {claim}, which does not match the worker or its lease", worker.short())]
     Domain {
-        /// Who spoke.
         worker: NodeId,
-        /// What it claims.
         claim: String,
     },
-    /// A job needs at least one task.
     #[error("job {0} has no tasks")]
     EmptyJob(JobId),
-    /// There is nothing to let back.
-    #[error("worker {} is in no quarantine", .0.short())]
+    #[error("worker {} is not in quarantine", .0.short())]
     NotQuarantined(NodeId),
-    /// The task has no accepted outcome, or another than the one acknowledged.
+    /// The task has no accepted outcome, or the acknowledged digest differs from the accepted one.
     #[error("worker {} acknowledged a digest that is not the accepted one", .0.short())]
     WrongAcknowledgement(NodeId),
 }

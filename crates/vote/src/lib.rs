@@ -1,17 +1,17 @@
-//! What is decided: one sans-I/O machine that leases replicas, counts ballots and announces verdicts.
+//! The leader's sans-I/O state machine, which leases replicas, counts ballots and announces verdicts.
 //!
-//! Past facts go in with the time they happened ([`Input`], [`Machine::handle`]), imperatives come out
-//! ([`Output`], [`Machine::poll_output`]), and the machine says when it wants to be woken
-//! ([`Machine::next_timeout_ms`]). It reads no clock and does no I/O, and the [`lots`] that it draws come from a seed that
-//! it is given, so the same seed and inputs give the same outputs, byte for byte; the coordinator and the simulator are
-//! two drivers of the same thing.
+//! A driver passes timestamped events to [`Machine::handle`], takes commands from [`Machine::poll_output`],
+//! and wakes the machine at [`Machine::next_timeout_ms`]. The machine reads no clock and does no I/O, and its
+//! RNG ([`lots`]) is seeded by the driver. The same seed and the same [`Input`]s therefore give the same
+//! [`Output`]s, byte for byte. The coordinator and the simulator drive the same code.
 //!
-//! Only a leader has a machine. The machine holds a copy of the [`record::state::State`], and applies each entry to it before
-//! anybody writes that entry. Everything else in the machine is lost in a crash.
+//! Only the leader runs a machine. The machine holds a copy of the [`record::state::State`] and applies each
+//! entry to that copy before the entry is written. A crash loses everything else in the machine.
 //!
-//! The vote on one task is a [`tally`], which asks [`record::rule`] who wins. [`machine`] hands what happens to four parts, each
-//! with its own fields and tests: the roster (who is here), the jobs (their tallies and leases), the schedule (who is asked
-//! next) and the settlement (what follows a verdict). Each uses only those before it.
+//! A [`tally`] holds the vote on one task and uses [`record::rule`] to find the winner. [`machine`] routes
+//! inputs to four components, each with its own fields and tests: the roster (known workers), the jobs
+//! (tallies and leases), the schedule (which worker gets which task) and the settlement (the work after a
+//! verdict). Each component depends only on the earlier ones in this list.
 #![forbid(unsafe_code)]
 
 mod dispatch;

@@ -1,25 +1,26 @@
-//! Liveness: when has a worker been silent for so long that it is probably gone?
+//! Detects workers that have been silent for so long that they have probably failed.
 //!
-//! Phi-accrual failure detection (Hayashibara, Défago, Yared, Katayama: "The φ accrual failure detector", SRDS 2004):
-//! the times between a worker's messages are taken to be normally distributed, and phi(t) = -log10 of the probability
-//! that a message is still to come after a silence of t. A machine without a clock cannot ask for phi again and again,
-//! so the equation is solved for t instead: phi reaches the threshold after `mean + z · deviation`, where z is the
-//! quantile of the normal distribution that belongs to the threshold. To that comes a pause that anybody may make (a
-//! collected heap, a stopped disk). Everything is whole milliseconds: no float, the same on every machine.
+//! This is phi-accrual failure detection (Hayashibara, Défago, Yared, Katayama: "The φ accrual failure
+//! detector", SRDS 2004). The intervals between a worker's messages are assumed to be normally distributed,
+//! and phi(t) = -log10 of the probability that a message still arrives after a silence of t. A sans-I/O
+//! machine cannot poll phi, so the equation is solved for t instead: phi reaches the threshold after
+//! `mean + z · deviation`, where z is the normal quantile for the threshold. A fixed allowance is added for
+//! pauses such as garbage collection or a stalled disk. All arithmetic is in integer milliseconds, so the
+//! results are the same on every platform.
 //!
-//! After that silence a worker is *suspect*, after twice that silence it is on *standby*. Whether it is right is
-//! another matter, which liveness neither knows nor changes.
+//! After that timeout a worker is *suspect*, and after twice the timeout it is on *standby*. Liveness is
+//! independent of whether the worker's results are correct.
 
 use std::collections::VecDeque;
 
 use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, LIVENESS_WINDOW_MAX, SUSPICION_THRESHOLD_MAX};
 
-/// Thousandths of standard deviations after which a normal distribution has 10^-1, 10^-2, … left: z with Q(z) = 10^-phi,
-/// rounded up, for every threshold from 1 to [`SUSPICION_THRESHOLD_MAX`].
+/// The normal quantiles z with tail probability Q(z) = 10^-phi, for phi from 1 to
+/// [`SUSPICION_THRESHOLD_MAX`]. The unit is a thousandth of a standard deviation, rounded up.
 const QUANTILES_MILLI: [u64; SUSPICION_THRESHOLD_MAX as usize] =
     [1282, 2327, 3091, 3720, 4265, 4754, 5200, 5613, 5998, 6362, 6707, 7035, 7349, 7651, 7942, 8223];
 
-/// How often workers are to be heard, and how sure a suspicion must be.
+/// The heartbeat interval and the suspicion threshold of the failure detector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rhythm {
     heartbeat_ms: u64,
@@ -33,8 +34,8 @@ impl Default for Rhythm {
 }
 
 impl Rhythm {
-    /// A heartbeat every `heartbeat_ms` (from [`HEARTBEAT_MS_MIN`] to [`HEARTBEAT_MS_MAX`], in milliseconds), and
-    /// suspicion at phi = `threshold` (from 1 to [`SUSPICION_THRESHOLD_MAX`]); what is outside is taken as the bound.
+    /// Clamps `heartbeat_ms` to between [`HEARTBEAT_MS_MIN`] and [`HEARTBEAT_MS_MAX`], and the phi
+    /// `threshold` to between 1 and [`SUSPICION_THRESHOLD_MAX`].
     #[must_use]
     pub fn new(heartbeat_ms: u64, threshold: u8) -> Self {
         Self {
@@ -43,40 +44,40 @@ impl Rhythm {
         }
     }
 
-    /// How often a worker is to be heard, in milliseconds.
     #[must_use]
     pub fn heartbeat_ms(&self) -> u64 {
         self.heartbeat_ms
     }
 
-    /// The phi at which a worker is suspect.
+    /// The phi at which a worker becomes suspect.
     #[must_use]
     pub fn threshold(&self) -> u8 {
         self.threshold
     }
 
-    /// A pause that is nobody's fault: two heartbeats, in milliseconds.
+    /// The pause that is always tolerated: two heartbeats.
     #[must_use]
     pub fn pause_ms(&self) -> u64 {
         2 * self.heartbeat_ms
     }
 
-    /// The least deviation that is believed: a worker on an idle network is as regular as a clock, until it is not.
+    /// A floor for the deviation. On an idle network the measured deviation is near zero, which would make
+    /// any delay suspicious.
     fn deviation_min_ms(&self) -> u64 {
         self.heartbeat_ms / 4
     }
 
-    /// The longest interval that is learnt from, so that a worker cannot teach the detector to wait for ever.
+    /// Samples are capped at this interval, so that a worker cannot train the detector to wait forever.
     fn interval_max_ms(&self) -> u64 {
         4 * self.heartbeat_ms
     }
 
-    /// The shortest interval that is learnt from: a burst of ballots says nothing about the rhythm.
+    /// Shorter intervals are ignored, because a burst of ballots says nothing about the heartbeat rate.
     fn interval_min_ms(&self) -> u64 {
         self.heartbeat_ms / 4
     }
 
-    /// The silence after which phi is at the threshold, for these intervals, in milliseconds.
+    /// The silence after which phi reaches the threshold, given the mean and deviation of the intervals.
     fn silence_ms(&self, mean_ms: u64, deviation_ms: u64) -> u64 {
         let quantile_milli =
             QUANTILES_MILLI.get(usize::from(self.threshold) - 1).copied().unwrap_or(u64::from(u16::MAX));
@@ -85,39 +86,38 @@ impl Rhythm {
         self.pause_ms() + mean_ms + (deviation_ms * quantile_milli).div_ceil(1000)
     }
 
-    /// No worker is suspect before it was silent for this long, in milliseconds.
+    /// A lower bound on the silence after which a worker becomes suspect.
     #[must_use]
     pub fn silence_ms_min(&self) -> u64 {
         self.silence_ms(0, 0)
     }
 
-    /// Every worker that is silent for this long is suspect, in milliseconds: intervals are at most four heartbeats, so
-    /// their mean is as well, and their deviation is at most half of that.
+    /// An upper bound on the silence after which a worker becomes suspect. Samples are capped at four
+    /// heartbeats, so their mean is at most four heartbeats and their deviation at most two.
     #[must_use]
     pub fn silence_ms_max(&self) -> u64 {
         self.silence_ms(self.interval_max_ms(), self.interval_max_ms() / 2)
     }
 }
 
-/// What is known of one worker's rhythm.
+/// The failure detector for one worker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Watch {
     rhythm: Rhythm,
     heard_ms: u64,
-    /// The last intervals between its messages, at most [`LIVENESS_WINDOW_MAX`], their sum and that of their squares.
+    /// The most recent intervals between messages, at most [`LIVENESS_WINDOW_MAX`].
     intervals_ms: VecDeque<u64>,
     sum_ms: u64,
     sum_of_squares: u64,
 }
 
 impl Watch {
-    /// A worker that was heard for the first time.
+    /// Starts at the worker's first message.
     #[must_use]
     pub fn new(rhythm: Rhythm, now_ms: u64) -> Self {
         Self { rhythm, heard_ms: now_ms, intervals_ms: VecDeque::new(), sum_ms: 0, sum_of_squares: 0 }
     }
 
-    /// It was heard again.
     pub fn heard(&mut self, now_ms: u64) {
         let interval_ms = now_ms.saturating_sub(self.heard_ms);
         self.heard_ms = self.heard_ms.max(now_ms);
@@ -136,12 +136,12 @@ impl Watch {
         self.sum_of_squares += interval_ms * interval_ms;
     }
 
-    /// The silence until now is nobody's fault (the watcher itself was away): it begins anew, and nothing is learnt.
+    /// Restarts the silence without recording a sample. Used when the coordinator itself was stalled.
     pub fn excuse(&mut self, now_ms: u64) {
         self.heard_ms = self.heard_ms.max(now_ms);
     }
 
-    /// How long it must be silent to be suspect, in milliseconds.
+    /// The silence after which the worker becomes suspect.
     #[must_use]
     pub fn silence_ms(&self) -> u64 {
         let count = self.intervals_ms.len() as u64;
@@ -153,13 +153,13 @@ impl Watch {
         self.rhythm.silence_ms(self.sum_ms.div_ceil(count), spread.isqrt().div_ceil(count))
     }
 
-    /// When it is suspect unless it is heard, in milliseconds.
+    /// When the worker becomes suspect if no message arrives.
     #[must_use]
     pub fn suspect_at_ms(&self) -> u64 {
         self.heard_ms + self.silence_ms()
     }
 
-    /// When it is on standby unless it is heard, in milliseconds.
+    /// When the worker goes on standby if no message arrives.
     #[must_use]
     pub fn standby_at_ms(&self) -> u64 {
         self.heard_ms + 2 * self.silence_ms()

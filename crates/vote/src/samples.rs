@@ -1,4 +1,4 @@
-//! What the tests of the parts begin with: workers that are here, and a job of digits that lies before them.
+//! Builds fixtures for the unit tests: a roster of connected workers and a job that computes digits.
 
 use std::sync::Arc;
 
@@ -45,7 +45,7 @@ pub(crate) fn worker(number: u8) -> NodeId {
     key(number).node_id()
 }
 
-/// So many workers, each of an operator of its own.
+/// A roster in which every worker has a different operator.
 pub(crate) fn roster(workers: u8) -> Roster {
     let mut roster = Roster::new(None);
     for number in 0..workers {
@@ -61,7 +61,7 @@ pub(crate) fn roster(workers: u8) -> Roster {
     roster
 }
 
-/// A job of so many tasks, with the usual policy.
+/// One job with the default policy.
 pub(crate) fn jobs(tasks: u64) -> Jobs {
     let mut jobs = Jobs::new(4);
     jobs.add(JOB, Policy::default(), Box::new(Sample(tasks)), false, 0);
@@ -78,7 +78,7 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> Replica
     let known = roster.get(&id).expect("the worker has joined");
     if jobs.tally((JOB, 0)).is_none() {
         let lots = &mut crate::lots::Lots::new([0; 32]);
-        let job = jobs.get_mut(&JOB).expect("the job is there");
+        let job = jobs.get_mut(&JOB).expect("the job exists");
         job.find(
             (&id, known),
             Search { electors: roster.electors(), ahead_max: 1, may_open: true, now_ms: 0 },
@@ -88,7 +88,7 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> Replica
         .expect("the first task is open to all");
     }
     let tally = jobs.tally((JOB, 0)).expect("it was opened");
-    let placement = dispatch::place(tally, &id, known).expect("there is a seat");
+    let placement = dispatch::place(tally, &id, known).expect("a seat is vacant");
     let seat = (id, Arc::clone(&known.operator));
     let (replica, weight) =
         jobs.lease((JOB, 0), seat, placement, 0, &mut outputs).expect("the task is known");
@@ -97,7 +97,7 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> Replica
     replica
 }
 
-/// The worker answers, without handing out the outcome.
+/// Casts a worker's ballot without delivering the outcome.
 pub(crate) fn cast(jobs: &mut Jobs, roster: &mut Roster, number: u8, replica: ReplicaId, digest: Digest) {
     let weight = jobs.end_lease(&replica).expect("the task is known");
     roster.end_lease(&worker(number), &replica, weight);

@@ -1,5 +1,5 @@
-//! The settlement: after a verdict the accepted outcome is fetched from a winner, and dissenters are told until they
-//! acknowledge.
+//! Does the work that follows a verdict: fetches the accepted outcome from a winner, and sends corrections to
+//! dissenters until they acknowledge them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,24 +12,24 @@ use crate::{
     tally::{Correction, Tally},
 };
 
-/// How many acknowledgements a worker owes before some are given up.
+/// The maximum number of unacknowledged corrections per worker. Further ones evict an existing one.
 const DEBTS_MAX: usize = 4096;
 
-/// Something that happens to a decided task when time passes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Due {
-    /// A dissenter has had time to acknowledge.
+    /// The deadline for a dissenter's acknowledgement.
     Correction(TaskKey, NodeId),
-    /// After a restart: those who held the accepted outcome have had time to come back.
+    /// After a restart, the deadline for the holders of the accepted outcome to reconnect.
     Outcome(TaskKey),
 }
 
-/// Who still has to give or to hear something.
+/// Tracks the outcomes that are still to be fetched and the corrections that are still unacknowledged.
 #[derive(Debug, Default)]
 pub(crate) struct Settlement {
-    /// Who has what is not held here, an accepted outcome or the evidence of one on trial: they are asked when they come back.
+    /// Workers that have an accepted outcome or audit evidence that the driver lacks. They are asked for it
+    /// when they reconnect.
     givers: BTreeSet<(NodeId, JobId, u64)>,
-    /// Workers that are to be told a correction when they come back.
+    /// The unacknowledged corrections of each worker. They are resent when the worker reconnects.
     owed: BTreeMap<NodeId, BTreeSet<TaskKey>>,
     timers: BTreeSet<(u64, Due)>,
 }
@@ -57,18 +57,16 @@ impl Settlement {
         self.timers.len()
     }
 
-    /// How many corrections workers are still owed.
     pub(crate) fn debts(&self) -> usize {
         self.owed.values().map(BTreeSet::len).sum()
     }
 
-    /// Whether a worker is owed one.
     pub(crate) fn owes(&self, worker: &NodeId) -> bool {
         self.owed.contains_key(worker)
     }
 
-    /// Asks a winner that is here and was not asked yet for the accepted outcome; false where there is none: then another
-    /// replica is run to get it.
+    /// Requests the accepted outcome from a present winner that has not been asked yet. Returns `false` if
+    /// there is no such winner, and marks the task to be recomputed.
     pub(crate) fn fetch(
         &mut self,
         task: TaskKey,
@@ -92,31 +90,30 @@ impl Settlement {
         next.is_some()
     }
 
-    /// A worker may have what is wanted for this task, and is asked for it when it comes back.
+    /// Notes that a worker may hold a task's outcome or evidence, so that it is asked when it reconnects.
     pub(crate) fn expect_from(&mut self, worker: NodeId, (id, index): TaskKey) {
         self.givers.insert((worker, id, index));
     }
 
-    /// The tasks for which a worker that is back may have what is wanted.
+    /// Returns the tasks whose missing outcome or evidence this worker may hold.
     pub(crate) fn expected_of(&self, worker: NodeId) -> Vec<TaskKey> {
         let first = (worker, JobId([0; 16]), 0);
         let expected = self.givers.range(first..).take_while(|(giver, ..)| *giver == worker);
         expected.map(|(_, id, index)| (*id, *index)).collect()
     }
 
-    /// A worker is not asked any more for what is wanted for this task.
     pub(crate) fn expect_no_more(&mut self, worker: NodeId, (id, index): TaskKey) {
         self.givers.remove(&(worker, id, index));
     }
 
-    /// Nobody is asked any more for what was wanted for this task.
     pub(crate) fn forget_givers(&mut self, task: TaskKey, tally: &Tally) {
         for worker in tally.ballots().keys().chain(tally.equivocations().keys()) {
             self.expect_no_more(*worker, task);
         }
     }
 
-    /// The accepted outcome is here: dissenters can be told. Whether replicas were run again for it.
+    /// Marks the accepted outcome as held and sends corrections to the dissenters. Returns whether the task
+    /// was being recomputed.
     pub(crate) fn hold(
         &mut self,
         task: TaskKey,
@@ -143,7 +140,7 @@ impl Settlement {
         was_run_again
     }
 
-    /// Nobody can give the accepted outcome any more.
+    /// Marks the accepted outcome as lost, because no worker can deliver it.
     pub(crate) fn lose(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster) {
         let (id, index) = task;
         let Some(job) = jobs.get_mut(&id) else { return };
@@ -162,7 +159,7 @@ impl Settlement {
         jobs.may_part(task);
     }
 
-    /// Tells a dissenter what was accepted, if it is here.
+    /// Sends a correction to a dissenter if it is present.
     fn correct(
         &mut self,
         task: TaskKey,
@@ -189,7 +186,7 @@ impl Settlement {
         }
     }
 
-    /// A worker owes an acknowledgement. Of one that owes too many, one is given up.
+    /// Adds a pending correction. If the worker then has more than [`DEBTS_MAX`], one of them is dropped.
     pub(crate) fn owe(&mut self, worker: NodeId, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster) {
         let debts = self.owed.entry(worker).or_default();
         debts.insert(task);
@@ -204,7 +201,6 @@ impl Settlement {
         jobs.may_part(task);
     }
 
-    /// A worker has heard what it was owed.
     fn forget_debt(&mut self, worker: &NodeId, task: &TaskKey) {
         if let Some(debts) = self.owed.get_mut(worker) {
             debts.remove(task);
@@ -214,7 +210,8 @@ impl Settlement {
         }
     }
 
-    /// A ballot came after the verdict, against it: its worker is corrected like any dissenter.
+    /// Handles a dissenting ballot that arrived after the verdict. Its worker is corrected like any other
+    /// dissenter.
     pub(crate) fn dissent(
         &mut self,
         task: TaskKey,
@@ -238,10 +235,12 @@ impl Settlement {
         }
     }
 
-    /// A worker holds the accepted outcome now; whether that is news.
+    /// Records that a dissenter now holds the accepted outcome. Returns `false` for a duplicate
+    /// acknowledgement.
     ///
     /// # Errors
-    /// [`Rejected`] when it was not told to, or says it of something else.
+    /// Returns [`Rejected`] if the worker has no correction for this task, or if the digest is not the
+    /// accepted one.
     pub(crate) fn acknowledge(
         &mut self,
         task: TaskKey,
@@ -251,7 +250,7 @@ impl Settlement {
         now_ms: u64,
     ) -> Result<bool, Rejected> {
         let (id, index) = task;
-        // After a restart nobody knows what was leased; that it dissented is known.
+        // The leases are unknown after a restart, so check only that the worker dissented.
         let job = jobs.get(&id).ok_or(Rejected::UnknownJob(id))?;
         let tally = job.tally(index).ok_or(Rejected::UnknownTask { job: id, index })?;
         let decision = tally.decision().filter(|decision| decision.accepted == digest);
@@ -266,7 +265,7 @@ impl Settlement {
         Ok(true)
     }
 
-    /// The time of a worker to acknowledge is over; whether the job waits for it no longer.
+    /// Stops waiting for an acknowledgement if its deadline has passed. Returns whether it had.
     pub(crate) fn give_up(
         task: TaskKey,
         worker: &NodeId,
@@ -282,7 +281,8 @@ impl Settlement {
         is_over
     }
 
-    /// A worker is away: nobody waits for its acknowledgements. Returns on which tasks it owes any.
+    /// Stops waiting for the acknowledgements of an absent worker. Returns the tasks on which it has pending
+    /// corrections.
     pub(crate) fn leave(&mut self, worker: &NodeId, jobs: &mut Jobs, roster: &mut Roster) -> Vec<TaskKey> {
         let owed: Vec<TaskKey> = self.owed.get(worker).into_iter().flatten().copied().collect();
         for task in &owed {
@@ -293,7 +293,7 @@ impl Settlement {
         owed
     }
 
-    /// A worker came back: it is told what it missed, before it gets new leases.
+    /// Resends the pending corrections to a worker that has returned. They take precedence over new leases.
     pub(crate) fn remind(
         &mut self,
         worker: NodeId,
@@ -314,7 +314,8 @@ impl Settlement {
         }
     }
 
-    /// Takes up a decided task after a restart: what is not held is waited for, and so are those who dissented.
+    /// Resumes a decided task after a restart, and sets deadlines for a missing outcome and for
+    /// unacknowledged corrections.
     pub(crate) fn resume(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster, now_ms: u64) {
         let (id, index) = task;
         let Some(job) = jobs.get_mut(&id) else { return };
@@ -328,7 +329,7 @@ impl Settlement {
             job.unheld.remove(&index);
             job.lost.insert(index);
         } else {
-            // As they come back they are asked, one after the other.
+            // Each winner is asked when it reconnects.
             self.givers.extend(winners.iter().map(|worker| (*worker, id, index)));
             decision.asked.extend(winners);
             self.timers.insert((deadline_ms, Due::Outcome(task)));
@@ -347,7 +348,7 @@ impl Settlement {
         jobs.reconcile(task);
     }
 
-    /// A job is forgotten, and with it what anybody was to give or to hear of it.
+    /// Drops all pending fetches and corrections of an evicted job.
     pub(crate) fn forget_job(&mut self, id: JobId, job: &Job, roster: &mut Roster) {
         for (index, tally) in &job.tallies {
             let task = (id, *index);
@@ -370,7 +371,7 @@ mod tests {
 
     const TASK: TaskKey = (JOB, 0);
 
-    /// Workers 0 and 1 answered alike, worker 2 otherwise, and the two have won; nobody gave the outcome yet.
+    /// Workers 0 and 1 have outvoted worker 2. The outcome has not been fetched yet.
     fn decided() -> (Settlement, Jobs, Roster) {
         let (mut settlement, mut jobs, mut roster) =
             (Settlement::default(), samples::jobs(1), samples::roster(3));
@@ -402,12 +403,12 @@ mod tests {
             .iter()
             .map(|output| match output {
                 Output::Fetch { worker, digest: wanted, .. } if *wanted == digest("right") => *worker,
-                other => panic!("{other:?} asks for no accepted outcome"),
+                other => panic!("{other:?} does not fetch the accepted outcome"),
             })
             .collect();
         assert_eq!((outputs.len(), asked), (2, BTreeSet::from([worker(0), worker(1)])));
         assert!(jobs.tally(TASK).unwrap().decision().unwrap().rerun);
-        assert_eq!(settlement.expected_of(worker(0)), [TASK], "whoever comes back is asked again");
+        assert_eq!(settlement.expected_of(worker(0)), [TASK], "a winner is asked again when it reconnects");
     }
 
     #[test]
@@ -425,7 +426,7 @@ mod tests {
         };
         assert!(
             said(2, "wrong").is_err() && said(0, "right").is_err(),
-            "it is not what was told, or not whom"
+            "a wrong digest or a wrong worker is rejected"
         );
         assert_eq!((said(2, "right"), said(2, "right")), (Ok(true), Ok(false)));
         assert!(!settlement.owes(&worker(2)));
@@ -438,8 +439,8 @@ mod tests {
         let (mut settlement, mut jobs, mut roster) = decided();
         let mut outputs = Outputs::new();
         settlement.hold(TASK, &mut jobs, &mut roster, &mut outputs, 5);
-        assert!(!Settlement::give_up(TASK, &worker(2), &mut jobs, &mut roster, 6), "it has time left");
-        let due_ms = settlement.next_timer_ms().expect("its time ends");
+        assert!(!Settlement::give_up(TASK, &worker(2), &mut jobs, &mut roster, 6), "the deadline has not passed");
+        let due_ms = settlement.next_timer_ms().expect("the correction has a deadline");
         assert!(Settlement::give_up(TASK, &worker(2), &mut jobs, &mut roster, due_ms));
         assert_eq!((jobs.get(&JOB).unwrap().correcting, settlement.debts()), (0, 1));
 

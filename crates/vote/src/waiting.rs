@@ -1,4 +1,5 @@
-//! Why nothing happens: one sentence for people about the first task that waits for a worker which is not here.
+//! Explains to the user why a job makes no progress: its first waiting task has no suitable worker, or
+//! another job occupies the workers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ use crate::{
     tally::Tally,
 };
 
-/// How many values a sentence names; the rest are counted.
+/// The maximum number of values that a message lists. The others are only counted.
 const VALUES_MAX: usize = 3;
 
 /// A job counts as waiting when no worker has computed for it for this long.
@@ -26,13 +27,13 @@ const UNSERVED_MS_MIN: u64 = 1000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Busy {
     pub job: JobId,
-    /// How many workers compute for it.
+    /// How many workers are computing for that job.
     pub workers: usize,
-    /// The estimated wait, by the progress that the workers report.
+    /// The remaining wait, estimated from the progress that the workers report.
     pub left_ms: Option<u64>,
 }
 
-/// What occupies the workers while job `id` has tasks to lease and no lease.
+/// Returns the job that occupies the workers while job `id` has tasks to lease but holds no lease.
 pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &Roster, now_ms: u64) -> Option<Busy> {
     let waiting =
         jobs.get(&id).filter(|job| job.wants_workers() && now_ms >= job.served_ms + UNSERVED_MS_MIN)?;
@@ -57,10 +58,11 @@ pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &Roster, now_ms: u64) ->
     Some(Busy { job, workers, left_ms })
 }
 
-/// Why the first task of a job that has a vacancy waits, when it is not only for a busy worker.
+/// Explains why the job's first task with a vacancy is waiting. Returns `None` if it only waits for a busy
+/// worker.
 pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) -> Option<String> {
     if job.is_paused && !job.state().is_over() {
-        return Some("it is paused; `coordinator resume` lets it go on".to_owned());
+        return Some("it is paused; `coordinator resume` resumes it".to_owned());
     }
     let alive: Vec<_> = roster.iter().filter(|(_, worker)| worker.is_alive()).collect();
     let draining = alive.iter().filter(|(_, worker)| worker.is_draining).count();
@@ -103,7 +105,7 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) 
         return Some(waits_for_programs(index, without, alive.len()));
     }
     if draining > 0 {
-        // The ballots that are under way may decide the task without a drained worker.
+        // The outstanding replicas may decide the task without a drained worker.
         return tally.outstanding().next().is_none().then(|| waits_for_drained(draining, alive.len()));
     }
     let workers: Vec<&Worker> = alive.into_iter().map(|(_, worker)| worker).collect();
@@ -124,7 +126,6 @@ fn waits_for_drained(draining: usize, workers: usize) -> String {
     format!("{draining} of the {workers} workers here {verb} drained; `coordinator readmit` ends a drain")
 }
 
-/// Some of those who could be asked have too little memory, as one of them said.
 fn waits_for_memory(index: u64, small: usize, workers: usize, reason: &str) -> String {
     let who = match (small, workers) {
         (1, 1) => "the one here has too little".to_owned(),
@@ -138,7 +139,6 @@ fn waits_for_memory(index: u64, small: usize, workers: usize, reason: &str) -> S
     )
 }
 
-/// Some of those who could be asked do not know the version by which the task is answered.
 fn waits_for_newer(index: u64, old: usize, workers: usize) -> String {
     let who = match (old, workers) {
         (1, 1) => "the one here is".to_owned(),
@@ -151,7 +151,6 @@ fn waits_for_newer(index: u64, old: usize, workers: usize) -> String {
     )
 }
 
-/// Some of those who are here run no programs that jobs bring.
 fn waits_for_programs(index: u64, without: usize, workers: usize) -> String {
     let who = match (without, workers) {
         (1, 1) => "the one here does not".to_owned(),
@@ -161,7 +160,6 @@ fn waits_for_programs(index: u64, without: usize, workers: usize) -> String {
     format!("task {index} waits for a worker that runs programs: {who}; start workers with --programs")
 }
 
-/// Some of those who could be asked are in quarantine.
 fn waits_for_way_back(index: u64, shut: usize, workers: usize, reason: &QuarantineReason) -> String {
     let who = match (shut, workers) {
         (1, 1) => "the one here is in quarantine".to_owned(),
@@ -171,11 +169,11 @@ fn waits_for_way_back(index: u64, shut: usize, workers: usize, reason: &Quaranti
     };
     let why = if shut == 1 { format!("{reason}") } else { format!("of one of them, {reason}") };
     format!(
-        "task {index} waits for another worker: {who} ({why}), for a while or until `coordinator readmit` lets it back"
+        "task {index} waits for another worker: {who} ({why}), for a while or until `coordinator readmit` lifts it"
     )
 }
 
-/// No worker here would differ on an axis from those that have a seat.
+/// The message for a task that needs a different value on `axis` than any connected worker offers.
 fn waits_for_another(index: u64, axis: Axis, workers: &[&Worker]) -> String {
     let values: BTreeSet<String> = workers
         .iter()
@@ -183,7 +181,7 @@ fn waits_for_another(index: u64, axis: Axis, workers: &[&Worker]) -> String {
             Axis::Operator => vec![worker.operator.to_string()],
             Axis::Engine => worker.engines.iter().map(|(engine, _)| engine.to_string()).collect(),
             Axis::Device => worker.engines.iter().map(|(_, device)| device.to_string()).collect(),
-            // Whoever is here can compute by every formula: no worker is refused for it.
+            // Every worker supports every formula, so this axis never excludes a worker.
             Axis::Formula => Vec::new(),
         })
         .collect();
@@ -204,7 +202,7 @@ fn waits_for_another(index: u64, axis: Axis, workers: &[&Worker]) -> String {
     )
 }
 
-/// Every worker here has been asked.
+/// The message for a task on which every connected worker has already been asked.
 fn waits_for_more(index: u64, workers: usize, tally: &Tally) -> String {
     let more = match tally.vacant_seats() {
         1 => "another worker".to_owned(),
@@ -236,7 +234,7 @@ fn waits_for_more(index: u64, workers: usize, tally: &Tally) -> String {
     }
 }
 
-/// `a`, `a` and `b`, or the first few and how many more.
+/// Formats a list as "`a`", "`a` and `b`", or the first few values and a count of the others.
 fn listed(values: &[String]) -> String {
     let quoted: Vec<String> = values.iter().take(VALUES_MAX).map(|value| format!("`{value}`")).collect();
     match (values.len(), &quoted[..]) {

@@ -1,4 +1,4 @@
-//! A job: a row of tallies, opened one after the other as workers have room, and the counters that tell how far it is.
+//! Holds the tallies and progress counters of one job, and opens its tasks in order as workers gain capacity.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,12 +25,13 @@ use crate::{
     tally::{Placement, Rules, Tally},
 };
 
-/// Among how many tasks a worker's next one is drawn at most: more would only delay the first verdicts.
+/// The maximum number of open tasks from which a worker's next task is chosen at random. More would only
+/// delay the first verdicts.
 const CHOICE_MAX: u32 = 64;
-/// How many tasks of one job may wait for workers before no more are opened.
+/// No more tasks of a job are opened while this many are waiting for workers.
 pub(crate) const VACANCIES_MAX: usize = 4096;
 
-/// The terms on which a worker looks for a task.
+/// The parameters of a worker's search for a task.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Search {
     /// How many workers can vote.
@@ -46,29 +47,29 @@ pub(crate) struct Search {
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Job {
     pub(crate) policy: Policy,
-    /// None once the job is over: they hold its plan, which nobody needs then.
+    /// `None` once the job has finished, which frees its plan.
     tasks: Option<Box<dyn Tasks>>,
     task_count: u64,
     is_question: bool,
-    /// Boxed: a tree of tallies side by side would move kilobytes at each change.
+    /// Boxed, because inline tallies would make each change to the tree move kilobytes.
     pub(crate) tallies: BTreeMap<u64, Box<Tally>>,
     /// The first task that was not opened yet.
     next_unopened: u64,
-    /// The tasks to which nothing more happens, and of which nothing is kept.
+    /// The settled tasks, whose tallies have been dropped.
     settled: TaskSet,
     /// How many tasks must be decided, and their outcomes held, before the next one is opened.
     after: u64,
-    /// The terms of the next task, once somebody has asked for them.
+    /// The cached terms of the next task.
     next_terms: Option<TaskTerms>,
-    /// The tasks that have a vacant seat, and the decided ones whose outcome is computed again.
+    /// Tasks with a vacant seat, including decided tasks whose outcome is being recomputed.
     pub(crate) vacancies: Vacancies,
     pub(crate) submitter: Submitter,
     pub(crate) priority: Priority,
     pub(crate) is_paused: bool,
     is_light_question: bool,
-    /// The time that its last replica used.
+    /// The time that the last finished replica used.
     pub(crate) last_used_us: Option<u64>,
-    /// When a worker was last known to compute for it.
+    /// When a worker was last known to be computing for this job.
     pub(crate) served_ms: u64,
     /// How many tallies have ended.
     pub(crate) decided: u64,
@@ -76,19 +77,19 @@ pub struct Job {
     pub(crate) open_disputes: u64,
     /// Accepted tasks whose outcome the driver does not hold yet.
     pub(crate) unheld: BTreeSet<u64>,
-    /// Accepted tasks whose outcome nobody has.
+    /// Accepted tasks whose outcome no worker can deliver.
     pub(crate) lost: BTreeSet<u64>,
-    /// Corrections that are not settled.
+    /// The number of corrections that the job is waiting for.
     pub(crate) correcting: u64,
-    /// Decided tasks of which replicas are under way that may finish.
+    /// Decided tasks with outstanding replicas that are allowed to finish.
     pub(crate) late: BTreeSet<u64>,
-    /// Whether there is a seat for every worker that is alive, whatever the policy asks for.
+    /// Whether every live worker gets a seat, even if the policy asks for fewer replicas.
     pub(crate) asks_everybody: bool,
     /// The number of every task's first replica.
     first_number: u32,
-    /// How long its replicas take from lease to ballot, in milliseconds, once one has come.
+    /// The moving average of the time from lease to ballot. `None` before the first ballot.
     pub(crate) usual_ms: Option<u64>,
-    /// Whether a timer looks after its last tasks.
+    /// Whether the timer that checks for stragglers is set.
     pub(crate) tail_watched: bool,
     pub(crate) state: JobState,
     pub(crate) submitted_ms: u64,
@@ -130,32 +131,32 @@ impl Job {
         }
     }
 
-    /// How many tasks it has.
     pub fn task_count(&self) -> u64 {
         self.task_count
     }
 
-    /// Whether it is a question, whose asker waits for the answer and does not come back for it.
+    /// Returns whether the job is a question. The client of a question waits for the answer and never fetches
+    /// it later.
     pub fn is_question(&self) -> bool {
         self.is_question
     }
 
-    /// Whether it is a question of one light task, which takes one of the places that workers keep for questions.
+    /// Returns whether the job is a question with a single light task. Workers reserve capacity for such
+    /// questions.
     pub fn is_light_question(&self) -> bool {
         self.is_light_question
     }
 
-    /// The rules of its vote.
     pub fn policy(&self) -> &Policy {
         &self.policy
     }
 
-    /// The vote on a task, once it was opened and until it is settled.
+    /// Returns `None` if the task is not opened yet or is already settled.
     pub fn tally(&self, index: u64) -> Option<&Tally> {
         self.tallies.get(&index).map(|tally| &**tally)
     }
 
-    /// Whether a task is accepted, and its outcome was lost with the workers that held it.
+    /// Returns whether a task is accepted but its outcome was lost with the workers that held it.
     pub fn is_lost(&self, index: u64) -> bool {
         self.lost.contains(&index)
     }
@@ -165,17 +166,15 @@ impl Job {
         self.lost.iter().copied()
     }
 
-    /// Where it stands.
     pub fn state(&self) -> JobState {
         self.state
     }
 
-    /// Whether its result can be had: it is over, or only dissenters are still corrected.
+    /// Returns whether the result is available: the job has finished, or is only correcting dissenters.
     pub fn has_result(&self) -> bool {
         self.state != JobState::Running
     }
 
-    /// When it was submitted, in milliseconds.
     pub fn submitted_ms(&self) -> u64 {
         self.submitted_ms
     }
@@ -184,12 +183,13 @@ impl Job {
         self.state == JobState::Running && self.next_unopened < self.task_count && self.is_ready()
     }
 
-    /// Whether what the next task rests on is there. All tasks before it are opened, so that it is enough to count.
+    /// Returns whether the next task's prerequisites are decided and held. All earlier tasks are opened, so
+    /// counting is enough.
     fn is_ready(&self) -> bool {
         self.after == 0 || self.decided >= self.after && self.unheld.is_empty()
     }
 
-    /// Whether the next task is the first of those that rest on what is there now.
+    /// Returns whether the next task starts a new stage whose prerequisites are complete.
     pub(crate) fn begins_stage(&self) -> bool {
         self.after > 0 && self.next_unopened == self.after && self.has_unopened()
     }
@@ -198,8 +198,8 @@ impl Job {
         !self.is_paused && (!self.vacancies.is_empty() || self.has_unopened())
     }
 
-    /// Among how many open tasks a free worker's next one is drawn: as many as `workers_live` workers can vote on at
-    /// once. Where all of them vote on every task there is nothing to draw.
+    /// Returns the number of open tasks from which a worker's next task is chosen at random: as many as
+    /// `workers_live` workers can vote on at once. This is 1 if every worker votes on every task.
     pub(crate) fn choice(&self, workers_live: u32) -> usize {
         let seats = match self.policy.electorate {
             Electorate::Sample => self.policy.replicas.max(1),
@@ -208,7 +208,7 @@ impl Job {
         (workers_live / seats).clamp(1, CHOICE_MAX) as usize
     }
 
-    /// Opens the next task, if there is one and the worker has room for it.
+    /// Opens the next task, if there is one and the worker has capacity for it.
     fn open_for(&mut self, worker: &Worker, workers_live: u32, now_ms: u64) -> Option<u64> {
         if !self.has_unopened() {
             return None;
@@ -229,9 +229,9 @@ impl Job {
         Some(next)
     }
 
-    /// A task for a worker that has room, and how it would compute it: drawn among the first that fit, or opened for it.
-    /// Workers that answer at the same moment shall not meet in the next task for that. `opened` takes the tasks that were
-    /// opened on the way.
+    /// Finds a task and a placement for a worker with free capacity, and opens tasks as needed. The task is
+    /// chosen at random among the first that fit, so that workers cannot meet on the next task by answering
+    /// at the same moment. Newly opened tasks are appended to `opened`.
     pub(crate) fn find(
         &mut self,
         (id, worker): (&NodeId, &Worker),
@@ -258,13 +258,13 @@ impl Job {
         }
     }
 
-    /// Whether so many tasks wait for workers that this search opens no further one.
+    /// Returns whether the number of waiting tasks forbids this search to open another.
     pub(crate) fn is_ahead(&self, search: Search) -> bool {
         self.vacancies.len() >= (self.choice(search.electors) + search.ahead_max).min(VACANCIES_MAX)
     }
 
-    /// Draws among the first `choice` tasks at which the worker has not looked in vain; where the one drawn does not fit,
-    /// it takes the next.
+    /// Chooses at random among the first `choice` tasks that the worker has not ruled out. If the chosen task
+    /// does not fit, takes the next one that does.
     fn draw_fitting(
         &mut self,
         id: &NodeId,
@@ -305,7 +305,6 @@ impl Job {
         dispatch::place(self.tally(index)?, id, worker).ok()
     }
 
-    /// Nothing more is to be decided.
     pub(crate) fn end(&mut self, state: JobState) {
         self.state = state;
         (self.tasks, self.next_terms) = (None, None);
@@ -318,7 +317,7 @@ impl Job {
         self.skip_opened();
     }
 
-    /// Gives one of these tasks its tally back.
+    /// Restores the tally of a settled task.
     pub(crate) fn unsettle(&mut self, index: u64, tally: Tally) {
         self.settled.remove(index);
         self.tallies.insert(index, Box::new(tally));
@@ -338,13 +337,14 @@ impl Job {
         }
     }
 
-    /// Nothing more happens to a task: its tally is given up.
+    /// Drops the tally of a task that needs no further work.
     pub(crate) fn settle(&mut self, index: u64) {
         self.tallies.remove(&index);
         self.settled.insert(index);
     }
 
-    /// Whether a task was decided, everything that follows from its verdict is done, and only the ledger knows its ballots.
+    /// Returns whether a task is decided and needs no further work. Only the ledger has the ballots of such a
+    /// task.
     pub fn is_settled(&self, index: u64) -> bool {
         self.settled.contains(index)
     }
@@ -357,7 +357,8 @@ impl Job {
                 (policy.quorum, seats, policy.max_replicas.max(seats))
             }
             Electorate::Sample => {
-                // A job of an earlier version may ask for one answer alone: it is voted on like others.
+                // A job from an earlier version may ask for a single answer. It gets the default vote
+                // instead.
                 let plain = if policy.quorum == 1 && policy.retired.lead().is_some() {
                     Policy::default()
                 } else {
@@ -371,17 +372,17 @@ impl Job {
             }
         };
         let bar = Bar::new(policy, quorum, terms.ways());
-        // Where one computes and the others audit, one seat is for computing at first.
+        // If one worker computes and the others audit, the tally starts with a single seat.
         let seats = if bar.audit.is_some_and(|rule| rule.is_alone) { 1 } else { seats };
         Rules { bar, seats, seats_max, lease_ms: policy.lease_ms, first_number: self.first_number }
     }
 
-    /// Whether every task is decided one way or the other.
+    /// Returns whether every task has a verdict of any kind.
     pub(crate) fn all_decided(&self) -> bool {
         self.decided == self.task_count
     }
 
-    /// How far it is in thousandths, open tallies included.
+    /// The progress in thousandths, including that of open tallies.
     pub(crate) fn permille(&self) -> u16 {
         let under_way: u64 = self
             .tallies

@@ -1,4 +1,4 @@
-//! The leases of all jobs: given, ended, resumed, and looked at when they may have expired.
+//! Grants, ends, resumes and expires the leases of all jobs.
 
 use std::sync::Arc;
 
@@ -11,10 +11,9 @@ use crate::{
     tally::{Placement, Tally},
 };
 
-/// When the lease of a replica may end.
+/// The expiry timer of a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LeaseEnd {
-    /// In milliseconds.
     pub(super) at_ms: u64,
     job: JobId,
     index: u64,
@@ -27,13 +26,12 @@ impl LeaseEnd {
     }
 }
 
-/// The task that a replica is of.
 pub(crate) fn task_of(replica: &ReplicaId) -> TaskKey {
     (replica.job, replica.index)
 }
 
 impl Jobs {
-    /// The tally that a worker speaks about, if it was leased the replica.
+    /// Returns the replica's tally, after checking that the replica was leased to `worker`.
     pub(crate) fn leased_tally(
         &mut self,
         worker: &NodeId,
@@ -48,7 +46,7 @@ impl Jobs {
         Ok(tally)
     }
 
-    /// Leases a replica of a task; returns which, and what it weighs.
+    /// Leases a new replica of a task. Returns its id and the task's weight.
     pub(crate) fn lease(
         &mut self,
         (id, index): TaskKey,
@@ -79,7 +77,7 @@ impl Jobs {
         Some((replica, tally.terms().weight))
     }
 
-    /// Ends a lease; returns what it weighed, where its task is known.
+    /// Ends a lease. Returns the task's weight, or `None` if the task is unknown.
     pub(crate) fn end_lease(&mut self, replica: &ReplicaId) -> Option<Weight> {
         let job = self.known.get_mut(&replica.job)?;
         let tally = job.tallies.get_mut(&replica.index)?;
@@ -91,14 +89,14 @@ impl Jobs {
             }
             self.parting.may_part(task_of(replica));
         }
-        // Leases are many, long and mostly over early: their timers must not pile up.
+        // Most leases end long before their deadline, so their timers would pile up.
         if let Some(due_ms) = due_ms {
             self.lease_ends.remove(&LeaseEnd::of(replica, due_ms));
         }
         Some(weight)
     }
 
-    /// Puts an earlier lease out again; returns what it weighs.
+    /// Reinstates an earlier lease. Returns the task's weight.
     pub(crate) fn resume_lease(&mut self, replica: &ReplicaId, now_ms: u64) -> Option<Weight> {
         let task = task_of(replica);
         let tally = self.tally_mut(task)?;
@@ -111,8 +109,8 @@ impl Jobs {
         Some(weight)
     }
 
-    /// The timer of a lease went off; returns the replica and its worker if the lease has expired, for it may have been
-    /// renewed, or be over.
+    /// Handles a lease timer. Returns the replica and its worker if the lease has expired, or `None` if it
+    /// was renewed or has ended.
     pub(crate) fn lease_due(&mut self, end: LeaseEnd, now_ms: u64) -> Option<(ReplicaId, NodeId)> {
         let LeaseEnd { job, index, number, .. } = end;
         let tally = self.tally_mut((job, index))?;

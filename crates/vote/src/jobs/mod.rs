@@ -1,7 +1,8 @@
-//! The jobs: the votes on their tasks, the leases that are out, and what is left of those that are over.
+//! Stores all jobs with their tallies, leases and timers, and retains recently finished jobs for late
+//! ballots.
 //!
-//! `leases` gives and ends leases, `tail` finds replicas that hold up the end of a job, and `parting` gives up tallies to which
-//! nothing more can happen.
+//! `leases` grants and ends leases, `tail` finds the stragglers that delay the end of a job, and `parting`
+//! drops the tallies of settled tasks.
 
 mod job;
 mod leases;
@@ -24,39 +25,38 @@ use crate::{
     tally::{Correction, State, Tally},
 };
 
-/// Something that happens to a job when time passes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Due {
     /// A lease may have expired.
     Lease(LeaseEnd),
-    /// Its last tasks may wait for a slow worker.
+    /// Check whether the job's last tasks are waiting for a straggler.
     Tail(JobId),
-    /// Whoever was asked about a decided task has had time to answer.
+    /// The deadline for late ballots on a decided task.
     Close(TaskKey),
 }
 
-/// Every job that is known.
 pub(crate) struct Jobs {
     known: BTreeMap<JobId, Job>,
-    /// In the order of their submission.
+    /// All known jobs in submission order.
     queue: Vec<JobId>,
-    /// Those that are over, but for questions, in the order of their ends.
+    /// Finished jobs other than questions, in the order in which they finished.
     over: VecDeque<JobId>,
-    /// The questions that are over, likewise.
+    /// Finished questions, in the order in which they finished.
     questions_over: VecDeque<JobId>,
-    /// How many of either are kept.
+    /// The maximum length of each of the two lists of finished jobs.
     kept_max: usize,
     /// The number of every task's first replica.
     first_number: u32,
-    /// When leases may end. These are by far the most of all timers, and mostly taken back early, so they have a set of their
-    /// own with little in it.
+    /// The lease timers. They far outnumber the other timers and are usually cancelled early, so they have
+    /// their own set with compact entries.
     lease_ends: BTreeSet<LeaseEnd>,
     timers: BTreeSet<(u64, Due)>,
     parting: Parting,
 }
 
 impl Jobs {
-    /// Of those that are over, so many questions are kept for late ballots, and so many others; the oldest go first.
+    /// Retains up to `kept_max` finished questions and `kept_max` other finished jobs for late ballots. The
+    /// oldest are evicted first.
     pub(crate) fn new(kept_max: usize) -> Self {
         Self {
             known: BTreeMap::new(),
@@ -71,7 +71,6 @@ impl Jobs {
         }
     }
 
-    /// Adds a new job.
     pub(crate) fn add(
         &mut self,
         id: JobId,
@@ -86,12 +85,12 @@ impl Jobs {
         self.known.entry(id).or_insert(job)
     }
 
-    /// A worker has changed: tasks that did not fit it may fit now.
+    /// Makes a worker that has changed rescan all vacancies, because tasks that did not fit it may fit now.
     pub(crate) fn look_again(&mut self, worker: &NodeId) {
         self.known.values_mut().for_each(|job| job.vacancies.look_again(worker));
     }
 
-    /// Sets the number of each task's first replica, before any job is added.
+    /// Sets the number of each task's first replica. Must be called before any job is added.
     pub(crate) fn number_from(&mut self, first_number: u32) {
         self.first_number = first_number;
     }
@@ -104,7 +103,7 @@ impl Jobs {
         self.known.get_mut(id)
     }
 
-    /// All of them, in the order of their submission.
+    /// Iterates in submission order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (JobId, &Job)> {
         self.queue.iter().filter_map(|id| Some((*id, self.known.get(id)?)))
     }
@@ -113,12 +112,11 @@ impl Jobs {
         self.known.len()
     }
 
-    /// How many are not over.
+    /// The number of unfinished jobs.
     pub(crate) fn open(&self) -> usize {
         self.known.len() - self.over.len() - self.questions_over.len()
     }
 
-    /// How many votes there are.
     pub(crate) fn tallies(&self) -> usize {
         self.known.values().map(|job| job.tallies.len()).sum()
     }
@@ -131,24 +129,21 @@ impl Jobs {
         self.known.get_mut(&id)?.tallies.get_mut(&index).map(|tally| &mut **tally)
     }
 
-    /// Whether a task was decided, and nothing more is to be done for it.
+    /// Returns whether a task is decided and needs no further work.
     pub(crate) fn is_settled(&self, (id, index): TaskKey) -> bool {
         self.known.get(&id).is_some_and(|job| job.is_settled(index))
     }
 
-    /// Whether a task is known to have a vacancy.
     pub(crate) fn has_vacancy(&self, (id, index): TaskKey) -> bool {
         self.known.get(&id).is_some_and(|job| job.vacancies.contains(index))
     }
 
-    /// A task has no vacancy any more.
     pub(crate) fn fill(&mut self, (id, index): TaskKey) {
         if let Some(job) = self.known.get_mut(&id) {
             job.vacancies.remove(index);
         }
     }
 
-    /// Every task that has a vacancy.
     pub(crate) fn vacancies(&self) -> impl Iterator<Item = TaskKey> {
         self.known.iter().flat_map(|(id, job)| job.vacancies.indices().map(move |index| (*id, index)))
     }
@@ -180,7 +175,8 @@ impl Jobs {
             .filter(|tally| tally.is_open())
     }
 
-    /// Moves a correction on, and the job's counters with it; whether the worker is waited for no more.
+    /// Updates a correction and the job's count of pending corrections. Returns whether the job has stopped
+    /// waiting for this one.
     pub(crate) fn set_correction(&mut self, (id, index): TaskKey, worker: &NodeId, next: Correction) -> bool {
         let is_pending =
             |correction: &Correction| matches!(correction, Correction::Waiting | Correction::Sent { .. });
@@ -199,7 +195,7 @@ impl Jobs {
         !is_pending(&next)
     }
 
-    /// A decided task whose outcome is held and whose dissenters all acknowledged is reconciled.
+    /// Marks a decided task as reconciled if its outcome is held and all dissenters have acknowledged.
     pub(crate) fn reconcile(&mut self, task: TaskKey) {
         let Some(tally) = self.tally_mut(task) else { return };
         if let State::Decided(decision) = &tally.state
@@ -211,7 +207,8 @@ impl Jobs {
         self.may_part(task);
     }
 
-    /// A job is over, and kept for late ballots; returns the oldest of its sort, where there are too many.
+    /// Retains a finished job for late ballots. Returns the oldest jobs of the same kind (question or not)
+    /// that exceed the limit.
     pub(crate) fn keep_for_a_while(&mut self, id: JobId) -> Vec<JobId> {
         let is_question = self.known.get(&id).is_some_and(Job::is_question);
         let over = if is_question { &mut self.questions_over } else { &mut self.over };
@@ -219,7 +216,7 @@ impl Jobs {
         over.drain(..over.len().saturating_sub(self.kept_max)).collect()
     }
 
-    /// Forgets a job of which nothing is under way.
+    /// The job must have no outstanding leases.
     pub(crate) fn remove(&mut self, id: &JobId) -> Option<Job> {
         let job = self.known.remove(id)?;
         self.queue.retain(|queued| queued != id);
@@ -260,7 +257,7 @@ mod tests {
             expired.extend(jobs.lease_due(end, first_ms).map(|(_, id)| id));
         }
         assert_eq!(expired, [worker(1), worker(2)]);
-        assert_eq!(jobs.next_timer_ms(), Some(first_ms + 5), "the first worker said that it computes on");
+        assert_eq!(jobs.next_timer_ms(), Some(first_ms + 5), "the first worker renewed its lease");
     }
 
     #[test]

@@ -1,14 +1,15 @@
-//! Parting with tasks: once nothing more can happen to a task, its tally is given up, and the ledger alone knows its
+//! Drops the tally of a task once nothing more can happen to the task. From then on only the ledger has its
 //! ballots.
 //!
-//! A tally is needed while its vote is open, while its accepted outcome is fetched, and while a dissenter has not
-//! acknowledged what was accepted. Beyond that it waits for the workers that were asked and have not answered, for as long as
-//! [`Tally::closes_at_ms`] says: their ballots are evidence, and may call for a correction. Of those whose replicas are
-//! cancelled a ballot may be under way, and is waited for on the last [`RECENT_TASKS_MAX`] tasks that were decided. The
-//! machine answers a later ballot with a cancel.
+//! A tally is needed while its vote is open, while its accepted outcome is being fetched, and while a
+//! correction is unacknowledged. It also waits until [`Tally::closes_at_ms`] for workers that have not
+//! answered, because their ballots are evidence and may require a correction. The ballot of a cancelled
+//! replica may still be in flight, and is awaited only on the last [`RECENT_TASKS_MAX`] decided tasks. The
+//! machine answers any later ballot with a cancellation.
 //!
-//! So a machine holds a tally for each task that is open or about to be settled, some thousand others at most, those that
-//! stubborn dissenters owe an acknowledgement for, and a few numbers for all the rest.
+//! The machine therefore holds a tally for each task that is open or about to be settled, for at most a few
+//! thousand others, and for tasks with unacknowledged corrections. All remaining tasks take only a few
+//! integers.
 
 use record::state::RECENT_TASKS_MAX;
 use std::collections::VecDeque;
@@ -16,17 +17,17 @@ use std::collections::VecDeque;
 use super::{Due, Jobs};
 use crate::input::TaskKey;
 
-/// How many tasks are looked at after one input.
+/// The maximum number of tasks that are checked per input.
 const LOOKED_AT_MAX: usize = 4096;
 
-/// Tasks whose vote is over.
+/// Tasks whose vote has ended and whose tally may soon be dropped.
 #[derive(Debug, Default)]
 pub(super) struct Parting {
-    /// Those to which something happened: they may be settled.
+    /// Tasks that have changed and may now be settled.
     tasks: VecDeque<TaskKey>,
-    /// Those that were decided last, on which further ballots are waited for, the oldest first.
+    /// The most recently decided tasks, oldest first. They may still await late ballots.
     closing: VecDeque<TaskKey>,
-    /// When some of them were looked at last, in milliseconds.
+    /// When the queue was last checked.
     looked_at_ms: u64,
 }
 
@@ -37,12 +38,12 @@ impl Parting {
 }
 
 impl Jobs {
-    /// Something happened to a task whose vote is over: it may be settled once what was ordered now is done.
+    /// Queues a task whose vote has ended. The next eviction pass checks whether it is settled.
     pub(crate) fn may_part(&mut self, task: TaskKey) {
         self.parting.may_part(task);
     }
 
-    /// Gives up what is settled, and says what that is.
+    /// Drops the tallies of settled tasks, and calls `settled` for each.
     pub(crate) fn part(&mut self, now_ms: u64, mut settled: impl FnMut(TaskKey)) {
         self.parting.looked_at_ms = now_ms;
         for _ in 0..LOOKED_AT_MAX {
@@ -53,7 +54,8 @@ impl Jobs {
         }
     }
 
-    /// When to look at those that are too many for one input; a few wait for the next one.
+    /// Requests a wake-up if more tasks are queued than one pass checks. A shorter queue waits for the next
+    /// input.
     pub(crate) fn parts_at_ms(&self) -> Option<u64> {
         (self.parting.tasks.len() > LOOKED_AT_MAX).then_some(self.parting.looked_at_ms)
     }
@@ -78,7 +80,7 @@ impl Jobs {
         true
     }
 
-    /// Sets the time at which nobody waits any more for ballots on a task whose vote ended at `ended_ms`.
+    /// Sets the deadline for late ballots on a task whose vote ended at `ended_ms`.
     pub(crate) fn close_in_time(&mut self, task: TaskKey, ended_ms: u64) {
         let Some(tally) = self.tally_mut(task).filter(|tally| tally.closes_ms.is_none()) else { return };
         let closes_ms = tally.closes_at_ms(ended_ms);
@@ -86,8 +88,7 @@ impl Jobs {
         self.timers.insert((closes_ms, Due::Close(task)));
     }
 
-    /// A task is decided, and may wait for further ballots: the one that was decided longest ago does not any more, where
-    /// there are too many.
+    /// Lets a newly decided task await late ballots. Closes the oldest such task if there are too many.
     pub(crate) fn close_later(&mut self, task: TaskKey) {
         self.parting.closing.push_back(task);
         if self.parting.closing.len() > RECENT_TASKS_MAX
@@ -97,7 +98,7 @@ impl Jobs {
         }
     }
 
-    /// Nobody waits for further ballots on a decided task.
+    /// Stops waiting for late ballots on a decided task.
     pub(crate) fn close(&mut self, task: TaskKey) {
         if let Some(tally) = self.tally_mut(task) {
             tally.is_closed = true;

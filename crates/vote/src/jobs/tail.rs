@@ -1,9 +1,9 @@
-//! The tail of a job: a replica that takes far longer than its like goes to a worker that has nothing to do.
+//! Finds the stragglers at the end of a job, so that their seats can go to idle workers.
 //!
-//! While tasks are left to be opened a slow worker holds up nobody: the others go on. When none are left, the job would
-//! wait for the slowest of its workers. So from then on, a lease that is several times as old as the job's replicas usually
-//! take ends as if it had expired, if somebody idle can take the seat. The worker is told; had it been nearly done, it would
-//! have said so with its heartbeats, and kept the lease.
+//! A slow worker delays nothing while the job has unopened tasks. Once all tasks are open, the job would wait
+//! for its slowest worker. From then on, a lease that is several times older than the job's typical replica
+//! ends as if it had expired, provided that an idle worker can take the seat. The slow worker receives a
+//! cancellation. A worker whose heartbeats show that it is nearly done keeps its lease.
 
 use wire::{ballot::ReplicaId, identity::NodeId, names::JobId};
 
@@ -13,19 +13,18 @@ use crate::{
     roster::{Roster, smoothed},
 };
 
-/// How often the tail of a job is looked at, in milliseconds.
 const LOOK_EVERY_MS: u64 = 500;
-/// A replica is late after this many times the usual time.
+/// A replica is a straggler after this multiple of the typical time.
 const LATE_FACTOR: u64 = 4;
-/// No replica is late before this age, in milliseconds: machines pause.
+/// The minimum age of a straggler, because any machine may pause briefly.
 const LATE_MS_MIN: u64 = 1000;
-/// A replica that is so far, in thousandths, is waited for.
+/// A replica that has reached this progress is never a straggler.
 const NEARLY_DONE_PERMILLE: u16 = 500;
-/// How many leases are looked at, at most, in one look; the rest in later ones.
+/// The maximum number of leases that one check examines.
 const LOOKED_AT_MAX: usize = 4096;
 
 impl Jobs {
-    /// From the first ballot on after which no tasks are left to be opened, a job's tail is looked at every now and then.
+    /// Schedules the next check for stragglers, once the job has received a ballot and has no unopened tasks.
     fn watch_tail(&mut self, id: JobId, now_ms: u64) {
         let Some(job) = self.known.get_mut(&id) else { return };
         if !job.tail_watched && !job.state().is_over() && !job.has_unopened() && job.usual_ms.is_some() {
@@ -34,7 +33,7 @@ impl Jobs {
         }
     }
 
-    /// A ballot tells how long the replicas of a job take.
+    /// Updates the job's typical replica time with the lease age of a ballot.
     pub(crate) fn note_age(&mut self, id: JobId, age_ms: Option<u64>, now_ms: u64) {
         let Some(job) = self.known.get_mut(&id) else { return };
         if let Some(age_ms) = age_ms {
@@ -46,8 +45,8 @@ impl Jobs {
         }
     }
 
-    /// The late replicas of a job of which every task is open or decided, with their workers; it is looked at again while
-    /// some are under way.
+    /// Returns the stragglers of a job without unopened tasks, and their workers. Schedules another check if
+    /// the job still has leases.
     pub(crate) fn late_replicas(
         &mut self,
         id: JobId,
@@ -72,7 +71,7 @@ impl Jobs {
         late
     }
 
-    /// Whether a replica takes too long, and somebody idle could take its seat.
+    /// Returns whether a replica is overdue and an idle worker could take its seat.
     fn is_late(
         &self,
         replica: &ReplicaId,

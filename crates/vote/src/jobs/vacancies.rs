@@ -1,8 +1,9 @@
-//! The tasks of a job that have a vacant seat, and how far each worker has looked through them in vain.
+//! Queues the tasks of a job that have a vacant seat, and remembers how far each worker has scanned them
+//! without a match.
 //!
-//! A task gets a new place at the end of the line whenever something happens to it after which it may fit a worker that
-//! it did not fit before. So a worker that has looked at a task need not look at it again before it stands behind: what
-//! a worker looks at is what changed since, however many tasks wait for others.
+//! A task moves to the back of its queue whenever a change may make it fit a worker that it did not fit
+//! before. A worker therefore scans only the tasks that changed since its last scan, however many tasks are
+//! waiting for other workers.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,16 +13,16 @@ use std::{
 use job::task::Weight;
 use wire::identity::NodeId;
 
-/// Open tasks with a vacant seat, and decided ones whose outcome is computed again.
+/// Open tasks with a vacant seat, and decided tasks whose outcome is being recomputed.
 #[derive(Debug, Default)]
 pub(crate) struct Vacancies {
-    /// Each task's place in the line.
     places: BTreeMap<u64, Place>,
-    /// The light tasks and the heavy ones, each line by stamp: the one to which something happened last is its last.
+    /// The queues of light and of heavy tasks, as `(stamp, index)`. The most recently changed task is last.
     lines: [BTreeSet<(u64, u64)>; 2],
-    /// The last stamp that was given.
+    /// The last stamp that was issued.
     stamp: u64,
-    /// Up to which stamp of each line nothing fits a worker; a worker that is not here has found everything to fit.
+    /// For each worker and queue, the stamp up to which no task fits the worker. A worker without an entry
+    /// has ruled out nothing.
     passed: BTreeMap<NodeId, [u64; 2]>,
 }
 
@@ -39,7 +40,7 @@ fn line_of(weight: Weight) -> usize {
 }
 
 impl Vacancies {
-    /// Something happened to a task that has a vacancy: it goes to the end of its line.
+    /// Adds a task to the back of its queue, or moves it there.
     pub(crate) fn insert(&mut self, index: u64, weight: Weight) {
         self.remove(index);
         self.stamp += 1;
@@ -48,7 +49,7 @@ impl Vacancies {
         self.lines[place.line].insert((place.stamp, index));
     }
 
-    /// The task has no vacancy; whether it had one.
+    /// Returns whether the task had a vacancy.
     pub(crate) fn remove(&mut self, index: u64) -> bool {
         let Some(place) = self.places.remove(&index) else { return false };
         self.lines[place.line].remove(&(place.stamp, index))
@@ -66,23 +67,21 @@ impl Vacancies {
         self.places.is_empty()
     }
 
-    /// The one with the lowest number.
+    /// The lowest task index.
     pub(crate) fn first(&self) -> Option<u64> {
         self.places.first_key_value().map(|(index, _)| *index)
     }
 
-    /// All of them, by number.
+    /// Iterates in index order.
     pub(crate) fn indices(&self) -> impl Iterator<Item = u64> {
         self.places.keys().copied()
     }
 
-    /// The job is over.
     pub(crate) fn clear(&mut self) {
         *self = Self { stamp: self.stamp, ..Self::default() };
     }
 
-    /// The tasks of one weight at which a worker has not looked in vain, the one that waits longest first, with their
-    /// stamps.
+    /// Returns `(stamp, index)` for the tasks of one weight that the worker has not ruled out, oldest first.
     pub(crate) fn ahead_of(&self, worker: &NodeId, weight: Weight) -> impl Iterator<Item = (u64, u64)> {
         let line = line_of(weight);
         let passed = self.passed.get(worker).map_or(0, |passed| passed[line]);
@@ -90,12 +89,12 @@ impl Vacancies {
         self.lines[line].range(behind).copied()
     }
 
-    /// Nothing of this weight up to `stamp` fits the worker, as it is and as they are.
+    /// Records that no task of this weight up to `stamp` currently fits the worker.
     pub(crate) fn pass(&mut self, worker: &NodeId, weight: Weight, stamp: u64) {
         self.passed.entry(*worker).or_default()[line_of(weight)] = stamp;
     }
 
-    /// A worker is not what it was when it looked, or is gone.
+    /// Resets the scan position of a worker that has changed or left.
     pub(crate) fn look_again(&mut self, worker: &NodeId) {
         self.passed.remove(worker);
     }

@@ -1,5 +1,5 @@
-//! Audits: what could win is tested before it does. A prover's outcome and witness are obtained, auditors are asked, and a
-//! prover that they reject gives way to the next.
+//! Audits an outcome before it can win. The machine fetches a prover's outcome and witness, leases audits of
+//! them, and moves on to the next prover if the auditors reject this one.
 
 use wire::{ballot::Ballot, identity::NodeId, message::AuditOrder};
 
@@ -10,11 +10,12 @@ use crate::{
     tally::{Count, Tally, Trial},
 };
 
-/// How often the count of one task is taken up again after one input: each time somebody else is tried.
+/// The maximum number of times that one input recounts a task. Each recount follows a change to the trials.
 const STEPS_MAX: usize = 1024;
 
 impl Machine {
-    /// Counts a task's ballots and audits, and does what the trials want; returns what is left for the vote to do.
+    /// Counts a task's ballots and audits, and advances its trials. Returns the first result that is not a
+    /// step of a trial.
     pub(super) fn count(&mut self, task: TaskKey) -> Count {
         if self.jobs.tally(task).is_some_and(Tally::is_trial_lost) {
             self.cancel_audits(task);
@@ -37,7 +38,7 @@ impl Machine {
         Count::Open
     }
 
-    /// Begins to try an outcome: whoever still tests another one is not waited for.
+    /// Starts the trial of an outcome, and cancels the outstanding audits of any other.
     fn try_prover(&mut self, task: TaskKey, order: AuditOrder) {
         self.cancel_audits(task);
         let Some(tally) = self.jobs.tally_mut(task) else { return };
@@ -52,7 +53,7 @@ impl Machine {
         }
     }
 
-    /// The evidence of a prover did not come. One that is away is asked again when it comes back.
+    /// Records that a prover's evidence did not arrive. An absent prover is asked again when it reconnects.
     fn note_withheld(&mut self, task: TaskKey, prover: NodeId) {
         let is_awaited = !self.roster.is_present(&prover) && !self.config.electorate_closed;
         if let Some(tally) = self.jobs.tally_mut(task) {
@@ -61,7 +62,8 @@ impl Machine {
         }
     }
 
-    /// A worker is back whose evidence did not come before: it is asked again. Whether it was about an open task.
+    /// Makes a returned prover eligible to deliver its evidence again. Returns `false` if the task is not
+    /// open.
     pub(super) fn try_again(&mut self, prover: NodeId, task: TaskKey, now_ms: u64) -> bool {
         let Some(tally) = self.jobs.tally_mut(task).filter(|tally| tally.is_open()) else { return false };
         tally.prover_is_back(&prover);
@@ -110,7 +112,8 @@ impl Machine {
         job.tally(index).map(|_| ()).ok_or(Rejected::UnknownTask { job: id, index })
     }
 
-    /// Nobody who is here can test what is on trial, if not those who computed the same.
+    /// Handles a trial for which no auditor is available. First admits the workers that computed the same
+    /// outcome as auditors. Abandons the trial if that changes nothing.
     pub(super) fn give_up_trial(&mut self, task: TaskKey, prover: NodeId, now_ms: u64) {
         let is_open_to_all = |tally: &Tally| tally.trial().is_some_and(|trial: &Trial| trial.insiders);
         if let Some(tally) = self.jobs.tally_mut(task) {
@@ -124,7 +127,8 @@ impl Machine {
         self.evaluate(task, now_ms);
     }
 
-    /// Whether a ballot says what its replica was leased for: a value, or a finding on the outcome that was to be tested.
+    /// Returns whether a ballot matches its lease: a value for a computation, or a finding on the assigned
+    /// outcome for an audit.
     pub(super) fn keeps_to(said: &Ballot, order: Option<AuditOrder>) -> bool {
         match (said.audit, order) {
             (None, None) => true,

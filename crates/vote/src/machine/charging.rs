@@ -5,21 +5,22 @@ use wire::ballot::ReplicaId;
 
 use super::Machine;
 
-/// What a task costs at least: its messages and its signature.
+/// The minimum cost of a task, which covers its messages and its signature.
 const CHARGE_US_MIN: u64 = 20;
 /// The advance on a heavy task before any task of its job has ended.
 const HEAVY_ADVANCE_US: u64 = 100_000;
 /// The largest advance. Heartbeats charge for the rest of a longer task.
 const ADVANCE_US_MAX: u64 = 2_000_000;
 
-/// The occasions on which a lease is charged.
+/// The event that triggers a charge.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Usage {
-    /// It was just given. Without an advance, one job would take all the slots that come free together.
+    /// The lease was just granted. Without an advance, one job would take all the slots that become free
+    /// together.
     Leased,
-    /// A heartbeat named it.
+    /// A heartbeat listed the replica.
     Running,
-    /// Its ballot came, with the time that the worker claims.
+    /// The ballot arrived, with the compute time that the worker claims.
     Finished { compute_us: u64 },
 }
 

@@ -1,4 +1,5 @@
-//! Leases: what the schedule says is carried out, and what becomes of a lease is told to the vote that it was for.
+//! Grants the leases that the schedule assigns, and updates a tally when one of its leases is renewed, fails
+//! or ends.
 
 use std::sync::Arc;
 
@@ -12,12 +13,12 @@ use crate::{
     tally::{Count, Issued, Tally},
 };
 
-/// How often a worker looks for a task, or is asked about one, after one input; the rest follows at the next wake-up.
+/// The maximum number of scheduling steps per input. Remaining work continues at the next wake-up.
 const LOOKS_MAX: usize = 4096;
 
 impl Machine {
-    /// Gives every worker that has room a replica at a time, in an order that is drawn, until nothing fits any more; whether
-    /// more is to be asked than one input may cost.
+    /// Leases one replica at a time to workers with free capacity, in random order, until nothing fits.
+    /// Returns `true` if the step limit was reached first.
     pub(super) fn lease_out(&mut self, now_ms: u64) -> bool {
         self.schedule.heed(&mut self.roster);
         self.schedule.begin(&self.jobs);
@@ -46,14 +47,14 @@ impl Machine {
         self.schedule.assigned(worker, task, looks_on, &mut self.jobs, &self.roster);
     }
 
-    /// Ends a lease on both sides.
+    /// Ends a lease in both its tally and the roster.
     pub(super) fn end_lease(&mut self, replica: &ReplicaId, worker: &NodeId) {
         if let Some(weight) = self.jobs.end_lease(replica) {
             self.roster.end_lease(worker, replica, weight);
         }
     }
 
-    /// Ends a lease before its worker has answered, and tells it.
+    /// Ends a lease before its ballot has arrived, and sends the worker a cancellation.
     fn take_back(&mut self, replica: ReplicaId, worker: NodeId, now_ms: u64) {
         self.end_lease(&replica, &worker);
         self.outputs.push_back(Output::Cancel { worker, replica });
@@ -82,7 +83,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Nobody waits for some of the replicas that are still out.
+    /// Cancels the outstanding replicas that match the predicate.
     pub(super) fn cancel_where(&mut self, task: TaskKey, is_meant: impl Fn(&Issued) -> bool) {
         let Some(tally) = self.jobs.tally(task) else { return };
         let ((job, index), id) = (task, tally.terms().id);
@@ -95,12 +96,11 @@ impl Machine {
         }
     }
 
-    /// Nobody waits for the replicas that are still out.
     pub(super) fn cancel_outstanding(&mut self, task: TaskKey) {
         self.cancel_where(task, |_| true);
     }
 
-    /// The tally that a worker speaks about, if it was leased the replica.
+    /// Returns the replica's tally, after checking that `worker` is known and was leased the replica.
     pub(super) fn leased_tally(
         &mut self,
         worker: &NodeId,
@@ -118,12 +118,12 @@ impl Machine {
         now_ms: u64,
     ) -> Result<(), Rejected> {
         let tally = self.leased_tally(&worker, &replica)?;
-        // One that was cancelled meanwhile could not be answered: that says nothing about the worker.
+        // The failure of a replica that was already cancelled does not count against the worker.
         if !tally.is_out(replica.number) {
             return Ok(());
         }
         if TooLarge::is_told_by(&reason) {
-            // That says nothing about the task: it waits for a larger worker.
+            // A lack of memory does not count against the task, which waits for a larger worker.
             tally.decline(replica.number, reason);
             self.roster.note_too_large(&worker, replica.task);
         } else {
@@ -149,7 +149,8 @@ impl Machine {
             self.charge(replica, Usage::Running, now_ms);
         }
         self.heard(worker, now_ms);
-        // One that was on standby says what it still computes: it keeps what nobody took over, and stops the rest.
+        // The first heartbeat after standby lists the replicas that the worker is still computing. Resume
+        // those whose seat is still vacant, and cancel the others.
         if self.roster.take_inventory(&worker) {
             let leases = self.roster.leases(&worker);
             let mut freed: Vec<ReplicaId> = under_way.iter().map(|(replica, _)| *replica).collect();
@@ -159,7 +160,7 @@ impl Machine {
         Ok(())
     }
 
-    /// A worker that came back keeps the leases that nobody took over meanwhile; the others are cancelled.
+    /// Reinstates the leases of a returned worker if their seats are still vacant, and cancels the others.
     pub(super) fn resume_leases(&mut self, worker: NodeId, resumes: &[ReplicaId], now_ms: u64) {
         let shut = self.standings().shut(&worker);
         for replica in resumes {
@@ -182,7 +183,7 @@ impl Machine {
         }
     }
 
-    /// A worker is away, or here anew: it has no lease any more, and may have the same replicas again.
+    /// Ends all leases of a worker that has left or reconnected. The worker may get the same replicas again.
     pub(super) fn free_leases_of(&mut self, worker: NodeId, now_ms: u64) {
         for replica in self.roster.leases(&worker) {
             let task = task_of(&replica);
@@ -194,7 +195,8 @@ impl Machine {
         }
     }
 
-    /// The leases that a worker has for an engine end; what it says about them still counts, and nobody waits for it.
+    /// Cancels a worker's leases on one engine. Their ballots still count if they arrive, but are not
+    /// awaited.
     pub(super) fn free_leases_on(&mut self, worker: NodeId, engine: Engine, now_ms: u64) {
         for replica in self.roster.leases(&worker) {
             let issued = self.jobs.tally(task_of(&replica)).and_then(|tally| tally.replica(replica.number));
@@ -204,14 +206,13 @@ impl Machine {
         }
     }
 
-    /// A lease may have expired, unless it was renewed or has ended.
     pub(super) fn lease_due(&mut self, end: LeaseEnd, now_ms: u64) {
         if let Some((replica, worker)) = self.jobs.lease_due(end, now_ms) {
             self.take_back(replica, worker, now_ms);
         }
     }
 
-    /// The last tasks of a job may wait for a slow worker: others take them over.
+    /// Cancels the job's stragglers, so that other workers take their seats.
     pub(super) fn tail_due(&mut self, job: JobId, now_ms: u64) {
         for (replica, worker) in self.jobs.late_replicas(job, &self.roster, now_ms) {
             if let Some(tally) = self.jobs.tally_mut(task_of(&replica)) {
@@ -221,8 +222,8 @@ impl Machine {
         }
     }
 
-    /// In a closed electorate, a seat that none of the known workers can take is not waited for. A trial that is given up makes
-    /// room for the next, or for another worker to compute.
+    /// In a closed electorate, abandons the seats that no known worker can take. Abandoning a trial may start
+    /// another trial or open a seat for computing, hence the loop.
     fn give_up_unfillable(&mut self, now_ms: u64) {
         for _ in 0..LOOKS_MAX {
             if !self.schedule.has_suspects() {
@@ -241,7 +242,7 @@ impl Machine {
             if is_answered {
                 self.lose_outcome(task);
             }
-            // Else whoever is under way may still bring it.
+            // An outstanding replica may still deliver the outcome.
             return self.jobs.fill(task);
         }
         if let Some(prover) = tally.trial().map(|trial| trial.order.prover) {

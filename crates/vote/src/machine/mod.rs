@@ -1,14 +1,14 @@
-//! The machine: it hands each input to the parts that it concerns, and collects what they order.
+//! The vote's state machine. It routes each input to the components concerned and collects their outputs.
 //!
-//! - the `Roster` knows the workers: who is here and heard, and which engines are in quarantine;
-//! - the `Jobs` hold the votes on their tasks, and the leases;
-//! - the `Schedule` says who is asked next;
-//! - the `Settlement` fetches outcomes and corrects dissenters.
+//! - The `Roster` tracks the workers, their liveness and their quarantined engines.
+//! - The `Jobs` hold the tallies and the leases.
+//! - The `Schedule` decides which worker gets which task.
+//! - The `Settlement` fetches outcomes and corrects dissenters.
 //!
-//! An input is either taken whole or rejected with nothing changed. What follows from it is worked out at once: `voting` goes
-//! from a ballot to a verdict, `auditing` through the tests before it, `settling` through what comes after it, `leasing`
-//! carries out what the schedule says, and `presence` what it means that a worker comes, goes or is shut out. `takeover`
-//! starts a new leader's machine from the committed state.
+//! An input is either applied in full or rejected without any change. Its consequences are computed at once:
+//! `voting` turns ballots into verdicts, `auditing` runs the audits before a verdict, `settling` does the
+//! work after it, `leasing` executes the schedule's assignments, and `presence` handles workers that join,
+//! leave or are quarantined. `takeover` starts a new leader's machine from the committed state.
 
 mod auditing;
 mod charging;
@@ -41,25 +41,27 @@ use crate::{
 };
 pub use takeover::{Takeover, TakeoverError};
 
-/// How a machine behaves for all its jobs.
+/// Settings that apply to all jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "each says something of its own, and all combine")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Config {
-    /// Whether no worker can join any more (an embedded cluster): a seat that none of the known workers can take is
-    /// given up instead of waited for.
+    /// Whether no more workers can join, as in an embedded cluster. A seat that no known worker can take is
+    /// then abandoned instead of waited for.
     pub electorate_closed: bool,
-    /// How many questions that are over are kept, and how many other jobs, for late ballots; the oldest of each go first.
+    /// How many finished questions, and how many other finished jobs, are retained for late ballots. The
+    /// oldest are evicted first.
     pub jobs_kept_max: usize,
-    /// How many workers are known before those that left, and are owed nothing, are forgotten.
+    /// With this many known workers, disconnected workers without pending corrections are evicted.
     pub workers_known_max: usize,
-    /// How workers are watched; none: only one whose connection is gone counts as away, and the driver says so.
+    /// The failure detector's settings. With `None`, a worker counts as absent only when the driver reports
+    /// its disconnection.
     pub liveness: Option<Rhythm>,
-    /// Whether the last tasks of a job are taken from workers that are far slower than the others.
+    /// Whether the last tasks of a job are taken away from workers that are far slower than the others.
     pub relets_late: bool,
-    /// Whether engines that are wrong several times in a row get no leases for a while.
+    /// Whether an engine that is wrong several times in a row is quarantined.
     pub quarantines: bool,
-    /// Whether every worker computes every task, and a job waits for all of them: a demonstration, in which whoever is wrong
-    /// is to be seen.
+    /// Whether every worker computes every task and the job waits for all ballots. Demonstrations use this to
+    /// expose every wrong worker.
     pub hears_everybody: bool,
 }
 
@@ -77,26 +79,23 @@ impl Default for Config {
     }
 }
 
-/// How many of each thing there are.
+/// The sizes of the machine's collections.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Sizes {
-    /// Workers that are known.
     pub workers: usize,
-    /// Replicas under lease.
     pub leases: usize,
-    /// Jobs that are known.
     pub jobs: usize,
-    /// Tasks that were opened, of all jobs that are known.
+    /// The tallies of all known jobs.
     pub tallies: usize,
-    /// Things that happen when time passes.
     pub timers: usize,
-    /// Corrections that workers are still owed.
+    /// Unacknowledged corrections.
     pub debts: usize,
-    /// Outputs that nobody polled yet.
+    /// Outputs that have not been polled yet.
     pub outputs: usize,
 }
 
-/// Who is heard by an input. (A join begins its own watch.)
+/// Returns the worker for which an input is a sign of life. A join is excluded because it starts a new
+/// failure detector.
 fn speaker(input: &Input) -> Option<NodeId> {
     match input {
         Input::BallotCast { ballot, .. } => Some(ballot.ballot().worker),
@@ -118,7 +117,7 @@ fn speaker(input: &Input) -> Option<NodeId> {
     }
 }
 
-/// Which replica an input is about, and who speaks.
+/// Returns the sender and the replica of an input that concerns one replica.
 fn spoken_of(input: &Input) -> Option<(NodeId, ReplicaId)> {
     match input {
         Input::BallotCast { ballot, .. } => Some((ballot.ballot().worker, ballot.ballot().replica)),
@@ -128,27 +127,28 @@ fn spoken_of(input: &Input) -> Option<(NodeId, ReplicaId)> {
     }
 }
 
-/// The sans-I/O machine that decides.
+/// The sans-I/O state machine of the vote.
 pub struct Machine {
     config: Config,
-    /// The state with every entry that this machine has made, committed or not.
+    /// The state after every entry that this machine has produced, committed or not.
     state: State,
     /// The time of the current input.
     now_ms: u64,
-    /// Workers whose standing may call for a quarantine, with the job that caused it.
+    /// Workers whose standing may require a quarantine, each with the job that changed the standing.
     suspects: BTreeSet<(NodeId, Option<JobId>)>,
     roster: Roster,
     jobs: Jobs,
     schedule: Schedule,
     settlement: Settlement,
     outputs: Outputs,
-    /// Until when everything was done that an input had asked for, in milliseconds; none where nothing is left.
+    /// Set to the current time when an input leaves follow-up work undone, which requests an immediate
+    /// wake-up.
     behind_ms: Option<u64>,
 }
 
 impl Machine {
-    /// A machine without workers and jobs. Who computes what follows from `seed`: 32 random bytes that nobody else knows,
-    /// or workers could foresee with whom they will share a task.
+    /// Creates a machine without workers or jobs. `seed` determines which worker computes which task. It must
+    /// be random and secret, or workers could predict which others will share their tasks.
     #[must_use]
     pub fn new(config: Config, seed: [u8; 32]) -> Self {
         Self {
@@ -165,10 +165,10 @@ impl Machine {
         }
     }
 
-    /// Takes in a fact that happened at `now_ms`.
+    /// Applies an event that happened at `now_ms`.
     ///
     /// # Errors
-    /// [`Rejected`] when it cannot be; then nothing has changed.
+    /// Returns [`Rejected`] if the input is invalid. The input then changes nothing.
     pub fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         self.now_ms = now_ms;
         self.part(now_ms);
@@ -183,7 +183,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Records something that the vote has no say in, such as an enrolment. The entry comes back as an [`Output::Record`].
+    /// Appends a record that does not come from the vote, such as an enrolment. The entry is emitted as an
+    /// [`Output::Record`].
     pub fn record(&mut self, record: Record, now_ms: u64) {
         self.now_ms = now_ms;
         self.append(record);
@@ -196,7 +197,7 @@ impl Machine {
         self.outputs.push_back(Output::Record(Box::new(entry)));
     }
 
-    /// The lasting state, including the entries that are not committed yet.
+    /// The replicated state, including entries that are not committed yet.
     pub fn state(&self) -> &State {
         &self.state
     }
@@ -254,8 +255,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Whether an input is about a task that is settled; then nothing more is to be done for it, but to tell its worker
-    /// that nobody waits.
+    /// Returns whether an input concerns a settled task and can be ignored. A ballot on such a task is
+    /// answered with a cancellation.
     fn is_about_settled(&mut self, input: &Input) -> Result<bool, Rejected> {
         if let Input::OutcomeHeld { job, index } | Input::OutcomeWithheld { job, index, .. } = input {
             return Ok(self.jobs.is_settled((*job, *index)));
@@ -275,19 +276,19 @@ impl Machine {
         self.roster.get(worker).map(|_| ()).ok_or(Rejected::UnknownWorker(*worker))
     }
 
-    /// Gives up the tallies of tasks that are settled.
     fn part(&mut self, now_ms: u64) {
         self.jobs.part(now_ms, |task| self.schedule.forget(&task));
     }
 
-    /// Does what follows for the other workers and tasks: a bounded part of it at a time, the rest at the next wake-up.
+    /// Applies quarantines and grants leases after an input. The work per call is bounded, and the remainder
+    /// runs at the next wake-up.
     fn follow_up(&mut self, now_ms: u64) {
         self.shut_out_faulty(now_ms);
         let is_behind = self.lease_out(now_ms) || !self.suspects.is_empty();
         self.behind_ms = is_behind.then_some(now_ms);
     }
 
-    /// Lets time pass: what was due until `now_ms` happens.
+    /// Fires all timers that are due at `now_ms`.
     pub fn handle_timeout(&mut self, now_ms: u64) {
         self.now_ms = now_ms;
         self.part(now_ms);
@@ -322,7 +323,7 @@ impl Machine {
         self.follow_up(now_ms);
     }
 
-    /// When [`Machine::handle_timeout`] has something to do, in milliseconds.
+    /// Returns when [`Machine::handle_timeout`] should be called next.
     pub fn next_timeout_ms(&self) -> Option<u64> {
         self.next_timer_ms().into_iter().chain(self.behind_ms).chain(self.jobs.parts_at_ms()).min()
     }
@@ -333,43 +334,39 @@ impl Machine {
         timers.into_iter().flatten().min()
     }
 
-    /// The next thing to be done.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// A job that is known here.
     pub fn job(&self, job: JobId) -> Option<&Job> {
         self.jobs.get(&job)
     }
 
-    /// The jobs that are known here, in the order of their submission.
+    /// Iterates over the known jobs in submission order.
     pub fn jobs(&self) -> impl Iterator<Item = (JobId, &Job)> {
         self.jobs.iter()
     }
 
-    /// How many jobs are known here.
     pub fn jobs_known(&self) -> usize {
         self.jobs.len()
     }
 
-    /// How many of them are not over.
+    /// The number of unfinished jobs.
     pub fn open_jobs(&self) -> usize {
         self.jobs.open()
     }
 
-    /// How far a job is.
     pub fn progress(&self, job: JobId) -> Option<JobProgress> {
         let (facts, job) = (self.state.job(job)?, self.jobs.get(&job)?);
         Some(job.progress(facts, waiting_reason(job, &self.roster, self.standings())))
     }
 
-    /// What occupies the workers, if this job has waited a second or more for its turn.
+    /// Returns the job that occupies the workers, if `job` has waited for them for at least a second.
     pub fn busy_with(&self, job: JobId, now_ms: u64) -> Option<Busy> {
         busy_with(job, &self.jobs, &self.roster, now_ms)
     }
 
-    /// The record of every worker that ever joined.
+    /// Iterates over all known workers, connected or not.
     pub fn workers(&self) -> impl Iterator<Item = (NodeId, WorkerRecord)> {
         let mut open_ballots: BTreeMap<&NodeId, u64> = BTreeMap::new();
         for worker in self.jobs.open_tallies().flat_map(|tally| tally.ballots().keys()) {
@@ -381,17 +378,14 @@ impl Machine {
         })
     }
 
-    /// What is known of how often a worker is right.
     pub fn standing(&self, worker: &NodeId) -> Option<&Standing> {
         self.state.standings().get(worker)
     }
 
-    /// What is known of how often each worker is right.
     pub fn standings(&self) -> &Standings {
         self.state.standings()
     }
 
-    /// How much it holds.
     #[must_use]
     pub fn sizes(&self) -> Sizes {
         Sizes {

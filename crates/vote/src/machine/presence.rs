@@ -1,6 +1,7 @@
 //! Handles workers that join, leave or fall silent, and engines that enter or leave quarantine.
 //!
-//! A quarantine has an entry of its own, so a later version with other rules judges nobody again for the past.
+//! A quarantine has its own ledger entry, so a later version with different rules does not judge past
+//! behaviour again.
 
 use record::{ledger::Record, standing::Quarantined};
 use wire::{domain::Engine, identity::NodeId, message::EngineIntroduction};
@@ -20,7 +21,7 @@ impl Machine {
         (slots, abilities): (u32, Abilities),
         now_ms: u64,
     ) {
-        // A worker that comes back with a new connection holds no lease of the old one.
+        // The leases of the previous connection do not carry over.
         self.free_leases_of(id, now_ms);
         if self.roster.get(&id).is_none() {
             self.roster.forget_absent(self.config.workers_known_max, |worker| self.settlement.owes(worker));
@@ -30,14 +31,14 @@ impl Machine {
         self.schedule.look_anew(id, &mut self.jobs, &self.roster);
     }
 
-    /// A worker said something. One that was on standby is told what it missed.
+    /// Records a sign of life. A worker that was on standby receives the corrections that it missed.
     pub(super) fn heard(&mut self, id: NodeId, now_ms: u64) {
         if self.roster.hear(id, now_ms, &mut self.outputs) {
             self.settle_debts(id, now_ms);
         }
     }
 
-    /// A worker is away: what it was leased is free, and nobody waits for its acknowledgements.
+    /// Frees the leases of an absent worker and stops waiting for its acknowledgements.
     pub(super) fn stand_by(&mut self, id: NodeId, now_ms: u64) {
         self.roster.expect_inventory(&id);
         self.free_leases_of(id, now_ms);
@@ -47,7 +48,7 @@ impl Machine {
         self.schedule.pardon_where_nobody_is_left();
     }
 
-    /// Quarantines the suspects' engines that are at fault.
+    /// Quarantines the faulty engines of the workers whose standing has changed.
     pub(super) fn shut_out_faulty(&mut self, now_ms: u64) {
         while let Some((worker, job)) = self.suspects.pop_first() {
             for engine in ENGINES {
@@ -61,7 +62,6 @@ impl Machine {
         }
     }
 
-    /// Ends the quarantine of an engine.
     pub(super) fn let_back(&mut self, worker: NodeId, engine: Engine) {
         self.append(Record::Readmitted { worker, engine });
         self.outputs.push_back(Output::Readmit { worker, engine });
@@ -87,7 +87,7 @@ impl Machine {
         Ok(())
     }
 
-    /// A worker may be asked for less than before, or for more.
+    /// Reschedules after a change in which tasks a worker may take.
     pub(super) fn standing_changed(&mut self, worker: NodeId) {
         self.schedule.look_anew(worker, &mut self.jobs, &self.roster);
         self.schedule.pardon_where_nobody_is_left();

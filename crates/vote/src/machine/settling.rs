@@ -1,4 +1,5 @@
-//! After a verdict: what the settlement lacks is looked for among the workers, and a job ends once nothing is left to settle.
+//! Handles the inputs and timers that follow a verdict: obtains the accepted outcome from the workers, tracks
+//! corrections, and ends a job once it is fully settled.
 
 use record::ledger::Record;
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId};
@@ -12,14 +13,15 @@ use crate::{
 };
 
 impl Machine {
-    /// Asks a winner for the accepted outcome, or has another replica run to get it.
+    /// Requests the accepted outcome from a winner, or has it recomputed if no winner is left to ask.
     pub(super) fn fetch_outcome(&mut self, task: TaskKey) {
         if !self.settlement.fetch(task, &mut self.jobs, &self.roster, &mut self.outputs) {
             self.look_for_outcome(task);
         }
     }
 
-    /// Keeps a decided task whose outcome is missing among those that want a worker, until every try is spent.
+    /// Keeps a vacancy on a decided task whose outcome must be recomputed. Marks the outcome as lost when all
+    /// attempts are used up.
     pub(super) fn look_for_outcome(&mut self, task: TaskKey) {
         let Some(job) = self.jobs.get(&task.0) else { return };
         let Some(tally) = job.tally(task.1) else { return };
@@ -33,7 +35,6 @@ impl Machine {
         }
     }
 
-    /// Nobody can give the accepted outcome any more.
     pub(super) fn lose_outcome(&mut self, task: TaskKey) {
         self.settlement.lose(task, &mut self.jobs, &mut self.roster);
         self.end_if_done(task.0);
@@ -52,11 +53,10 @@ impl Machine {
         decision.map(|_| ()).ok_or(Rejected::UnknownTask { job: id, index })
     }
 
-    /// The accepted outcome is here.
     pub(super) fn hold(&mut self, task: TaskKey, now_ms: u64) {
         let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
         if self.settlement.hold(task, jobs, roster, outputs, now_ms) {
-            // Several were asked for it, and one is enough.
+            // Several workers were recomputing the outcome, and one copy is enough.
             self.cancel_outstanding(task);
         }
     }
@@ -76,7 +76,8 @@ impl Machine {
         self.jobs.get(&id).is_some_and(|job| job.unheld.contains(&index))
     }
 
-    /// A ballot that came after the verdict: it may bring the outcome, or be against it.
+    /// Handles a ballot that arrived after the verdict. It either dissents or may provide the missing
+    /// outcome.
     pub(super) fn late_ballot(
         &mut self,
         task: TaskKey,
@@ -113,22 +114,23 @@ impl Machine {
         Ok(())
     }
 
-    /// A correction may not have been acknowledged in time: the job does not wait for it any longer.
+    /// Stops the job from waiting for a correction that was not acknowledged in time.
     pub(super) fn correction_due(&mut self, task: TaskKey, worker: &NodeId, now_ms: u64) {
         if Settlement::give_up(task, worker, &mut self.jobs, &mut self.roster, now_ms) {
             self.end_if_done(task.0);
         }
     }
 
-    /// Nobody who held the accepted outcome gave it in time: whoever is here now is asked once more, or another replica
-    /// is run.
+    /// Handles an accepted outcome that no holder delivered in time: asks a present winner again, or has the
+    /// outcome recomputed.
     pub(super) fn outcome_due(&mut self, task: TaskKey) {
         if self.is_unheld(task) && self.jobs.get(&task.0).is_some_and(|job| !job.state().is_over()) {
             self.fetch_outcome(task);
         }
     }
 
-    /// A worker came back: it is told what it missed, and asked for what only it may have.
+    /// Sends a returned worker the corrections that it missed, and requests the missing outcomes and evidence
+    /// that it may hold.
     pub(super) fn settle_debts(&mut self, worker: NodeId, now_ms: u64) {
         let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
         self.settlement.remind(worker, jobs, roster, outputs, now_ms);

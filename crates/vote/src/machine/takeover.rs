@@ -1,8 +1,8 @@
 //! Starts a leader from the committed state, after an election or a restart.
 //!
-//! Decided tasks stay decided, and all others are leased again. A decided task gets a tally only if work on it remains: a dissenter
-//! has not acknowledged its correction, or the accepted outcome is missing. The winners are then asked for the outcome, and a replica
-//! runs again only if none of them comes back.
+//! Decided tasks stay decided, and all others are leased again. A decided task gets a tally only if work on
+//! it remains: a dissenter has not acknowledged its correction, or the accepted outcome is missing. The
+//! winners are then asked for the outcome, and it is recomputed only if none of them reconnects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +46,7 @@ struct UnsettledTask {
     is_held: bool,
 }
 
-/// Stands in for the plan of an ended job, of which nothing is leased any more.
+/// Replaces the plan of a finished job, whose tasks are never leased again.
 struct EndedTasks {
     count: u64,
     is_question: bool,
@@ -67,11 +67,11 @@ impl Tasks for EndedTasks {
 }
 
 impl Takeover {
-    /// `unheld` has the positions of the verdicts whose accepted outcome is missing. `plan` plans an open job, and `entry` reads
-    /// the entry at a position, if it is within reach.
+    /// `unheld` has the positions of the verdicts whose accepted outcome is missing. `plan` plans an open
+    /// job. `entry` reads the entry at a position, or returns `None` if it is not available.
     ///
     /// # Errors
-    /// Those of `plan` and `entry`, or a plan that does not match the verdicts.
+    /// Fails if `plan` or `entry` fails, or if a plan does not match the recorded verdicts.
     pub fn read<E: From<TakeoverError>>(
         state: State,
         unheld: &BTreeSet<u64>,
@@ -118,7 +118,7 @@ impl Takeover {
 }
 
 impl Machine {
-    /// Makes a new machine continue a ledger.
+    /// Continues an existing ledger. The machine must be newly created.
     pub fn take_over(&mut self, takeover: Takeover, now_ms: u64) {
         let Takeover { state, mut plans, unsettled } = takeover;
         (self.state, self.now_ms) = (state, now_ms);
@@ -156,7 +156,7 @@ impl Machine {
         for id in self.jobs.iter().map(|(id, _)| id).collect::<Vec<_>>() {
             self.end_if_done(id);
         }
-        // A crash may have come between a verdict and the quarantine that follows from it.
+        // The previous leader may have crashed between a verdict and the resulting quarantine.
         self.suspects.extend(self.state.standings().iter().map(|(worker, _)| (*worker, None)));
         self.shut_out_faulty(now_ms);
     }
@@ -176,7 +176,7 @@ impl Machine {
             self.settlement.owe(worker, task, &mut self.jobs, &mut self.roster);
         }
         self.settlement.resume(task, &mut self.jobs, &mut self.roster, now_ms);
-        // The leases are lost, so nobody waits for further ballots.
+        // The leases were lost with the previous leader, so no late ballots are awaited.
         self.jobs.close(task);
     }
 }

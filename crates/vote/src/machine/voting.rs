@@ -1,4 +1,4 @@
-//! From a ballot to a verdict: what a worker may claim, what the count makes of it, and what follows for the task.
+//! Validates and counts ballots, records verdicts, and ends jobs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,6 @@ use crate::{
 };
 
 impl Machine {
-    /// A ballot comes in.
     pub(super) fn ballot_cast(
         &mut self,
         ballot: AuthenticBallot,
@@ -79,7 +78,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Counts a task's ballots and does what follows.
+    /// Counts a task's ballots, then decides the task, ends it without a winner, or offers its vacant seats.
     pub(super) fn evaluate(&mut self, task: TaskKey, now_ms: u64) {
         let Some(tally) = self.jobs.tally(task) else { return };
         if !tally.is_open() {
@@ -113,7 +112,6 @@ impl Machine {
         }
     }
 
-    /// A digest has won.
     fn decide(&mut self, task: TaskKey, accepted: Digest, now_ms: u64) {
         let (id, index) = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
@@ -154,7 +152,7 @@ impl Machine {
         self.end_if_done(id);
     }
 
-    /// A task ends without a winner.
+    /// Ends a task without a winner.
     pub(super) fn exhaust(&mut self, task: TaskKey, verdict: Verdict) {
         self.cancel_outstanding(task);
         let (id, index) = task;
@@ -167,7 +165,7 @@ impl Machine {
         self.jobs.may_part(task);
     }
 
-    /// Writes a verdict down, and announces it.
+    /// Records and announces a verdict.
     fn write_verdict(&mut self, task: TaskKey, verdict: Verdict) {
         let (id, index) = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
@@ -175,11 +173,11 @@ impl Machine {
         let decided = tally.to_record(task, job.policy(), verdict.clone());
         job.decided += 1;
         job.open_disputes -= u64::from(decided.disputed);
-        // Where all agree, nobody's standing gets worse.
+        // A unanimous vote cannot worsen any worker's standing.
         let is_unanimous = !decided.disputed && decided.equivocations.is_empty();
         self.append(Record::Decided(decided));
         for (worker, replica) in self.jobs.tally(task).into_iter().flat_map(Tally::voters) {
-            // The ballot is safe now, so its worker need not offer it again.
+            // The ballot is now recorded, so its worker need not resend it.
             self.outputs.push_back(Output::Counted { worker, replica });
             self.suspects.extend((!is_unanimous).then_some((worker, Some(id))));
         }
@@ -187,18 +185,21 @@ impl Machine {
         self.outputs.push_back(Output::Announce { job: id, index, verdict });
     }
 
-    /// After a verdict, replicas that are under way may finish, so that whoever dissents is named and corrected.
+    /// Lets outstanding replicas finish after a verdict, so that late dissenters are identified and
+    /// corrected.
     ///
-    /// The value is told at the verdict. From then on, ballots on the task are waited for a tenth of the time that it took,
-    /// and a second at least. What is not in by then is cancelled. A job is over when nothing of it is under way any more; a
-    /// question is over at its verdict, and those who are late have the same time.
+    /// The value is announced at the verdict. Late ballots are then awaited for a tenth of the time that the
+    /// task took, but at least a second, and the remaining replicas are cancelled. A job finishes when it has
+    /// no outstanding replicas. A question finishes at its verdict, although its late ballots get the same
+    /// grace period.
     fn let_finish(&mut self, task: TaskKey, now_ms: u64) {
         let waits_for_all = self.config.hears_everybody;
         let Some(job) = self.jobs.get(&task.0) else { return };
         let Some(tally) = job.tally(task.1) else { return };
-        // Light tasks stand in line at their workers: while others of the job wait for somebody, those come first.
+        // Light tasks queue at their workers, so cancel these replicas if other tasks of the job need
+        // workers.
         let is_wanted = tally.terms().weight == Weight::Light && job.wants_workers() && !waits_for_all;
-        // An audit brings no value.
+        // Audits are always cancelled, because they yield no value.
         self.cancel_where(task, |issued| is_wanted || issued.audit.is_some());
         let Some(job) = self.jobs.get_mut(&task.0) else { return };
         if job.tally(task.1).is_none_or(|tally| tally.outstanding().next().is_none()) {
@@ -210,10 +211,10 @@ impl Machine {
         }
     }
 
-    /// Whoever was asked about a decided task has had time to answer.
+    /// Ends the grace period for late ballots on a decided task.
     pub(super) fn closing_due(&mut self, task: TaskKey) {
         let decision = self.jobs.tally(task).and_then(|tally| tally.decision());
-        // Where the accepted outcome is lost, replicas are run for it, and are waited for.
+        // Do not cancel replicas that are recomputing a missing outcome.
         if !decision.is_some_and(|decision| decision.rerun && !decision.held) {
             self.cancel_outstanding(task);
         }
@@ -221,7 +222,8 @@ impl Machine {
         self.end_if_done(task.0);
     }
 
-    /// Ends a job when every task is decided, every outcome held, nothing under way and every correction settled.
+    /// Ends a job once all tasks are decided, no outcome is still to be fetched, and no replica or correction
+    /// is pending.
     pub(super) fn end_if_done(&mut self, id: JobId) {
         if self.jobs.get(&id).is_some_and(Job::begins_stage) {
             self.schedule.add(id, &self.jobs);
@@ -233,7 +235,7 @@ impl Machine {
         if !job.unheld.is_empty() {
             return;
         }
-        // Whoever asked a question waits for nobody who is late.
+        // A question does not wait for late ballots.
         if job.correcting > 0 || !(job.late.is_empty() || job.is_question()) {
             job.state = JobState::Correcting;
             return;
@@ -254,7 +256,6 @@ impl Machine {
         self.keep_for_a_while(id);
     }
 
-    /// Nobody waits for a job any more.
     pub(super) fn abandon(&mut self, id: JobId) -> Result<(), Rejected> {
         let job = self.jobs.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
         if job.state.is_over() {
@@ -273,7 +274,8 @@ impl Machine {
         Ok(())
     }
 
-    /// A job is over: it is kept for late ballots, and the oldest of its sort is forgotten where there are too many.
+    /// Retains a finished job for late ballots, and evicts the oldest job of the same kind if there are too
+    /// many.
     pub(super) fn keep_for_a_while(&mut self, id: JobId) {
         self.schedule.remove(id, &self.jobs);
         for gone in self.jobs.keep_for_a_while(id) {
@@ -287,8 +289,8 @@ impl Machine {
         }
     }
 
-    /// The ballots that prove an accepted task: those that were counted before the verdict. Of a task that is settled only
-    /// the ledger knows them.
+    /// Returns the proof of an accepted task: the ballots that were counted before the verdict. Returns
+    /// `None` for a settled task, because only the ledger has its ballots.
     pub fn certificate(&self, id: JobId, index: u64) -> Option<Certificate> {
         let tally = self.jobs.tally((id, index))?;
         let accepted = tally.decision()?.accepted;

@@ -1,8 +1,8 @@
-//! The roster: which workers are here and heard, what they hold, and which of their engines are in quarantine.
+//! Tracks every known worker: its connection, liveness, leases and quarantined engines.
 //!
-//! Each worker has one timer, set to the moment at which its silence would make it suspect. A word of the worker does not
-//! move the timer, which would cost something at each ballot: a timer that goes off too early looks when it is due now, and
-//! is set again.
+//! Each worker has one liveness timer, set to the time at which silence would make it suspect. Messages do
+//! not move the timer, because that would add work to every ballot. Instead, a timer that fires too early
+//! recomputes its deadline and is set again.
 
 mod worker;
 
@@ -30,29 +30,27 @@ pub(crate) use worker::{Worker, smoothed};
 
 pub(crate) const ENGINES: [Engine; 2] = [Engine::Cpu, Engine::Gpu];
 
-/// Something that happens to a worker when time passes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Due {
-    /// It may have been silent for too long.
+    /// The worker may have been silent for too long.
     Liveness(NodeId),
-    /// The quarantine of an engine is over.
+    /// The quarantine of an engine ends.
     Quarantine(NodeId, Engine),
 }
 
-/// Every worker that is known.
 #[derive(Debug)]
 pub(crate) struct Roster {
     workers: BTreeMap<NodeId, Worker>,
-    /// How many of them are electors.
+    /// The number of workers for which `Worker::is_elector` holds.
     electors: u32,
-    /// How many replicas are under lease and computed.
+    /// The number of leases of all workers.
     leased: usize,
-    /// How workers are watched, where they are.
+    /// `None` if failure detection is off.
     rhythm: Option<Rhythm>,
     timers: BTreeSet<(u64, Due)>,
-    /// When the timer of each quarantine goes off.
+    /// The deadline of each quarantine timer.
     quarantine_ends: BTreeMap<(NodeId, Engine), u64>,
-    /// Those who may have more room than before, or less.
+    /// Workers whose free capacity may have changed.
     stirred: Vec<NodeId>,
 }
 
@@ -81,27 +79,27 @@ impl Roster {
         self.workers.len()
     }
 
-    /// How many workers belong to electorates.
+    /// The number of workers that can vote.
     pub(crate) fn electors(&self) -> u32 {
         self.electors
     }
 
-    /// How many replicas are under lease and computed.
+    /// The number of leases of all workers.
     pub(crate) fn leased(&self) -> usize {
         self.leased
     }
 
-    /// Whether a worker is there, as far as anybody knows.
+    /// Returns whether a worker is connected and not on standby.
     pub(crate) fn is_present(&self, id: &NodeId) -> bool {
         self.workers.get(id).is_some_and(Worker::is_present)
     }
 
-    /// Those who may have more room than when this was asked last, or less.
+    /// Returns the workers whose free capacity may have changed since the last call.
     pub(crate) fn take_stirred(&mut self) -> Vec<NodeId> {
         mem::take(&mut self.stirred)
     }
 
-    /// Changes what decides whether a worker is an elector.
+    /// Modifies a worker and keeps the count of electors up to date.
     fn change(&mut self, id: &NodeId, change: impl FnOnce(&mut Worker)) {
         let Some(worker) = self.workers.get_mut(id) else { return };
         self.electors -= u32::from(worker.is_elector());
@@ -110,7 +108,8 @@ impl Roster {
         self.stirred.push(*id);
     }
 
-    /// Keeps the number of known workers below a bound, where enough of them are away and owed nothing.
+    /// If at least `known_max` workers are known, evicts the disconnected ones that have no pending
+    /// corrections.
     pub(crate) fn forget_absent(&mut self, known_max: usize, is_owed: impl Fn(&NodeId) -> bool) {
         if self.workers.len() >= known_max {
             self.workers.retain(|id, worker| worker.connected || is_owed(id));
@@ -131,7 +130,7 @@ impl Roster {
         self.workers.entry(id).or_insert_with(Worker::unknown).introduce(operator, engines, 1);
     }
 
-    /// A worker is here, perhaps with other engines than before.
+    /// Marks a worker as connected. Its engines may differ from those of its last connection.
     pub(crate) fn join(
         &mut self,
         id: NodeId,
@@ -167,7 +166,6 @@ impl Roster {
         changes
     }
 
-    /// The connection of a worker is gone.
     pub(crate) fn lose(&mut self, id: &NodeId) -> Result<(), Rejected> {
         if !self.workers.contains_key(id) {
             return Err(Rejected::UnknownWorker(*id));
@@ -198,7 +196,7 @@ impl Roster {
         outputs.push_back(Output::Note { worker: id, liveness });
     }
 
-    /// A worker said something, and is alive if it was not; whether it was on standby.
+    /// Records a message from a worker and marks the worker as alive. Returns whether it was on standby.
     pub(crate) fn hear(&mut self, id: NodeId, now_ms: u64, outputs: &mut Outputs) -> bool {
         if self.rhythm.is_none() {
             return false;
@@ -227,7 +225,8 @@ impl Roster {
         self.timers.pop_first()
     }
 
-    /// The timer of a worker went off, which was due at `due_ms`; whether the worker is on standby now.
+    /// Handles a liveness timer that was set for `due_ms`. Returns whether the worker has just gone on
+    /// standby.
     pub(crate) fn liveness_due(
         &mut self,
         id: NodeId,
@@ -241,8 +240,8 @@ impl Roster {
         if let Some(rhythm) = self.rhythm
             && now_ms.saturating_sub(due_ms) > rhythm.pause_ms()
         {
-            // Nobody drove this machine when the timer was due, so nobody can have been heard: a coordinator that slept
-            // does not blame its workers.
+            // The timer fired late, so the coordinator was stalled and could not receive messages. That is
+            // not the worker's fault.
             watch.excuse(now_ms);
         }
         let (suspect_at_ms, standby_at_ms) = (watch.suspect_at_ms(), watch.standby_at_ms());
@@ -262,26 +261,24 @@ impl Roster {
         false
     }
 
-    /// A worker is away: it will say what it still computes when it is back.
+    /// Notes that an absent worker's next heartbeat will list the replicas that it is still computing.
     pub(crate) fn expect_inventory(&mut self, id: &NodeId) {
         if let Some(worker) = self.workers.get_mut(id) {
             worker.owes_inventory = true;
         }
     }
 
-    /// Whether a worker that says what it computes owed that.
+    /// Returns whether such a list was expected from the worker, and clears the flag.
     pub(crate) fn take_inventory(&mut self, id: &NodeId) -> bool {
         self.workers.get_mut(id).is_some_and(|worker| mem::take(&mut worker.owes_inventory))
     }
 
-    /// A worker is leased a replica.
     pub(crate) fn take_lease(&mut self, id: &NodeId, replica: ReplicaId, weight: Weight) {
         if let Some(worker) = self.workers.get_mut(id) {
             self.leased += usize::from(worker.take(replica, weight));
         }
     }
 
-    /// A replica is over for a worker.
     pub(crate) fn end_lease(&mut self, id: &NodeId, replica: &ReplicaId, weight: Weight) {
         if let Some(worker) = self.workers.get_mut(id) {
             self.leased -= usize::from(worker.release(replica, weight));
@@ -289,12 +286,11 @@ impl Roster {
         }
     }
 
-    /// What a worker is leased.
     pub(crate) fn leases(&self, id: &NodeId) -> Vec<ReplicaId> {
         self.workers.get(id).into_iter().flat_map(|worker| &worker.leases).copied().collect()
     }
 
-    /// A worker is told of a verdict that it missed, and gets no new leases before it has acknowledged that.
+    /// Withholds new leases from a worker until it has acknowledged a correction that it missed.
     pub(crate) fn catch_up(&mut self, id: &NodeId, task: TaskKey) {
         if let Some(worker) = self.workers.get_mut(id) {
             worker.catching_up.insert(task);
@@ -302,7 +298,7 @@ impl Roster {
         }
     }
 
-    /// A worker is not waited for any more because of a verdict that it missed.
+    /// Stops withholding leases because of this task's correction.
     pub(crate) fn caught_up(&mut self, id: &NodeId, task: TaskKey) {
         if let Some(worker) = self.workers.get_mut(id)
             && worker.catching_up.remove(&task)
@@ -312,21 +308,22 @@ impl Roster {
         }
     }
 
-    /// A ballot tells how long a light task takes this worker.
+    /// Updates the estimate of how long a light task takes on this worker.
     pub(crate) fn note_pace(&mut self, id: &NodeId, weight: Weight, compute_us: u64) {
         if let Some(worker) = self.workers.get_mut(id).filter(|_| weight == Weight::Light) {
             worker.note_pace(compute_us);
         }
     }
 
-    /// A worker said that it has too little memory for a task.
+    /// Records that a worker reported too little memory for a task.
     pub(crate) fn note_too_large(&mut self, id: &NodeId, task: TaskId) {
         if let Some(worker) = self.workers.get_mut(id) {
             worker.note_too_large(task);
         }
     }
 
-    /// Matches a worker's open engines and quarantine timers to its standing. Returns whether its open engines changed.
+    /// Updates a worker's usable engines and quarantine timers from its standing. Returns whether the usable
+    /// engines changed.
     pub(crate) fn follow_standing(&mut self, id: NodeId, standing: &Standing, now_ms: u64) -> bool {
         for engine in ENGINES {
             let (record, due) = (standing.with(engine), Due::Quarantine(id, engine));
@@ -370,8 +367,8 @@ mod tests {
         assert_eq!(roster.electors(), 1);
         let mut went_away = false;
         while !went_away {
-            let (at_ms, due) = roster.take_timer().expect("a worker is watched until it is away");
-            let Due::Liveness(id) = due else { panic!("nobody is in quarantine") };
+            let (at_ms, due) = roster.take_timer().expect("a worker has a timer until it is on standby");
+            let Due::Liveness(id) = due else { panic!("no engine is in quarantine") };
             went_away = roster.liveness_due(id, at_ms, at_ms, &mut outputs);
         }
         assert_eq!((roster.electors(), roster.is_present(&WORKER)), (0, false));
@@ -379,7 +376,7 @@ mod tests {
         assert_eq!((roster.electors(), roster.is_present(&WORKER)), (1, true));
         let noted = outputs.iter().map(|output| match output {
             Output::Note { liveness, .. } => *liveness,
-            other => panic!("{other:?} is no note"),
+            other => panic!("{other:?} is not a liveness change"),
         });
         assert_eq!(noted.collect::<Vec<_>>(), [Liveness::Suspect, Liveness::Standby, Liveness::Alive]);
     }
@@ -412,7 +409,7 @@ mod tests {
             roster.enrol(id, "bob".to_owned(), introduced());
         }
         roster.forget_absent(4, |id| *id == owed);
-        assert_eq!(roster.len(), 3, "there is room");
+        assert_eq!(roster.len(), 3, "the limit is not reached");
         roster.forget_absent(3, |id| *id == owed);
         assert!(roster.get(&gone).is_none() && roster.get(&owed).is_some() && roster.is_present(&WORKER));
     }

@@ -1,4 +1,5 @@
-//! What is known of a worker: who runs it, what it computes with, how much it can take and has taken.
+//! Holds the leader's view of one worker (operator, engines, liveness and leases) and computes its free
+//! capacity.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -14,25 +15,26 @@ use crate::{
     liveness::Watch,
 };
 
-/// How many light tasks weigh as much as a heavy one.
+/// The maximum number of light leases per slot. One heavy lease fills a slot.
 const LIGHT_PER_HEAVY: u32 = 64;
-/// A worker is leased as many light tasks as it computes in so many microseconds, by its last ballots.
+/// Each slot gets enough light leases for this much work, at the pace of the worker's recent ballots.
 const LIGHT_AHEAD_US: u64 = 2_000_000;
-/// The fewest light leases for a slot, so that one is computed while the next travels. A worker whose slots are all taken
-/// by heavy tasks still has room for this many.
+/// The minimum number of light leases per slot, so that one task runs while the next is in transit. A worker
+/// whose slots are all taken by heavy tasks still has capacity for this many.
 const LIGHT_MIN: u32 = 2;
-/// Tasks this quick take less time than their messages. A worker gets extra leases of them, so that it computes one frame while
-/// the coordinator counts another.
+/// Tasks this quick take less time than their messages. A worker gets extra leases of them, so that it
+/// computes one frame while the coordinator counts another.
 const QUICK_US: u64 = 50;
 const EXTRA_LEASES_MAX: u32 = 64;
-/// A short job gains nothing from them.
+/// Extra leases start only after this many quick ballots, because a short job gains nothing from them.
 const BALLOTS_BEFORE_EXTRA: u32 = 256;
-/// Extra leases come one at a time. Workers that got many at once would share the same run of tasks.
+/// Extra leases are added one at a time. Workers that got many at once would share the same run of tasks.
 const BALLOTS_PER_EXTRA: u32 = 16;
-/// The fewest places for light questions. They come on top of the slots.
+/// The minimum capacity for light questions, in addition to the slots.
 const QUESTIONS_MIN: u32 = 8;
 
-/// For how many tasks it is known that a worker has too little memory; of one that is forgotten, it says so again.
+/// The maximum number of tasks that are remembered as too large for a worker. If one is evicted, the worker
+/// declines it again.
 const TOO_LARGE_MAX: usize = 4096;
 
 fn devices(engines: Vec<EngineIntroduction>) -> Vec<(Engine, Arc<str>)> {
@@ -43,66 +45,64 @@ fn devices(engines: Vec<EngineIntroduction>) -> Vec<(Engine, Arc<str>)> {
 #[derive(Debug)]
 pub(crate) struct Worker {
     pub(crate) operator: Arc<str>,
-    /// What it computes with, and on which device.
+    /// Each engine with its device.
     pub(crate) engines: Vec<(Engine, Arc<str>)>,
     pub(crate) connected: bool,
     pub(crate) liveness: Liveness,
-    /// Which of its engines are in quarantine.
+    /// The quarantined engines.
     pub(crate) shut: Shut,
-    /// How it is usually heard, while it is connected and where liveness is watched.
+    /// `None` while the worker is disconnected, or if failure detection is off.
     pub(crate) watch: Option<Watch>,
-    /// When the timer that looks after its liveness goes off.
+    /// The deadline of the liveness timer.
     pub(crate) watch_timer_ms: Option<u64>,
-    /// It was on standby and has not said since what it still computes.
+    /// Whether the worker was on standby and has not yet reported which replicas it is still computing.
     pub(crate) owes_inventory: bool,
-    /// Verdicts that it missed and was told, and has not acknowledged: they come before new leases.
+    /// Tasks whose correction was resent and is not acknowledged yet. The worker gets no new leases until
+    /// this set is empty.
     pub(crate) catching_up: BTreeSet<TaskKey>,
-    /// Replicas under lease.
     pub(crate) leases: BTreeSet<ReplicaId>,
-    /// Tasks for which it has too little memory, as it said since it joined last.
+    /// Tasks that the worker has declined for lack of memory since it last joined.
     pub(crate) too_large: BTreeSet<TaskId>,
     pub(crate) abilities: Abilities,
     slots: u32,
-    /// Its leases, counted by weight.
+    /// The number of leases of each weight.
     heavy: u32,
     light: u32,
     questions: u32,
-    /// How many light leases fill a slot at its pace.
+    /// How many light leases fill a slot at the worker's pace.
     light_per_slot: u32,
-    /// Whether it gets no new leases.
+    /// A draining worker gets no new leases.
     pub(crate) is_draining: bool,
-    /// How long light tasks take it, in microseconds, once a ballot has told.
+    /// The moving average of the compute time of light tasks. `None` before the first such ballot.
     pace_us: Option<u64>,
-    /// Each quick ballot adds one, and each slower one takes an extra lease away.
+    /// Determines the number of extra leases. A quick ballot adds one, and a slower ballot subtracts the
+    /// equivalent of one extra lease.
     quick_ballots: u32,
 }
 
-/// What a worker's record says.
+/// A summary of a worker's status and voting history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WorkerRecord {
-    /// Whether it is connected.
     pub connected: bool,
-    /// Whether it is heard.
     pub liveness: Liveness,
-    /// Whether it gets no new leases.
+    /// A draining worker gets no new leases.
     pub draining: bool,
-    /// Replicas under lease.
     pub leases: u64,
     /// Ballots counted.
     pub ballots: u64,
-    /// Of those, against an accepted digest.
+    /// Ballots against an accepted digest.
     pub dissents: u64,
-    /// Two different ballots for one replica.
+    /// How often the worker cast two different ballots for one replica.
     pub equivocations: u64,
 }
 
-/// An average in which the last few values count most.
+/// An exponential moving average in which the new value has weight 1/8.
 pub(crate) fn smoothed(before: u64, now: u64) -> u64 {
     before - before / 8 + now / 8
 }
 
 impl Worker {
-    /// One that was never here.
+    /// A placeholder for a worker that has never connected.
     pub(super) fn unknown() -> Self {
         Self {
             operator: "".into(),
@@ -128,7 +128,6 @@ impl Worker {
         }
     }
 
-    /// It says who runs it, what it computes with, and how much at once.
     pub(super) fn introduce(&mut self, operator: String, engines: Vec<EngineIntroduction>, slots: u32) {
         self.operator = operator.into();
         self.engines = devices(engines);
@@ -136,7 +135,6 @@ impl Worker {
         self.too_large.clear();
     }
 
-    /// It said that it has too little memory for a task.
     pub(super) fn note_too_large(&mut self, task: TaskId) {
         if self.too_large.len() >= TOO_LARGE_MAX {
             self.too_large.pop_first();
@@ -144,37 +142,36 @@ impl Worker {
         self.too_large.insert(task);
     }
 
-    /// Whether it is there, as far as anybody knows: connected and not on standby.
     pub(crate) fn is_present(&self) -> bool {
         self.connected && self.liveness != Liveness::Standby
     }
 
-    /// Whether it is heard as it should be.
     pub(crate) fn is_alive(&self) -> bool {
         self.connected && self.liveness == Liveness::Alive
     }
 
-    /// Whether it has this engine on this device.
     pub(crate) fn has_device(&self, engine: Engine, device: &str) -> bool {
         self.engines.iter().any(|(own, on)| *own == engine && **on == *device)
     }
 
-    /// The engines that get leases.
+    /// The engines that are not quarantined.
     pub(crate) fn open_engines(&self) -> impl Iterator<Item = &(Engine, Arc<str>)> {
         self.engines.iter().filter(|(engine, _)| !self.shut.has(*engine))
     }
 
-    /// Whether it belongs to electorates: it is alive, does not drain, and has an engine outside quarantine.
+    /// Returns whether the worker can vote: it is alive, is not draining, and has an engine outside
+    /// quarantine.
     pub(crate) fn is_elector(&self) -> bool {
         self.is_alive() && !self.is_draining && self.open_engines().next().is_some()
     }
 
-    /// Whether it is asked at all: it is an elector, and knows every verdict that it missed.
+    /// Returns whether the worker may get new leases: it is an elector and has acknowledged the corrections
+    /// that it missed.
     pub(crate) fn takes_leases(&self) -> bool {
         self.is_elector() && self.catching_up.is_empty()
     }
 
-    /// Whether a task of this weight may be leased to it now.
+    /// Returns whether a task of this weight may be leased to the worker now.
     pub(crate) fn has_room(&self, weight: Weight) -> bool {
         self.fits(weight) && self.takes_leases()
     }
@@ -187,13 +184,13 @@ impl Worker {
         self.room().next().is_some()
     }
 
-    /// The weights for which it has room.
+    /// The weights for which the worker has free capacity.
     pub(crate) fn room(&self) -> impl Iterator<Item = Weight> {
         [Weight::Question, Weight::Light, Weight::Heavy].into_iter().filter(|weight| self.has_room(*weight))
     }
 
-    /// A heavy task may take a slot as soon as one light task leaves it. If it waited for all of them, a job of light tasks
-    /// would never give the slot up.
+    /// A heavy task may take a slot as soon as one light task leaves it. If it waited for all of them, a job
+    /// of light tasks would never release the slot.
     fn fits(&self, weight: Weight) -> bool {
         let free_slots = self.slots.saturating_sub(self.heavy);
         let may_have_extra = free_slots > 0 && self.light_per_slot == LIGHT_PER_HEAVY;
@@ -218,7 +215,7 @@ impl Worker {
         }
     }
 
-    /// A light task took it so long.
+    /// Updates the worker's capacity from the compute time of a light task.
     pub(super) fn note_pace(&mut self, compute_us: u64) {
         let pace_us = smoothed(self.pace_us.unwrap_or(compute_us), compute_us);
         self.pace_us = Some(pace_us);
@@ -231,7 +228,7 @@ impl Worker {
         self.light_per_slot = ahead.clamp(LIGHT_MIN, LIGHT_PER_HEAVY);
     }
 
-    /// It is leased a replica; whether it was not before.
+    /// Adds a lease. Returns whether it is new.
     pub(super) fn take(&mut self, replica: ReplicaId, weight: Weight) -> bool {
         let is_new = self.leases.insert(replica);
         if is_new {
@@ -240,7 +237,7 @@ impl Worker {
         is_new
     }
 
-    /// A replica is over for it; whether it was leased that.
+    /// Removes a lease. Returns whether the worker held it.
     pub(super) fn release(&mut self, replica: &ReplicaId, weight: Weight) -> bool {
         let was_leased = self.leases.remove(replica);
         if was_leased {

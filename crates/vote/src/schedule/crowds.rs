@@ -1,9 +1,10 @@
-//! The workers that have room, in crowds from which one is drawn at a time.
+//! Groups the workers with free capacity into pools, from which the schedule draws one worker at a time at
+//! random.
 //!
-//! One crowd looks for work: whatever is in it may find a task that fits. The others are idle: nothing that is open fits
-//! them, so they are asked only about tasks to which something happens, each once. They are kept apart by what they
-//! could compute at all, so that a task is not offered to workers that lack its engine. Whatever happens to a worker or
-//! to a task costs the same, however many others there are.
+//! One pool holds the searching workers, which may still find a task that fits. The other pools hold idle
+//! workers. No open task fits an idle worker, so it is offered only tasks that change, each once. Idle
+//! workers are pooled by their engines and free capacity, so that a task is not offered to workers that lack
+//! its engine. The cost of a change to a worker or task does not depend on how many others there are.
 
 use std::collections::BTreeMap;
 
@@ -12,18 +13,18 @@ use wire::{domain::Engine, identity::NodeId};
 
 use crate::{lots::Lots, roster::Worker};
 
-/// The crowd that looks for work.
+/// The index of the pool of searching workers.
 const LOOKING: usize = 0;
-/// A kind of idle worker has a bit for each of its engines, and for each weight that it has room for.
+/// The number of kinds of idle worker. A kind has one bit per usable engine and one per weight with free
+/// capacity.
 const KINDS: usize = 32;
 
-/// Who has room.
 #[derive(Debug)]
 pub(crate) struct Crowds {
     groups: [Crowd; 1 + KINDS],
-    /// The crowd of each worker that is in one, and its place there.
+    /// Each pooled worker's pool and its position in that pool.
     places: BTreeMap<NodeId, (usize, usize)>,
-    /// A bit for each crowd that has members.
+    /// One bit per non-empty pool.
     occupied: u64,
 }
 
@@ -33,40 +34,38 @@ impl Default for Crowds {
     }
 }
 
-/// Those who had their turn stand before the others.
+/// The members that were already drawn in this round come first.
 #[derive(Debug, Default)]
 struct Crowd {
     members: Vec<NodeId>,
     had_turn: usize,
 }
 
-/// Whose turn may be next: a bit for each crowd.
+/// A set of pools, with one bit per pool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Turn(u64);
 
 impl Turn {
-    /// That of whoever looks for work.
     pub(crate) fn of_looking() -> Self {
         Self(1 << LOOKING)
     }
 
-    /// Everybody's.
     pub(crate) fn of_all() -> Self {
         Self((1 << (1 + KINDS)) - 1)
     }
 
-    /// That of everybody who may be able to compute a task of this weight by one of these engines.
+    /// The pools whose workers may be able to compute a task of this weight on one of these engines.
     pub(crate) fn of_able(engines: &[Engine], weight: Weight) -> Self {
         let with_engine = engines.iter().fold(0, |crowds, engine| crowds | CROWDS_WITH[engine_bit(*engine)]);
         Self(1 << LOOKING | with_engine & CROWDS_WITH[room_bit(weight)])
     }
 
-    /// The crowds that may have room for a task of this weight.
+    /// The pools whose workers may have capacity for a task of this weight.
     pub(crate) fn with_room(weight: Weight) -> Self {
         Self(1 << LOOKING | CROWDS_WITH[room_bit(weight)])
     }
 
-    /// The crowds that take part, in their order.
+    /// The indices of the pools in ascending order.
     fn crowds(self) -> impl Iterator<Item = usize> {
         let mut left = self.0;
         std::iter::from_fn(move || {
@@ -77,7 +76,7 @@ impl Turn {
     }
 }
 
-/// For each bit of a kind, the idle crowds whose kind has it. Kind `k` is crowd `1 + k`.
+/// For each bit of a kind, the idle pools whose kind has that bit. Kind `k` is pool `1 + k`.
 const CROWDS_WITH: [u64; 5] =
     [0xAAAA_AAAA << 1, 0xCCCC_CCCC << 1, 0xF0F0_F0F0 << 1, 0xFF00_FF00 << 1, 0xFFFF_0000 << 1];
 
@@ -102,17 +101,15 @@ fn kind_of(worker: &Worker) -> usize {
 }
 
 impl Crowds {
-    /// A worker may find something.
     pub(crate) fn look(&mut self, id: NodeId) {
         self.put(id, LOOKING);
     }
 
-    /// Nothing fits this worker.
     pub(crate) fn idle(&mut self, id: NodeId, worker: &Worker) {
         self.put(id, 1 + kind_of(worker));
     }
 
-    /// A worker has taken something, and has room left: an idle one stays idle.
+    /// Updates a worker that took a task and still has capacity. An idle worker stays idle.
     pub(crate) fn stay(&mut self, id: NodeId, worker: &Worker) {
         match self.places.get(&id) {
             Some((LOOKING, _)) => {}
@@ -121,7 +118,7 @@ impl Crowds {
         }
     }
 
-    /// A worker has room, more than before perhaps: an idle one looks again if that lets it compute more.
+    /// Updates a worker whose capacity may have grown. An idle worker searches again if its kind has changed.
     pub(crate) fn wake(&mut self, id: NodeId, worker: &Worker) {
         match self.places.get(&id) {
             Some((crowd, _)) if *crowd == 1 + kind_of(worker) => {}
@@ -129,7 +126,7 @@ impl Crowds {
         }
     }
 
-    /// Whether an idle worker has room for a task of this weight.
+    /// Returns whether an idle worker has capacity for a task of this weight.
     pub(crate) fn any_idle(&self, weight: Weight) -> bool {
         self.occupied & CROWDS_WITH[room_bit(weight)] != 0
     }
@@ -145,7 +142,6 @@ impl Crowds {
         self.groups[crowd].members.push(id);
     }
 
-    /// A worker has no room, or is not asked.
     pub(crate) fn remove(&mut self, id: &NodeId) {
         let Some((number, mut place)) = self.places.remove(id) else { return };
         let crowd = &mut self.groups[number];
@@ -165,7 +161,7 @@ impl Crowds {
         self.places.remove(id);
     }
 
-    /// Draws one of those whose turn it is and who did not have it; it has had its turn then.
+    /// Draws a random worker from the given pools. Each worker is drawn at most once per round.
     pub(crate) fn draw(&mut self, turn: Turn, lots: &mut Lots) -> Option<NodeId> {
         let turn = Turn(turn.0 & self.occupied);
         let waiting_in = |number: usize| self.groups[number].members.len() - self.groups[number].had_turn;
@@ -193,7 +189,7 @@ impl Crowds {
         None
     }
 
-    /// Nobody had a turn.
+    /// Makes all workers in the given pools eligible to be drawn again.
     pub(crate) fn begin_round(&mut self, turn: Turn) {
         for number in Turn(turn.0 & self.occupied).crowds() {
             self.groups[number].had_turn = 0;

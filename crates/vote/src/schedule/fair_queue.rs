@@ -14,7 +14,7 @@ type Id = [u8; 16];
 
 /// The most credit that a node keeps while no free worker can compute its tasks.
 const CREDIT_NS_MAX: i128 = 5_000_000_000;
-/// With more children than this, a node forgets the debts of the idle ones.
+/// A node with more children than this drops the debts of its idle children.
 const CHILDREN_MAX: usize = 2 * wire::limits::JOBS_OPEN_MAX;
 
 /// A node of the tree. The root is the whole queue.
@@ -51,7 +51,7 @@ impl FairQueue {
         self.children.iter().filter(|child| child.is_waiting)
     }
 
-    /// The jobs that may want workers, in the order of their turns.
+    /// The jobs that may want workers, in service order.
     pub(super) fn waiting(&self) -> impl Iterator<Item = Path> {
         self.waiting_children().flat_map(|account| {
             account
@@ -90,7 +90,7 @@ impl FairQueue {
         self.is_waiting = self.children.iter().any(|child| child.is_waiting);
     }
 
-    /// A job had its turn: the clocks along its path advance to it.
+    /// Advances the clocks along the path of a job that was just served.
     pub(super) fn serve(&mut self, path: &[Id]) {
         if let Some((id, below)) = path.split_first()
             && let Some(at) = self.position(id)

@@ -1,13 +1,15 @@
-//! The schedule: who is asked next, and for which of the open tasks.
+//! Decides which worker gets a seat on which open task.
 //!
-//! Workers look for tasks, each at what changed since it looked last (the vacancies of a job); tasks to which something
-//! happens are offered to those that found nothing ([`crowds`]). So an input costs what follows from it, however many workers
-//! and open tasks there are. The next worker is drawn by lot, and takes a task of the job whose turn it is ([`fair_queue`]).
+//! A searching worker scans only the vacancies that changed since its last scan. A task that changes is
+//! offered to the workers that found nothing ([`crowds`]). The cost of an input therefore depends on its
+//! effects, not on the number of workers or open tasks. The next worker is chosen at random, and takes a task
+//! from the first job in the [`fair_queue`].
 //!
-//! A worker that let its lease expire is asked after all others, and asked again when nobody else is left. An expired lease
-//! says that a worker was slow, cut off, or that the coordinator's clock jumped; it does not say that the worker is of no use.
-//! Were it never asked again, one jump of the clock could leave a small cluster with tasks that nobody may compute. How often
-//! it is asked is bounded, so that silent workers are waited for in the end.
+//! A worker whose lease expired is asked again only when no other worker is left. An expired lease shows that
+//! the worker was slow or cut off, or that the coordinator's clock jumped. It does not show that the worker
+//! is useless. Without such a pardon, one clock jump could leave a small cluster with tasks that no worker
+//! may compute. The number of pardons is bounded, so a task with only silent workers eventually waits instead
+//! of retrying.
 
 mod crowds;
 mod fair_queue;
@@ -33,70 +35,70 @@ use crowds::{Crowds, Turn};
 use fair_queue::{FairQueue, Path};
 use walk::Walk;
 
-/// The room that a worker needs to take from each queue. Questions have places of their own, so they queue apart.
+/// The weight for which a worker needs capacity to take from each queue. Workers reserve capacity for
+/// questions, so questions have their own queue.
 const QUEUES: [Weight; 2] = [Weight::Question, Weight::Light];
 
-/// The number of a job's queue, and its path there.
+/// Returns the index of a job's queue and the job's path in it.
 fn queued(id: JobId, job: &Job) -> (usize, Path) {
     (usize::from(!job.is_light_question()), [job.submitter.account, job.submitter.user, id.0])
 }
 
-/// What idle workers are asked about.
+/// Work that is offered to idle workers.
 #[derive(Debug, Clone, Copy)]
 enum Offer {
-    /// A task to which something happened.
+    /// A task that has changed.
     Task(TaskKey),
-    /// A job of which more tasks can be opened.
+    /// A job that can open more tasks.
     Job(JobId),
 }
 
-/// A worker takes a seat.
 #[derive(Debug)]
 pub(crate) struct Assignment {
     pub(crate) worker: NodeId,
     pub(crate) task: TaskKey,
     pub(crate) placement: Placement,
-    /// Whether there may be more for it though it was idle.
+    /// Whether the worker was idle and should now search for more tasks.
     pub(crate) looks_on: bool,
 }
 
-/// What came of asking.
+/// The result of one scheduling step.
 #[derive(Debug)]
 pub(crate) enum Next {
-    /// This one is to be leased, and told of with [`Schedule::assigned`].
+    /// The caller must lease this seat and then call [`Schedule::assigned`].
     Assign(Assignment),
-    /// Nothing, and there is more to be asked.
+    /// No assignment in this step, but more steps remain.
     LookOn,
-    /// Nothing fits anybody.
+    /// No task fits any worker.
     Rest,
 }
 
-/// Who looks for work, and what is offered.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     /// Light questions and all other jobs, as in [`QUEUES`].
     queues: [FairQueue; 2],
     /// The shares that the operator has set, by account.
     shares: BTreeMap<[u8; 16], u32>,
-    /// Jobs with so many vacancies that no more tasks of them are opened.
+    /// Jobs that have too many vacancies to open more tasks.
     full: BTreeSet<JobId>,
-    /// The workers that have room.
+    /// The workers with free capacity.
     crowds: Crowds,
-    /// What idle workers are asked about now.
+    /// Pending offers to idle workers.
     offers: VecDeque<Offer>,
-    /// Tasks with a vacancy and a lease that expired, or an outcome to be audited by somebody who did not compute it.
+    /// Tasks with a vacancy that may need a pardon for an expired lease, or that await an auditor that did
+    /// not compute the outcome.
     lapsed: BTreeSet<TaskKey>,
-    /// Which of them were looked at since a worker left.
+    /// The progress of rechecking those tasks after a worker has left.
     lapsed_walk: Walk,
-    /// In a closed electorate, the tasks for whose vacancies fewer workers may be left than before.
+    /// In a closed electorate, the tasks whose vacancies may have become impossible to fill.
     suspects: BTreeSet<TaskKey>,
-    /// Whether no worker can join any more.
+    /// Whether no more workers can join.
     is_closed: bool,
     lots: Lots,
 }
 
 impl Schedule {
-    /// A schedule that draws from these lots; `is_closed` says that no further worker can join.
+    /// `is_closed` means that no more workers can join.
     pub(crate) fn new(lots: Lots, is_closed: bool) -> Self {
         Self {
             queues: Default::default(),
@@ -112,12 +114,12 @@ impl Schedule {
         }
     }
 
-    /// A number below `bound`, each as likely as the others.
+    /// Returns a uniform random number below `bound`.
     pub(crate) fn draw(&mut self, bound: u64) -> u64 {
         self.lots.below(bound)
     }
 
-    /// A job is new, or has tasks to lease again.
+    /// Enqueues a job that is new or has tasks to lease again.
     pub(crate) fn add(&mut self, id: JobId, jobs: &Jobs) {
         let Some(job) = jobs.get(&id) else { return };
         let (queue, path) = queued(id, job);
@@ -125,7 +127,7 @@ impl Schedule {
         self.offer(Offer::Job(id), QUEUES[queue]);
     }
 
-    /// A job is over.
+    /// Removes a finished job.
     pub(crate) fn remove(&mut self, id: JobId, jobs: &Jobs) {
         if let Some((queue, path)) = jobs.get(&id).map(|job| queued(id, job)) {
             self.queues[queue].dequeue(&path, true);
@@ -139,13 +141,14 @@ impl Schedule {
     /// Charges a job and its submitter for workers' time; a negative amount is a refund.
     pub(crate) fn charge(&mut self, id: JobId, job: &Job, used_us: i64) {
         let (queue, path) = queued(id, job);
-        // A job whose last task has begun keeps its place among its user's jobs, so jobs of one task finish in order.
+        // A job whose last task has begun keeps its position among its user's jobs, so single-task jobs
+        // finish in order.
         let path = if job.has_unopened() { &path[..] } else { &path[..2] };
         let share = self.shares.get(&job.submitter.account).copied().unwrap_or(1);
         self.queues[queue].charge(path, used_us, share);
     }
 
-    /// A task has a vacancy, perhaps another than before.
+    /// Publishes a new or changed vacancy.
     pub(crate) fn post(&mut self, (id, index): TaskKey, jobs: &mut Jobs) {
         let Some(job) = jobs.get_mut(&id) else { return };
         let Some(weight) = job.tally(index).map(|tally| tally.terms().weight) else { return };
@@ -156,26 +159,26 @@ impl Schedule {
         self.offer(Offer::Task((id, index)), weight);
     }
 
-    /// Queues an offer if an idle worker has room for this weight.
+    /// Queues an offer if an idle worker has capacity for this weight.
     fn offer(&mut self, offer: Offer, weight: Weight) {
         if self.crowds.any_idle(weight) {
             self.offers.push_back(offer);
         }
     }
 
-    /// Something happened to a task, after which its vacancies may be more than the workers that can take one.
+    /// In a closed electorate, marks a changed task for [`Schedule::take_unfillable`] to check.
     pub(crate) fn suspect(&mut self, task: TaskKey) {
         if self.is_closed {
             self.suspects.insert(task);
         }
     }
 
-    /// A task is settled.
+    /// Drops the state of a settled task.
     pub(crate) fn forget(&mut self, task: &TaskKey) {
         self.lapsed.remove(task);
     }
 
-    /// Some workers may have more room than before, or less.
+    /// Regroups the workers whose free capacity may have changed.
     pub(crate) fn heed(&mut self, roster: &mut Roster) {
         for id in roster.take_stirred() {
             match roster.get(&id) {
@@ -185,7 +188,7 @@ impl Schedule {
         }
     }
 
-    /// A worker is not what it was: whatever did not fit it may fit now, and the other way round.
+    /// Restarts the search of a worker that has changed, because the set of tasks that fit it may differ now.
     pub(crate) fn look_anew(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster) {
         jobs.look_again(&id);
         self.crowds.remove(&id);
@@ -197,13 +200,13 @@ impl Schedule {
         }
     }
 
-    /// Begins to ask, after something has happened.
+    /// Starts a scheduling round.
     pub(crate) fn begin(&mut self, jobs: &Jobs) {
         self.crowds.begin_round(Turn::of_looking());
         if self.full.is_empty() {
             return;
         }
-        // Jobs of which too many tasks were open go on when half of them have found their workers.
+        // A full job resumes opening tasks when its vacancies have dropped to half the limit.
         let is_full = |id: &JobId| jobs.get(id).is_some_and(|job| job.vacancies.len() > VACANCIES_MAX / 2);
         let (full, others): (BTreeSet<JobId>, BTreeSet<JobId>) =
             mem::take(&mut self.full).into_iter().partition(is_full);
@@ -213,7 +216,7 @@ impl Schedule {
         }
     }
 
-    /// Asks one worker, or looks at one task.
+    /// Runs one scheduling step, which handles one worker or one task.
     pub(crate) fn next(&mut self, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Next {
         if let Some(task) = self.lapsed_walk.next(&self.lapsed) {
             self.pardon_if_nobody_is_left(task, jobs, roster);
@@ -236,7 +239,7 @@ impl Schedule {
         }
     }
 
-    /// Whether some task may want a worker.
+    /// Returns whether any job needs workers, and dequeues the leading jobs that do not.
     fn is_anybody_wanted(&mut self, jobs: &Jobs) -> bool {
         for queue in &mut self.queues {
             let first = |queue: &FairQueue| queue.waiting().next();
@@ -251,7 +254,7 @@ impl Schedule {
         false
     }
 
-    /// A replica for a worker if it finds one; else it is idle from now on.
+    /// Searches for a task for this worker. Marks the worker as idle if there is none.
     fn look(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Option<Assignment> {
         let worker = roster.get(&id).filter(|worker| worker.has_any_room());
         let found = worker.and_then(|worker| self.find((&id, worker), jobs, roster.electors(), now_ms));
@@ -265,7 +268,7 @@ impl Schedule {
         None
     }
 
-    /// A replica for a worker, of the first job in turn that has one for it.
+    /// Returns a task that fits the worker, from the first job in queue order that has one.
     fn find(
         &mut self,
         worker: (&NodeId, &Worker),
@@ -278,8 +281,9 @@ impl Schedule {
             if waiting == 0 || !worker.1.has_room(weight) {
                 continue;
             }
-            // Workers that finish in lockstep could each stay with one job, and no task would reach its quorum. So a worker
-            // that is well ahead in the job whose turn it is first joins the open tasks of later jobs.
+            // Workers that finish in lockstep could each stay with one job, and no task would reach its
+            // quorum. So a worker that is far ahead in the first job joins the open tasks of later jobs
+            // before it opens more.
             let modest = (waiting > 1).then(|| 4 * (worker.1.leases.len() + 1));
             for ahead_max in modest.into_iter().chain([VACANCIES_MAX]) {
                 let found =
@@ -334,7 +338,7 @@ impl Schedule {
         Some((task, placement))
     }
 
-    /// Asks one worker about the first offer, which is void once everybody was asked.
+    /// Presents the first offer to one worker. Drops the offer once every candidate has seen it.
     fn make_offer(
         &mut self,
         offer: Offer,
@@ -366,7 +370,7 @@ impl Schedule {
         }
     }
 
-    /// A replica of this task for a worker, if it fits.
+    /// Returns an assignment of this task to the worker, if the task fits.
     fn ask(&mut self, id: NodeId, task: TaskKey, jobs: &Jobs, roster: &Roster) -> Option<Assignment> {
         let tally = jobs.tally(task)?;
         let Some(worker) = roster.get(&id) else {
@@ -381,7 +385,7 @@ impl Schedule {
         Some(Assignment { worker: id, task, placement, looks_on: false })
     }
 
-    /// A worker has less room than before.
+    /// Regroups a worker whose free capacity has decreased.
     fn keep(&mut self, id: NodeId, roster: &Roster) {
         match roster.get(&id) {
             Some(worker) if worker.has_any_room() => self.crowds.stay(id, worker),
@@ -389,13 +393,13 @@ impl Schedule {
         }
     }
 
-    /// A worker took a seat, of an assignment or of what it had before.
+    /// Records that a worker took a seat, through an assignment or by resuming a lease.
     pub(crate) fn seated(&mut self, id: NodeId, task: TaskKey, roster: &Roster) {
         self.keep(id, roster);
         self.suspect(task);
     }
 
-    /// An assignment was carried out.
+    /// Records that an assignment was leased.
     pub(crate) fn assigned(
         &mut self,
         id: NodeId,
@@ -409,13 +413,14 @@ impl Schedule {
             self.crowds.look(id);
         }
         if !self.lapsed.is_empty() || jobs.tally(task).is_some_and(Tally::may_pardon) {
-            // It may have been the last one that could be asked: its answer must not be waited for alone.
+            // This may have been the last eligible worker. The other seats must not stay vacant until it
+            // answers.
             self.pardon_if_nobody_is_left(task, jobs, roster);
         }
     }
 
-    /// A task has a vacancy: where no worker that is alive may take it, those who computed what is to be audited may, and those
-    /// whose leases expired may once more.
+    /// Widens the candidates for a vacancy that no live worker may take. Workers that computed the outcome on
+    /// trial may then audit it, and workers whose leases expired may try again.
     pub(crate) fn pardon_if_nobody_is_left(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &Roster) {
         let Some(tally) = jobs.tally_mut(task) else {
             self.lapsed.remove(&task);
@@ -445,13 +450,14 @@ impl Schedule {
         }
     }
 
-    /// A worker has left or fallen silent, which may have been the last one for some task.
+    /// Schedules a recheck of the tasks that may need a pardon. A worker that left or fell silent may have
+    /// been their last candidate.
     pub(crate) fn pardon_where_nobody_is_left(&mut self) {
         self.lapsed_walk.begin();
     }
 
-    /// In a closed electorate, the tasks with a vacancy that none of the known workers can take. Whether one can depends on the
-    /// task's own history alone, so only tasks to which something happened are looked at.
+    /// In a closed electorate, returns the tasks with a vacancy that no known worker can take. That depends
+    /// only on a task's own history, so only changed tasks are checked.
     pub(crate) fn take_unfillable(&mut self, jobs: &Jobs, roster: &Roster) -> Vec<TaskKey> {
         let fits_nobody = |task: &TaskKey| {
             let tally = jobs.tally(*task).filter(|_| jobs.has_vacancy(*task));
@@ -460,7 +466,7 @@ impl Schedule {
         mem::take(&mut self.suspects).into_iter().filter(fits_nobody).collect()
     }
 
-    /// Whether there are tasks to be looked at by [`Schedule::take_unfillable`].
+    /// Returns whether [`Schedule::take_unfillable`] has tasks to check.
     pub(crate) fn has_suspects(&self) -> bool {
         !self.suspects.is_empty()
     }
@@ -476,7 +482,8 @@ mod tests {
         samples::{self, JOB, worker},
     };
 
-    /// Carries out what the schedule says until nothing fits anybody; returns who got a seat at which task.
+    /// Runs the schedule until no task fits any worker. Returns the task index and the worker of each
+    /// assignment.
     fn seat(schedule: &mut Schedule, jobs: &mut Jobs, roster: &mut Roster) -> Vec<(u64, NodeId)> {
         let (mut seated, mut outputs) = (Vec::new(), Outputs::new());
         schedule.heed(roster);

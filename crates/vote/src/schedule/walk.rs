@@ -1,21 +1,22 @@
-//! Looking at many tasks because of one worker, a few at a time: so that no input costs more than another.
+//! Scans a set of tasks incrementally, so that a change to one worker does not make a single input expensive.
 
 use std::{collections::BTreeSet, ops::Bound};
 
 use crate::input::TaskKey;
 
-/// A walk over a set of tasks, which may change meanwhile. What comes into the set is up to date when it does.
+/// A cursor over a set of tasks that may change during the scan. Tasks are up to date when inserted, so the
+/// scan may skip new ones.
 #[derive(Debug, Default)]
 pub(super) struct Walk {
-    /// The task that was looked at last.
+    /// The task that was returned last.
     last: Option<TaskKey>,
     is_under_way: bool,
-    /// Something happened after some of the tasks had been looked at: they are looked at again afterwards.
+    /// Whether another scan was requested during this one.
     again: bool,
 }
 
 impl Walk {
-    /// Something happened for which every task is to be looked at.
+    /// Requests a scan of all tasks.
     pub(super) fn begin(&mut self) {
         if self.is_under_way {
             self.again = true;
@@ -24,7 +25,7 @@ impl Walk {
         }
     }
 
-    /// The next one to look at; none when all were.
+    /// Returns `None` when the scan is complete.
     pub(super) fn next(&mut self, tasks: &BTreeSet<TaskKey>) -> Option<TaskKey> {
         if !self.is_under_way {
             return None;

@@ -1,4 +1,5 @@
-//! The count: does a digest win, can one still, and how many more ballots would it take?
+//! Counts the ballots of a tally to find whether a digest has won, whether one can still win, and how many
+//! more seats that would take.
 
 use std::collections::BTreeSet;
 
@@ -7,32 +8,30 @@ use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, messa
 
 use super::{Cast, Issued, Tally};
 
-/// What a count says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Count {
-    /// Ballots that are out, or seats not yet leased, may decide it.
+    /// Outstanding ballots or vacant seats may still decide the task.
     Open,
-    /// This digest has won.
     Won(Digest),
-    /// So many more seats are needed before any digest can win.
+    /// This many additional seats are needed before any digest can win.
     NeedsSeats(u32),
-    /// No digest can win within the bound.
+    /// No digest can win within the seat limit.
     Hopeless,
-    /// This outcome could win, and is to be audited.
+    /// This outcome could win and must be audited first.
     Try(AuditOrder),
-    /// The auditors do not agree: one more is needed.
+    /// The auditors disagree, so one more is needed.
     NeedsAudit,
-    /// The auditors of this prover will not agree.
+    /// This prover's trial has run out of auditors without a result.
     GiveUp(NodeId),
 }
 
 impl Tally {
-    /// The ballots for one digest.
     fn ballots_for(&self, digest: &Digest) -> impl Iterator<Item = &Cast> {
         self.ballots.values().filter(move |cast| cast.ballot.ballot().digest == *digest)
     }
 
-    /// How many ballots each digest has, in the order of the digests. Mostly there is one, and seldom more than two.
+    /// The number of ballots for each digest, sorted by digest. There is usually one digest and rarely more
+    /// than two.
     pub(super) fn digests(&self) -> Vec<(Digest, u32)> {
         let mut digests: Vec<(Digest, u32)> = Vec::new();
         for cast in self.ballots.values() {
@@ -46,19 +45,18 @@ impl Tally {
         digests
     }
 
-    /// The ballots of those who computed.
+    /// The ballots that are not audits.
     pub(super) fn computed(&self) -> impl Iterator<Item = &Ballot> + Clone {
         self.ballots.values().map(|cast| cast.ballot.ballot())
     }
 
-    /// How many ballots may still come, and for how many of them nobody was asked yet.
+    /// Returns how many more ballots may arrive, and how many of these are for seats that are still vacant.
     pub(super) fn remaining(&self) -> (u32, u32) {
         let outstanding = self.outstanding_count();
         let remaining = self.seats.saturating_sub(self.cast_count()).max(outstanding);
         (remaining, remaining - outstanding)
     }
 
-    /// Counts: does a digest win, can one still, and with how many more seats?
     #[must_use]
     pub fn count(&self) -> Count {
         match (&self.trials, self.hearing()) {
@@ -67,7 +65,7 @@ impl Tally {
         }
     }
 
-    /// Counts the ballots of those who computed.
+    /// Counts without regard to audits.
     pub(super) fn count_computed(&self) -> Count {
         let cast = self.cast_count();
         let (remaining, vacant) = self.remaining();
@@ -88,7 +86,8 @@ impl Tally {
         }
     }
 
-    /// How many values will be missing on the axis that misses most, among its ballots and the leases that are out.
+    /// Returns the largest number of distinct values that any axis lacks, counting the digest's ballots and
+    /// the outstanding leases.
     fn missing_spread(&self, digest: &Digest) -> u32 {
         let missing = |(axis, needed): &(Axis, u32)| {
             let mut values: BTreeSet<String> =
@@ -99,14 +98,14 @@ impl Tally {
         self.rules.bar.spread.iter().map(missing).max().unwrap_or(0)
     }
 
-    /// The ballots of the strongest digest.
+    /// The ballots of the digest with the most votes.
     fn strongest(&self) -> Vec<&Cast> {
         let strongest = self.digests().into_iter().max_by_key(|(_, agreeing)| *agreeing);
         strongest.map(|(digest, _)| self.ballots_for(&digest).collect()).unwrap_or_default()
     }
 
-    /// On which axis the strongest digest fails although it has the quorum: the values that its ballots show there, and
-    /// how many are asked for.
+    /// If the leading digest has the quorum but lacks spread, returns the axis, the values that its ballots
+    /// have there, and the required number of values.
     pub(crate) fn too_much_alike(&self) -> Option<(Axis, Vec<String>, u32)> {
         let strongest = self.strongest();
         let bar = &self.rules.bar;
@@ -121,7 +120,7 @@ impl Tally {
         }
     }
 
-    /// The values on an axis that only ballots against the strongest digest show.
+    /// The values on an axis that occur only in ballots against the leading digest.
     pub(crate) fn values_against(&self, axis: Axis) -> Vec<String> {
         let value = |cast: &Cast| axis.value_in(&cast.ballot.ballot().domain);
         let strongest = self.strongest();
@@ -130,15 +129,15 @@ impl Tally {
         others.difference(&shown).cloned().collect()
     }
 
-    /// The values that the strongest digest's ballots and the leases that are out show on an axis: what a further
-    /// replica should add to.
+    /// The values on an axis among the leading digest's ballots and the outstanding leases. The next replica
+    /// should add a different one.
     pub(crate) fn values_on(&self, axis: Axis) -> Vec<String> {
         let strongest = self.strongest();
         let cast = strongest.into_iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain));
         cast.chain(self.outstanding().map(|(_, issued)| issued.value_on(axis))).collect()
     }
 
-    /// Whether anyone, voter or lessee, shows this value on this axis.
+    /// Returns whether any ballot or outstanding lease has this value on this axis.
     pub(crate) fn anyone_on(&self, axis: Axis, value: &str) -> bool {
         self.ballots.values().any(|cast| axis.value_in(&cast.ballot.ballot().domain) == value)
             || self.outstanding().any(|(_, issued)| match axis {
@@ -150,7 +149,6 @@ impl Tally {
 }
 
 impl Issued {
-    /// What this replica shows on an axis.
     pub(crate) fn value_on(&self, axis: Axis) -> String {
         match axis {
             Axis::Operator => self.operator.to_string(),

@@ -1,4 +1,4 @@
-//! A tally as it stands in the ledger once it has ended, and as it is made again from there.
+//! Converts a finished tally to its ledger record, and restores a tally from that record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,6 @@ use super::{Cast, Correction, Decision, Rules, State, Tally, trials::Trials};
 use crate::input::{TaskKey, TaskTerms};
 
 impl Tally {
-    /// What is written down when the vote has ended in `verdict`.
     pub(crate) fn to_record(&self, (job, index): TaskKey, policy: &Policy, verdict: Verdict) -> Decided {
         let counted =
             |cast: &Cast| CountedBallot { ballot: cast.ballot.signed().clone(), compute_us: cast.compute_us };
@@ -32,7 +31,7 @@ impl Tally {
         }
     }
 
-    /// Who has voted, equivocators included, and as which replica.
+    /// Every worker that has voted, including equivocators, with its replica.
     pub(crate) fn voters(&self) -> impl Iterator<Item = (NodeId, ReplicaId)> {
         let all = self.ballots.values().chain(self.audits()).map(|cast| cast.ballot.ballot());
         let counted = all.map(|said| (said.worker, said.replica));
@@ -40,7 +39,7 @@ impl Tally {
         counted.chain(doubled.map(|(worker, [first, _])| (*worker, first.ballot.replica)))
     }
 
-    /// The vote that ended as `record` says, with its late ballots and the dissenters that are still to be corrected.
+    /// Restores a finished tally from its record, its late ballots and its uncorrected dissenters.
     pub(crate) fn restored(
         terms: TaskTerms,
         rules: Rules,
@@ -48,7 +47,7 @@ impl Tally {
         late: Vec<CountedBallot>,
         uncorrected: &[NodeId],
     ) -> Self {
-        // The ledger's hashes vouch for what was checked before it was written.
+        // The signatures were checked before the record was written, and the ledger's hashes protect it.
         let authentic = |counted: &CountedBallot| {
             let ballot = Box::new(AuthenticBallot::assume_authentic(counted.ballot.clone()));
             let cast = Cast { ballot, compute_us: counted.compute_us, late: false, outcome_held: false };

@@ -1,8 +1,9 @@
-//! The leases of a tally: given, renewed, ended, resumed, and overlooked when nobody else is left to be asked.
+//! Grants, renews, ends and resumes the leases of one tally, and pardons expired leases when no other worker
+//! is eligible.
 //!
-//! Replicas have consecutive numbers, from one that differs in each life of the coordinator. A machine that is made again
-//! from its ledger does not know what it had leased, and workers may still speak about that: with other numbers they cannot
-//! be taken to speak about what is leased today.
+//! Replicas are numbered consecutively from a start that differs in each run of the coordinator. A machine
+//! that is restored from the ledger does not know the earlier leases, but workers may still report on them.
+//! Fresh numbers keep such reports from being mistaken for reports on current leases.
 
 use std::sync::Arc;
 
@@ -10,13 +11,14 @@ use wire::{identity::NodeId, limits::LEASE_RENEWALS_MAX, message::AuditOrder};
 
 use super::{Issued, Lease, PARDONS_MAX, Placement, Tally};
 
-/// How many leases of one task a worker may have: one that comes and goes must not use up those of the others.
+/// The maximum number of leases of one task per worker, so that a flapping worker cannot use up the task's
+/// attempts.
 pub(super) const LEASES_PER_WORKER_MAX: u32 = 8;
 
-/// A task may be leased as often as if it had at least so many seats: one worker cannot use that up.
+/// The attempt limit is computed for at least this many seats, so that one worker cannot exhaust it.
 const SEATS_FOR_ATTEMPTS_MIN: u32 = 4;
 
-/// How often a worker on which a task waits alone may say that it is no further than before.
+/// How many renewals without progress a worker gets while a task depends on that worker alone.
 const IDLE_RENEWALS_MAX: u32 = 16;
 
 impl Tally {
@@ -24,7 +26,7 @@ impl Tally {
         usize::try_from(number.checked_sub(self.rules.first_number)?).ok()
     }
 
-    /// The replica with this number, if it was leased in this life.
+    /// Returns `None` unless this machine leased the replica.
     pub(crate) fn replica(&self, number: u32) -> Option<&Issued> {
         self.issued.get(self.place(number)?)
     }
@@ -34,24 +36,24 @@ impl Tally {
         self.issued.get_mut(place)
     }
 
-    /// How many replicas were leased in this life.
+    /// The number of replicas that this machine has leased.
     pub(super) fn issued_count(&self) -> u32 {
         u32::try_from(self.issued.len()).unwrap_or(u32::MAX)
     }
 
-    /// How many of them were to compute, or to audit this: a trial must not use up the leases of the next one. Those that a
-    /// worker was too small for do not count.
+    /// Counts the attempts at computing (`None`) or at one audit. They are counted separately, so that one
+    /// trial cannot use up the attempts of the next. Replicas declined for lack of memory do not count.
     pub(super) fn attempts_at(&self, audit: Option<AuditOrder>) -> u32 {
         let attempts = self.issued.iter().filter(|issued| issued.audit == audit && !issued.declined).count();
         u32::try_from(attempts).unwrap_or(u32::MAX)
     }
 
-    /// A flapping cluster must not lease one task for ever.
+    /// Bounds the attempts, so that a flapping cluster does not lease one task forever.
     pub(super) fn attempts_max(&self) -> u32 {
         self.rules.seats_max.max(SEATS_FOR_ATTEMPTS_MIN).saturating_mul(LEASES_PER_WORKER_MAX)
     }
 
-    /// How many leases a worker had to compute, or to audit this.
+    /// Counts one worker's attempts at computing (`None`) or at one audit.
     pub(super) fn leases_of(&self, worker: &NodeId, audit: Option<AuditOrder>) -> u32 {
         let is_like =
             |issued: &&Issued| issued.worker == *worker && issued.audit == audit && !issued.declined;
@@ -59,8 +61,8 @@ impl Tally {
         u32::try_from(leases).unwrap_or(u32::MAX)
     }
 
-    /// Leases a replica; returns its number and when the lease expires. A worker that lost the same replica with its
-    /// connection has it again: one that comes and goes uses up no replicas of the others.
+    /// Leases a replica, and returns its number and expiry time. A worker that lost a matching replica
+    /// through a disconnection gets the same number again, so a flapping worker uses up no attempts.
     pub(crate) fn lease(
         &mut self,
         worker: NodeId,
@@ -100,26 +102,26 @@ impl Tally {
         (number, expires_ms)
     }
 
-    /// Whether a replica was lost with its worker's connection, which the worker may have again.
+    /// Returns whether the worker has an interrupted replica that it may get again.
     pub(super) fn may_have_again(&self, worker: &NodeId) -> bool {
         self.issued.iter().any(|issued| issued.worker == *worker && issued.interrupted)
     }
 
-    /// A lease that is out ends with its worker's connection.
+    /// Marks an outstanding replica as interrupted, so that its worker may get it again.
     pub(crate) fn interrupt(&mut self, number: u32) {
         if let Some(issued) = self.replica_mut(number) {
             issued.interrupted = issued.lease.is_some();
         }
     }
 
-    /// The worker is told that replica `number` is over for it.
+    /// Clears the interruption of a replica whose worker is being sent a cancellation.
     pub(crate) fn dismiss(&mut self, number: u32) {
         if let Some(issued) = self.replica_mut(number) {
             issued.interrupted = false;
         }
     }
 
-    /// Puts an earlier lease of replica `number` out again; returns when it expires.
+    /// Reinstates an earlier lease, and returns its expiry time.
     pub(crate) fn resume(&mut self, number: u32, now_ms: u64) -> Option<u64> {
         let expires_ms = now_ms + self.rules.lease_ms;
         let issued = self.replica_mut(number)?;
@@ -129,29 +131,28 @@ impl Tally {
         Some(expires_ms)
     }
 
-    /// Whether the lease of replica `number` is out.
     pub(crate) fn is_out(&self, number: u32) -> bool {
         self.replica(number).is_some_and(|issued| issued.lease.is_some())
     }
 
-    /// Whether replica `number` was ever leased to `worker`.
     pub(crate) fn was_leased(&self, number: u32, worker: &NodeId) -> bool {
         self.replica(number).is_some_and(|issued| issued.worker == *worker)
     }
 
-    /// Ends a lease, if it is out; returns when its timer would go off.
+    /// Ends a lease if it is outstanding, and returns the deadline of its timer.
     pub(crate) fn end_lease(&mut self, number: u32) -> Option<u64> {
         Some(self.replica_mut(number)?.lease.take()?.timer_ms)
     }
 
-    /// The timer of a lease that is out was set anew.
+    /// Records the new deadline of a lease's timer.
     pub(crate) fn note_timer(&mut self, number: u32, timer_ms: u64) {
         if let Some(lease) = self.replica_mut(number).and_then(|issued| issued.lease.as_mut()) {
             lease.timer_ms = timer_ms;
         }
     }
 
-    /// Renews a lease that is out. Whether its worker is not waited for from now on, because it gets no further.
+    /// Renews an outstanding lease. Returns `true` if this renewal marks the worker as stalled, so that the
+    /// tally stops waiting for it.
     pub(crate) fn renew(&mut self, number: u32, permille: u16, now_ms: u64) -> bool {
         let lease_ms = self.rules.lease_ms;
         let is_audited = self.rules.bar.audit.is_some();
@@ -172,43 +173,43 @@ impl Tally {
         is_given_up
     }
 
-    /// When a lease that is out expires, in milliseconds.
     pub(crate) fn lease_expires_ms(&self, number: u32) -> Option<u64> {
         self.replica(number)?.lease.as_ref().map(|lease| lease.expires_ms)
     }
 
-    /// A worker has let its lease expire: others are asked before it.
+    /// Counts an expired lease against a worker. Other workers are then preferred.
     pub(crate) fn note_expired(&mut self, worker: NodeId) {
         let times = self.expired.entry(worker).or_default();
         *times = times.saturating_add(1);
     }
 
-    /// Whether there is a vacant seat, and workers that could be asked if one more expired lease were overlooked.
+    /// Returns whether a seat is vacant and some worker is excluded by expired leases that may still be
+    /// pardoned.
     pub(crate) fn may_pardon(&self) -> bool {
         self.pardoned < PARDONS_MAX
             && self.expired.values().any(|times| *times > self.pardoned)
             && self.vacant_seats() > 0
     }
 
-    /// Overlooks one more expired lease in every worker.
+    /// Pardons one more expired lease for every worker.
     pub(crate) fn pardon(&mut self) {
         self.pardoned += 1;
     }
 }
 
 impl Issued {
-    /// Whether the worker says again and again that it is no further. Where one alone is asked, to compute or to audit, it is
-    /// not waited for: another is asked beside it, and what it says later still counts.
+    /// Returns whether the worker has repeatedly renewed without progress. If the task depends on this worker
+    /// alone, to compute or to audit, a second worker is then asked as well. A later ballot from the stalled
+    /// worker still counts.
     pub(super) fn is_idle(&self) -> bool {
         self.lease.as_ref().is_some_and(|lease| lease.idle_renewals >= IDLE_RENEWALS_MAX)
     }
 
-    /// How long ago it was leased, in milliseconds.
     pub(crate) fn age_ms(&self, now_ms: u64) -> u64 {
         now_ms.saturating_sub(self.leased_ms)
     }
 
-    /// How far the worker says it is, in thousandths, while it computes.
+    /// The progress that the worker last reported, in thousandths. `None` if the lease has ended.
     pub(crate) fn permille(&self) -> Option<u16> {
         self.lease.as_ref().map(|lease| lease.permille)
     }

@@ -1,8 +1,8 @@
-//! The vote on one task: who was asked, who said what, and whether that decides it.
+//! Holds the vote on one task: its leases, its ballots and its verdict.
 //!
-//! [`record::rule`] says who wins. Ballots that may still come count as if they were against, so a decision is as early as it
-//! can be and none of them can overturn it. When they cannot decide it any more, the electorate grows by just as many seats as
-//! the leading digest would need, up to a bound.
+//! [`record::rule`] determines the winner. Outstanding ballots count as votes against, so a task is decided
+//! at the earliest point at which they cannot overturn it. If the outstanding ballots cannot decide the task,
+//! the tally adds as many seats as the leading digest needs, up to a limit.
 
 mod count;
 mod entry;
@@ -31,63 +31,56 @@ use leases::LEASES_PER_WORKER_MAX;
 pub(crate) use trials::Trial;
 use trials::Trials;
 
-/// After a verdict, further ballots are waited for this part of the time that the task took,
+/// After a verdict, late ballots are awaited for the task's duration divided by this number.
 const LATE_PART: u64 = 10;
-/// and so long at least, in milliseconds.
+/// The minimum wait for late ballots.
 const LATE_MS_MIN: u64 = 1000;
 
-/// How many expired leases of one task are overlooked in a worker when nobody else is left to be asked.
+/// The maximum number of expired leases on one task that a worker is pardoned when no other worker is
+/// eligible.
 const PARDONS_MAX: u32 = 8;
 
-/// The rules that hold for one task.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rules {
     /// What a digest needs to win.
     pub bar: Bar,
-    /// Ballots asked for at first.
+    /// The initial number of seats.
     pub seats: u32,
-    /// Most ballots that may be asked for.
     pub seats_max: u32,
-    /// How long a lease lasts without a heartbeat, in milliseconds.
+    /// How long a lease lasts without a heartbeat.
     pub lease_ms: u64,
-    /// The number of the first replica: after a restart not that of one which was leased before.
+    /// The number of the first replica. It changes after a restart, so that numbers are not reused.
     pub first_number: u32,
 }
 
-/// A replica that was leased.
+/// A replica that has been leased at least once.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Issued {
     pub worker: NodeId,
-    /// Who runs it.
     pub operator: Arc<str>,
-    /// By which engine.
     pub engine: Engine,
-    /// On which device.
     pub device: Arc<str>,
-    /// By which method.
     pub formula: Formula,
-    /// What is tested instead of computed.
+    /// The outcome to audit, if this replica is an audit.
     pub audit: Option<AuditOrder>,
     lease: Option<Lease>,
-    /// When it was leased, in milliseconds.
     leased_ms: u64,
     /// The workers' time that its submitter was charged for this lease so far.
     pub(crate) charged_us: u64,
-    /// The lease ended with the worker's connection, and nobody told the worker, or for want of memory: it may have the
-    /// replica again.
+    /// Whether the worker may get this replica again. That is so if the lease ended through a disconnection
+    /// and no cancellation was sent, or if the worker lacked memory.
     interrupted: bool,
-    /// The worker had too little memory for it, which uses up nothing.
+    /// Whether the worker had too little memory. Such a replica does not count as an attempt.
     declined: bool,
 }
 
-/// A lease that is out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Lease {
     expires_ms: u64,
-    /// When the timer that looks after it goes off; a renewal does not move it.
+    /// The deadline of the expiry timer. A renewal does not move it.
     timer_ms: u64,
     renewals: u32,
-    /// How often since the worker was further than before.
+    /// The number of renewals since the worker last reported progress.
     idle_renewals: u32,
     permille: u16,
 }
@@ -101,46 +94,40 @@ impl Lease {
 /// How a worker would compute a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Placement {
-    /// By which engine.
     pub engine: Engine,
-    /// On which device.
     pub device: Arc<str>,
-    /// By which method.
     pub formula: Formula,
-    /// What to test instead of computing.
+    /// The outcome to audit, if the replica is an audit.
     pub audit: Option<AuditOrder>,
 }
 
 /// A counted ballot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cast {
-    /// What was said, and the signature. Boxed: a map's node has room for many, and most tasks have three.
+    /// Boxed, because a map node reserves space for many entries and most tasks have only three ballots.
     pub ballot: Box<AuthenticBallot>,
-    /// How long the worker computed, in microseconds.
     pub compute_us: u64,
-    /// Whether the task was decided before.
+    /// Whether the ballot arrived after the verdict.
     pub late: bool,
-    /// Whether the driver held an outcome with this digest when the ballot came.
+    /// Whether the driver held an outcome with this digest when the ballot arrived.
     pub(crate) outcome_held: bool,
 }
 
-/// How far the correction of a dissenter is.
+/// The state of one dissenter's correction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Correction {
-    /// The accepted outcome is not here yet, so there is nothing to send.
+    /// The driver does not hold the accepted outcome yet, so there is nothing to send.
     Waiting,
-    /// Sent; given up at this time.
+    /// Sent, and the acknowledgement is awaited until the deadline.
     Sent {
-        /// In milliseconds.
         deadline_ms: u64,
     },
     /// Acknowledged at this time, in milliseconds.
     Acknowledged(u64),
-    /// The worker did not acknowledge in time or left; it is told when it comes back.
+    /// The worker missed the deadline or left. The correction is resent when the worker returns.
     Unheard,
 }
 
-/// Where the vote stands.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum State {
     /// All ballots so far agree.
@@ -149,37 +136,34 @@ pub enum State {
     Disputed,
     /// A digest has won; its dissenters are being corrected.
     Decided(Decision),
-    /// A digest has won, its outcome is held, and nobody is left to be corrected.
+    /// A digest has won, its outcome is held, and all dissenters have acknowledged their corrections.
     Reconciled(Decision),
-    /// Over without a winner.
+    /// The vote ended without a winner.
     Exhausted(Verdict),
 }
 
-/// A digest that has won.
+/// The winning digest and the state of the work that follows the verdict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
-    /// The digest.
     pub accepted: Digest,
-    /// When, in milliseconds.
     pub decided_ms: u64,
-    /// Whether the outcome itself is held by the driver.
+    /// Whether the driver holds the accepted outcome.
     pub held: bool,
-    /// The dissenters.
+    /// One entry per dissenter.
     pub corrections: BTreeMap<NodeId, Correction>,
-    /// Winners that were asked for the outcome and did not give it, and the one being asked.
+    /// The winners that have been asked for the outcome, including the current request.
     pub(crate) asked: BTreeSet<NodeId>,
-    /// No winner that is connected gives the outcome: another replica is run to get it.
+    /// Whether the outcome must be recomputed because no connected winner delivers it.
     pub(crate) rerun: bool,
 }
 
-/// What became of a ballot.
+/// The result of casting a ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    /// Counted.
     Counted,
-    /// This worker's ballot is already there; nothing changed.
+    /// The worker has already voted, and nothing changed.
     Repeated,
-    /// The worker's second, different ballot for one replica: both count as none.
+    /// The worker cast a second, different ballot for one replica. Both count as no ballot.
     Equivocated,
 }
 
@@ -195,26 +179,25 @@ pub struct Tally {
     excused: BTreeSet<NodeId>,
     /// How many leases each worker has let expire.
     expired: BTreeMap<NodeId, u32>,
-    /// So many expired leases are overlooked in every worker.
+    /// The number of expired leases that each worker is pardoned.
     pardoned: u32,
     failures: Vec<String>,
-    /// What the last worker said that has too little memory for it.
+    /// The most recent reason that a worker gave for declining the task for lack of memory.
     too_large: Option<String>,
-    /// When nobody waits any more for further ballots on the decided task; none where nobody does yet.
+    /// The deadline for late ballots, once it is set.
     pub(crate) closes_ms: Option<u64>,
-    /// That was so, or there is nothing to wait for.
+    /// Whether the tally has stopped waiting for late ballots.
     pub(crate) is_closed: bool,
     disputed: bool,
-    /// How far the furthest replica ever was, in thousandths.
+    /// The highest progress that any replica has reported, in thousandths.
     permille: u16,
     opened_ms: u64,
-    /// The audits, where the policy asks for any. Boxed: most tasks have none.
+    /// `None` unless the policy requires audits. Boxed, because most tasks have none.
     trials: Option<Box<Trials>>,
     pub(crate) state: State,
 }
 
 impl Tally {
-    /// A vote that nobody was asked for yet.
     #[must_use]
     pub fn new(terms: TaskTerms, rules: Rules, now_ms: u64) -> Self {
         let rule = rules.bar.audit;
@@ -244,32 +227,28 @@ impl Tally {
         &self.terms
     }
 
-    /// The rules of this vote.
     pub fn rules(&self) -> &Rules {
         &self.rules
     }
 
-    /// Where it stands.
     pub fn state(&self) -> &State {
         &self.state
     }
 
-    /// When it was opened, in milliseconds.
     pub fn opened_ms(&self) -> u64 {
         self.opened_ms
     }
 
-    /// Whether two different digests were ever there.
+    /// Returns whether the tally has ever held two different digests.
     pub fn was_disputed(&self) -> bool {
         self.disputed
     }
 
-    /// The counted ballots, by worker.
     pub fn ballots(&self) -> &BTreeMap<NodeId, Cast> {
         &self.ballots
     }
 
-    /// The pairs of ballots that show equivocation, by worker.
+    /// The pairs of ballots that prove an equivocation, by worker.
     pub fn equivocations(&self) -> &BTreeMap<NodeId, [SignedBallot; 2]> {
         &self.equivocations
     }
@@ -279,12 +258,12 @@ impl Tally {
         &self.issued
     }
 
-    /// Why workers could not run it.
+    /// The reasons that workers gave for failing the task.
     pub fn failures(&self) -> &[String] {
         &self.failures
     }
 
-    /// The accepted digest and what follows from it, once there is one.
+    /// Returns `None` unless a digest has won.
     pub fn decision(&self) -> Option<&Decision> {
         match &self.state {
             State::Decided(decision) | State::Reconciled(decision) => Some(decision),
@@ -299,20 +278,20 @@ impl Tally {
         }
     }
 
-    /// Who voted for the accepted digest, before the verdict or after it.
+    /// The workers that voted for the accepted digest, before or after the verdict.
     pub(crate) fn winners(&self) -> impl Iterator<Item = NodeId> {
         let accepted = self.decision().map(|decision| decision.accepted);
         let agrees = move |cast: &Cast| Some(cast.ballot.ballot().digest) == accepted;
         self.ballots.iter().filter(move |(_, cast)| agrees(cast)).map(|(worker, _)| *worker)
     }
 
-    /// The ballots that were counted before the verdict: those that prove it.
+    /// The ballots that were counted before the verdict, which are its proof.
     pub fn timely(&self) -> impl Iterator<Item = &SignedBallot> {
         self.ballots.values().filter(|cast| !cast.late).map(|cast| cast.ballot.signed())
     }
 
-    /// Whether nothing is left to be done after the vote: the outcome is held or lost, no replica is run for it, and every
-    /// dissenter has acknowledged.
+    /// Returns whether the vote has ended and no work remains: the outcome is held or lost, no replica is
+    /// outstanding, and every dissenter has acknowledged.
     pub(crate) fn is_done(&self, is_lost: bool) -> bool {
         let is_settled = |decision: &Decision| {
             let mut corrections = decision.corrections.values();
@@ -321,24 +300,24 @@ impl Tally {
         !self.is_open() && self.outstanding().next().is_none() && self.decision().is_none_or(is_settled)
     }
 
-    /// Whether everybody who was asked has answered.
+    /// Returns whether every worker that got a lease has answered.
     pub(crate) fn is_answered(&self) -> bool {
         let has_answered =
             |worker: &NodeId| self.ballots.contains_key(worker) || self.equivocations.contains_key(worker);
         self.issued.iter().all(|issued| self.has_audited(issued) || has_answered(&issued.worker))
     }
 
-    /// Whether ballots can still change something.
+    /// Returns whether the task has no verdict yet.
     pub fn is_open(&self) -> bool {
         matches!(self.state, State::Collecting | State::Disputed)
     }
 
-    /// The numbers of the replicas under lease.
+    /// The replicas under lease, with their numbers.
     pub fn outstanding(&self) -> impl Iterator<Item = (u32, &Issued)> {
         (self.rules.first_number..).zip(&self.issued).filter(|(_, issued)| issued.lease.is_some())
     }
 
-    /// How many are out to compute.
+    /// The number of outstanding replicas, excluding audits.
     fn outstanding_count(&self) -> u32 {
         let computing = self.outstanding().filter(|(_, issued)| issued.audit.is_none());
         u32::try_from(computing.count()).unwrap_or(u32::MAX)
@@ -348,7 +327,8 @@ impl Tally {
         u32::try_from(self.ballots.len()).unwrap_or(u32::MAX)
     }
 
-    /// How many seats are neither voted nor leased; after the verdict, how many more replicas are to be run for its outcome.
+    /// The number of seats with neither a ballot nor a lease. After the verdict, the number of further
+    /// replicas to lease for recomputing the outcome.
     pub fn vacant_seats(&self) -> u32 {
         let audit = self.trial().filter(|_| self.is_open()).map(|trial| trial.order);
         if self.attempts_at(audit) >= self.attempts_max() {
@@ -362,15 +342,16 @@ impl Tally {
                 self.seats.saturating_sub(self.cast_count() + self.awaited_count())
             }
             State::Decided(decision) if decision.rerun && !decision.held => {
-                // Of a quorum of workers, one is honest: the others cannot hold up the outcome by never answering.
+                // A quorum of workers includes an honest one, so the others cannot block the outcome by never
+                // answering.
                 self.rules.bar.quorum.saturating_sub(self.outstanding_count())
             }
             State::Decided(_) | State::Reconciled(_) | State::Exhausted(_) => 0,
         }
     }
 
-    /// Whether this worker may be asked at all: it has not voted, has no lease, and did not fail here before, nor let more
-    /// leases expire than are overlooked, nor lose too many with its connection.
+    /// Returns whether this worker is eligible for a seat. It must not have voted, hold a lease, have failed
+    /// this task, have more expired leases than are pardoned, or have used up its leases on this task.
     pub fn may_ask(&self, worker: &NodeId) -> bool {
         !self.ballots.contains_key(worker)
             && !self.excused.contains(worker)
@@ -379,33 +360,34 @@ impl Tally {
             && (self.leases_of(worker, None) < LEASES_PER_WORKER_MAX || self.may_have_again(worker))
     }
 
-    /// The ways to compute it that are asked for: where one worker computes alone, those whose outcome can be audited.
+    /// The formulas that may be assigned. If one worker computes alone, only auditable formulas qualify.
     pub(crate) fn formulas(&self) -> impl Iterator<Item = Formula> {
         let is_alone = self.is_alone();
         let may = move |formula: &Formula| !is_alone || self.terms.audits.cover(*formula);
         self.terms.formulas.iter().copied().filter(may)
     }
 
-    /// How far it is, in thousandths: as far as any replica was, for whoever lost its connection goes on from there.
+    /// The progress in thousandths. This is the highest of any replica, because a worker that reconnects
+    /// continues where it stopped.
     pub fn permille(&self) -> u16 {
         if self.is_open() { self.permille } else { 1000 }
     }
 
-    /// Until when further ballots are waited for after a verdict at `ended_ms`.
+    /// Returns the deadline for late ballots after a verdict at `ended_ms`.
     pub(crate) fn closes_at_ms(&self, ended_ms: u64) -> u64 {
         let first_ms = self.issued.iter().map(|issued| issued.leased_ms).min().unwrap_or(ended_ms);
         let took_ms = ended_ms.saturating_sub(first_ms);
         ended_ms.saturating_add((took_ms / LATE_PART).max(LATE_MS_MIN))
     }
 
-    /// Notes why a worker could not run it.
+    /// Records why a worker failed the task, and excludes the worker from it.
     pub(crate) fn fail(&mut self, worker: NodeId, reason: String) {
         if self.excused.insert(worker) && self.failures.len() < 16 {
             self.failures.push(reason);
         }
     }
 
-    /// Notes that a worker has too little memory for it: neither a failure nor an attempt.
+    /// Records that a worker has too little memory. This counts neither as a failure nor as an attempt.
     pub(crate) fn decline(&mut self, number: u32, reason: String) {
         self.too_large = Some(reason);
         if let Some(issued) = self.replica_mut(number) {
@@ -413,12 +395,12 @@ impl Tally {
         }
     }
 
-    /// What the last worker said that has too little memory for it.
+    /// The most recent reason that a worker gave for declining the task for lack of memory.
     pub(crate) fn too_large(&self) -> Option<&str> {
         self.too_large.as_deref()
     }
 
-    /// Takes a ballot of a worker that was leased the replica.
+    /// Counts a ballot. The caller has checked that the replica was leased to its worker.
     pub(crate) fn cast(&mut self, ballot: AuthenticBallot, outcome_held: bool, compute_us: u64) -> Effect {
         let said = ballot.ballot();
         let (worker, digest, number) = (said.worker, said.digest, said.replica.number);
@@ -441,7 +423,8 @@ impl Tally {
                 self.equivocations.insert(worker, [first, ballot.signed().clone()]);
                 self.excused.insert(worker);
             } else {
-                // The verdict stands on the ballots as they were counted; the pair is still proof.
+                // The verdict rests on the ballots as they were counted, so the first one stays. The pair
+                // still proves the equivocation.
                 self.equivocations.insert(worker, [earlier.ballot.signed().clone(), ballot.signed().clone()]);
             }
             return Effect::Equivocated;
@@ -457,12 +440,11 @@ impl Tally {
         Effect::Counted
     }
 
-    /// Adds seats.
     pub(crate) fn grow(&mut self, more: u32) {
         self.seats = self.seats.max(self.cast_count() + self.outstanding_count()) + more;
     }
 
-    /// Gives up the vacant seats: nobody can take them. Returns whether there were any.
+    /// Abandons the vacant seats when no worker can take them. Returns whether there were any.
     pub(crate) fn give_up_vacant_seats(&mut self) -> bool {
         let filled = self.cast_count() + self.outstanding_count();
         let had_vacancies = self.seats > filled;
@@ -470,7 +452,7 @@ impl Tally {
         had_vacancies
     }
 
-    /// How it ends when nobody can be asked any more and no digest has won.
+    /// The verdict when no digest has won and no eligible worker is left.
     pub(crate) fn exhausted_verdict(&self) -> Verdict {
         match (self.ballots.is_empty(), self.failures.last().or(self.too_large.as_ref())) {
             (true, Some(reason)) => Verdict::Failed(reason.clone()),
@@ -479,9 +461,10 @@ impl Tally {
         }
     }
 
-    /// Whether every lease that may be given was given, to no avail, or enough workers say that it cannot be run.
+    /// Returns whether the task has used up its attempts without a verdict, or enough workers have failed it.
     pub(crate) fn is_spent(&self) -> bool {
-        // Where one computes alone there is one seat, and one that fails says nothing: it takes as many as would vote.
+        // An audited task has one seat, but one failure proves nothing. Require as many failures as a vote
+        // would need ballots.
         let votes = self.rules.seats.max(self.rules.bar.quorum).min(16) as usize;
         let nobody_can = self.ballots.is_empty() && self.failures.len() >= votes;
         self.is_open()

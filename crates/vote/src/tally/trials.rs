@@ -1,10 +1,11 @@
-//! The audits of one task: whose outcome is on trial, who tests it, and what follows from what they find.
+//! Tracks the audits of one task: which outcome is on trial, which workers audit it, and what their findings
+//! decide.
 //!
-//! Once some outcome could win, one of those who computed it becomes its *prover*: the driver gets the outcome from it, and
-//! what it kept for audits, and others test that. An outcome that passes enough audits wins. A prover that as many reject
-//! as make a quorum is struck out, and its ballot counts for nothing; then whoever else computed anything is tried, and
-//! where nobody is left, another worker computes. What the audits come to is counted by [`Hearing`], the same rule by which a
-//! certificate is checked.
+//! Once an outcome could win, one of the workers that computed it becomes its *prover*. The driver fetches
+//! the prover's outcome and witness, and other workers audit them. An outcome that passes enough audits wins.
+//! A prover that a quorum of auditors rejects is struck out, and its ballot does not count. The next
+//! candidate is then tried, and if none is left, another worker computes the task. [`Hearing`] evaluates the
+//! audits, by the same rule that verifies a certificate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,33 +21,34 @@ use wire::{
 
 use super::{Cast, Count, Effect, Issued, LEASES_PER_WORKER_MAX, Tally};
 
-/// How often a prover that stays connected is asked for its evidence: the first time may have met a dying connection.
+/// How often a prover is asked for its evidence on one connection. The first request may have hit a dying
+/// connection.
 const ASKED_PER_CONNECTION: u32 = 2;
-/// How often a prover is asked for its evidence in all, however often it comes back.
+/// How often a prover is asked for its evidence across all its connections.
 const ASKED_MAX: u32 = 8;
 
-/// The audits of a task whose policy asks for some.
+/// The audit state of a task whose policy requires audits.
 #[derive(Debug)]
 pub(super) struct Trials {
     rule: AuditRule,
     audits: Vec<Cast>,
     current: Option<Trial>,
-    /// Provers on whom auditors do not agree.
+    /// Provers whose trial was abandoned without a result.
     hopeless: BTreeSet<NodeId>,
-    /// Provers whose evidence did not come.
+    /// Provers whose evidence did not arrive.
     withheld: BTreeMap<NodeId, Withheld>,
-    /// The outcomes that the driver holds, because they were or are on trial.
+    /// The outcomes that the driver has fetched for trials.
     held: BTreeSet<Digest>,
 }
 
-/// A prover whose evidence did not come.
+/// The failed requests for one prover's evidence.
 #[derive(Debug, Clone, Copy, Default)]
 struct Withheld {
-    /// How often, in all.
+    /// The total number of failed requests.
     times: u32,
-    /// How often since it is connected.
+    /// The number of failed requests on the current connection.
     since_connected: u32,
-    /// It is away, and will be asked when it comes back.
+    /// Whether the prover is absent and will be asked when it reconnects.
     is_awaited: bool,
 }
 
@@ -56,16 +58,15 @@ impl Withheld {
     }
 }
 
-/// The outcome that is tested now.
+/// The audits in progress on one prover's outcome.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Trial {
-    /// What is tested.
     pub(crate) order: AuditOrder,
-    /// Whether the driver has what auditors need.
+    /// Whether the driver holds the evidence that auditors need.
     pub(crate) is_ready: bool,
-    /// How many are asked.
+    /// The number of auditors to ask.
     pub(crate) seats: u32,
-    /// Whether those who computed the same outcome may test it: nobody else is left.
+    /// Whether workers that computed the same outcome may audit it, because no other worker is left.
     pub(crate) insiders: bool,
 }
 
@@ -81,25 +82,26 @@ impl Trials {
         }
     }
 
-    /// Audits that were counted before a restart.
+    /// Restores the audits that were counted before a restart.
     pub(super) fn restored(rule: AuditRule, audits: Vec<Cast>) -> Self {
         Self { audits, ..Self::new(rule) }
     }
 }
 
 impl Tally {
-    /// Whether one computes and others audit.
+    /// Returns whether one worker computes and the others only audit.
     pub(super) fn is_alone(&self) -> bool {
         self.trials.as_ref().is_some_and(|trials| trials.rule.is_alone)
     }
 
-    /// Whether somebody may audit what is computed here by this formula, so that its worker has to keep a witness.
+    /// Returns whether a worker that uses this formula must retain a witness for a possible audit.
     pub(crate) fn wants_witness(&self, formula: wire::formula::Formula) -> bool {
         let audits = self.terms.audits;
         self.trials.is_some() && audits.need_witness() && audits.cover(formula)
     }
 
-    /// The engines by which a worker may do what it is asked for now. Of audits only sums of series have a kernel.
+    /// The engines that can do the task's current work, computing or auditing. Only audits of series sums
+    /// have a GPU kernel.
     pub(crate) fn engines_wanted(&self) -> &'static [Engine] {
         if self.trial().is_none() || !self.is_open() {
             return self.terms.engines;
@@ -110,13 +112,13 @@ impl Tally {
         }
     }
 
-    /// How many were asked to test this by an engine of this kind.
+    /// The number of this trial's audits that were leased to this engine.
     pub(crate) fn auditors_on(&self, trial: &Trial, engine: Engine) -> usize {
         let asked = self.issued.iter().filter(|issued| issued.audit == Some(trial.order));
         asked.filter(|issued| issued.engine == engine).count()
     }
 
-    /// Whether an audit that was leased has come, if it was one.
+    /// Returns whether `issued` is an audit whose ballot has arrived.
     pub(super) fn has_audited(&self, issued: &Issued) -> bool {
         let is_its = |cast: &Cast| {
             let said = cast.ballot.ballot();
@@ -126,7 +128,7 @@ impl Tally {
         issued.audit.is_some() && self.audits().iter().any(is_its)
     }
 
-    /// The audits that were counted, in the order in which they came.
+    /// The counted audits in order of arrival.
     pub fn audits(&self) -> &[Cast] {
         self.trials.as_ref().map_or(&[], |trials| &trials.audits)
     }
@@ -139,33 +141,33 @@ impl Tally {
         self.trials.as_mut()?.current.as_mut()
     }
 
-    /// Whether the driver holds an outcome because it was tested.
+    /// Returns whether the driver fetched this outcome for a trial.
     pub(crate) fn holds_tested(&self, outcome: &Digest) -> bool {
         self.trials.as_ref().is_some_and(|trials| trials.held.contains(outcome))
     }
 
-    /// What the ballots and audits come to, where there are audits.
+    /// Evaluates the ballots and audits. Returns `None` if the policy requires no audits.
     pub fn hearing(&self) -> Option<Hearing> {
         let trials = self.trials.as_ref()?;
         Some(Hearing::new(trials.rule, self.computed(), self.audited()))
     }
 
-    /// What auditors said before the verdict.
+    /// The audit ballots that arrived before the verdict.
     fn audited(&self) -> impl Iterator<Item = &Ballot> + Clone {
         self.audits().iter().filter(|cast| !cast.late).map(|cast| cast.ballot.ballot())
     }
 
-    /// Begins to try what somebody computed; returns whether the driver has what auditors need.
+    /// Starts a trial. Returns whether the driver already holds the evidence.
     pub(crate) fn begin_trial(&mut self, order: AuditOrder) -> bool {
         let needs_witness = self.terms.audits.need_witness();
         let Some(trials) = &mut self.trials else { return false };
-        // A witness is one prover's own.
+        // A witness is specific to its prover, so it must be fetched even if the outcome is held.
         let is_ready = !needs_witness && trials.held.contains(&order.outcome);
         trials.current = Some(Trial { order, is_ready, seats: trials.rule.passes, insiders: false });
         is_ready
     }
 
-    /// The driver has what auditors need of this prover; whether anybody waits for it.
+    /// Records that the driver holds this prover's evidence. Returns whether the prover is on trial.
     pub(crate) fn evidence_held(&mut self, prover: &NodeId) -> bool {
         let Some(trials) = &mut self.trials else { return false };
         let Some(trial) = trials.current.as_mut().filter(|trial| trial.order.prover == *prover) else {
@@ -176,7 +178,8 @@ impl Tally {
         true
     }
 
-    /// The evidence of this prover did not come; one that `is_awaited` is asked again when it comes back.
+    /// Records that this prover's evidence did not arrive. If `is_awaited`, the prover is asked again when it
+    /// reconnects.
     pub(crate) fn evidence_withheld(&mut self, prover: NodeId, is_awaited: bool) {
         let Some(trials) = &mut self.trials else { return };
         let withheld = trials.withheld.entry(prover).or_default();
@@ -188,7 +191,7 @@ impl Tally {
         }
     }
 
-    /// A prover whose evidence did not come is connected anew.
+    /// Resets the per-connection request count of a prover that has reconnected.
     pub(crate) fn prover_is_back(&mut self, prover: &NodeId) {
         let withheld = self.trials.as_mut().and_then(|trials| trials.withheld.get_mut(prover));
         if let Some(withheld) = withheld {
@@ -196,12 +199,13 @@ impl Tally {
         }
     }
 
-    /// Whether somebody could audit what is on trial, and nobody does: those who computed the same are not asked yet.
+    /// Returns whether the trial has a vacant seat that is still closed to workers that computed the same
+    /// outcome.
     pub(crate) fn waits_for_outsiders(&self) -> bool {
         self.is_open() && self.trial().is_some_and(|trial| !trial.insiders && self.vacant_audits(trial) > 0)
     }
 
-    /// Auditors do not agree on this prover, or nobody is left who could try it.
+    /// Abandons a prover's trial because its auditors disagree or no auditor is left.
     pub(crate) fn give_up_trial(&mut self, prover: &NodeId) {
         let Some(trials) = &mut self.trials else { return };
         trials.hopeless.insert(*prover);
@@ -210,13 +214,13 @@ impl Tally {
         }
     }
 
-    /// Whether auditors have rejected whoever is on trial, its ballot is gone, or what it computed has not the majority any
-    /// more that it needs: one of those who said the same has contradicted itself.
+    /// Returns whether the current trial cannot succeed: the auditors rejected the prover, the prover's
+    /// ballot is gone, or the outcome lost a required majority because one of its voters equivocated.
     pub(crate) fn is_trial_lost(&self) -> bool {
         let Some(AuditOrder { prover, outcome, .. }) = self.trial().map(|trial| trial.order) else {
             return false;
         };
-        // One that said two things has no ballot any more.
+        // An equivocation removes the prover's ballot.
         let has_ballot = self.ballots.contains_key(&prover);
         !has_ballot
             || self.hearing().is_some_and(|hearing| {
@@ -225,14 +229,13 @@ impl Tally {
             })
     }
 
-    /// The trial is over.
     pub(crate) fn end_trial(&mut self) {
         if let Some(trials) = &mut self.trials {
             trials.current = None;
         }
     }
 
-    /// Takes an audit of a worker that was leased it.
+    /// Counts an audit ballot. The caller has checked that the audit was leased to its worker.
     pub(super) fn cast_as_auditor(&mut self, ballot: AuthenticBallot, compute_us: u64) -> Effect {
         let said = ballot.ballot();
         let (worker, digest, number) = (said.worker, said.digest, said.replica.number);
@@ -254,7 +257,7 @@ impl Tally {
         Effect::Counted
     }
 
-    /// Takes an audit of a worker that was leased it; the caller has checked what it is about.
+    /// Stores an audit. The caller has checked that it matches its lease.
     fn cast_audit(&mut self, cast: Cast) {
         let is_rejection = !cast.ballot.ballot().is_for_its_outcome();
         if is_rejection && !cast.late {
@@ -265,7 +268,6 @@ impl Tally {
         }
     }
 
-    /// A worker's audit as this replica, if it is counted.
     fn audit_of(&self, worker: &NodeId, number: u32) -> Option<&Cast> {
         self.audits().iter().find(|cast| {
             let said = cast.ballot.ballot();
@@ -273,7 +275,7 @@ impl Tally {
         })
     }
 
-    /// A worker that said two things has said nothing.
+    /// Removes the audits by an equivocator and the audits of its outcome.
     pub(super) fn strike_audits(&mut self, worker: &NodeId) {
         if let Some(trials) = &mut self.trials {
             trials.audits.retain(|cast| {
@@ -283,14 +285,15 @@ impl Tally {
         }
     }
 
-    /// The audits of the trial that are out, and waited for.
+    /// The trial's outstanding audits, excluding stalled ones.
     pub(crate) fn awaited_audits(&self, trial: &Trial) -> impl Iterator<Item = &Issued> {
         let order = trial.order;
         let issued = self.outstanding().map(|(_, issued)| issued);
         issued.filter(move |issued| issued.audit == Some(order) && !issued.is_idle())
     }
 
-    /// How many are out to compute, and waited for: where one after the other computes, one that gets no further is not.
+    /// The number of outstanding computations that the tally waits for. If workers compute one after another,
+    /// stalled ones are excluded.
     pub(super) fn awaited_count(&self) -> u32 {
         let computing = self.outstanding().filter(|(_, issued)| issued.audit.is_none());
         let idle = computing.filter(|(_, issued)| issued.is_idle()).count();
@@ -302,7 +305,7 @@ impl Tally {
         out.saturating_sub(u32::try_from(idle).unwrap_or(u32::MAX))
     }
 
-    /// How many audits of the trial are counted, and how many are out.
+    /// Returns how many of the trial's audits are counted and how many are awaited.
     fn audits_of_trial(&self, trial: &Trial) -> (u32, u32) {
         let is_of = |ballot: &Ballot| {
             ballot.audit.is_some_and(|audited| {
@@ -314,7 +317,7 @@ impl Tally {
         (u32::try_from(counted).unwrap_or(u32::MAX), u32::try_from(out).unwrap_or(u32::MAX))
     }
 
-    /// How many more auditors the trial wants.
+    /// The number of vacant auditor seats.
     pub(super) fn vacant_audits(&self, trial: &Trial) -> u32 {
         if !trial.is_ready {
             return 0;
@@ -323,7 +326,8 @@ impl Tally {
         trial.seats.saturating_sub(counted + out)
     }
 
-    /// Whether this worker may test what is on trial. Those who computed the same are asked only where nobody else is left.
+    /// Returns whether this worker may audit the outcome on trial. A worker that computed the same outcome
+    /// qualifies only `with_insiders`.
     pub(crate) fn may_audit(&self, worker: &NodeId, trial: &Trial, with_insiders: bool) -> bool {
         let order = &trial.order;
         let computed_it =
@@ -342,7 +346,7 @@ impl Tally {
                 || self.may_have_again(worker))
     }
 
-    /// Whether prover or another auditor of the trial shows this value on this axis.
+    /// Returns whether the prover or an auditor of the trial has this value on this axis.
     pub(crate) fn anyone_in_trial_on(&self, trial: &Trial, axis: Axis, value: &str) -> bool {
         let prover = self.ballots.get(&trial.order.prover);
         let of_trial = |cast: &&Cast| {
@@ -356,7 +360,6 @@ impl Tally {
                 .any(|(_, issued)| issued.value_on(axis) == value)
     }
 
-    /// The count where there are audits.
     pub(super) fn count_with_audits(&self, trials: &Trials, hearing: &Hearing) -> Count {
         let (bar, (remaining, _)) = (&self.rules.bar, self.remaining());
         let wins = |digest: &Digest| bar.winners(digest, self.computed(), self.audited(), remaining).is_ok();
@@ -382,7 +385,7 @@ impl Tally {
         if let Some(order) = candidate {
             return Count::Try(order);
         }
-        // Nobody is left to be tried: another worker computes.
+        // No prover is left to try, so another worker must compute the task.
         let seats = self.seats.max(self.cast_count() + self.awaited_count());
         if seats > self.cast_count() {
             Count::Open
@@ -395,7 +398,8 @@ impl Tally {
         }
     }
 
-    /// Who is tried next: of those whose outcome can be audited and that stand, one with the most on its side.
+    /// Chooses the next prover: an eligible worker with an auditable outcome that has the most agreeing
+    /// ballots.
     fn next_prover(&self, trials: &Trials, hearing: &Hearing, of: Option<&Digest>) -> Option<AuditOrder> {
         let digests = self.digests();
         let agreeing = |digest: &Digest| {
@@ -411,7 +415,7 @@ impl Tally {
                     && self.terms.audits.cover(said.domain.formula)
                     && of.is_none_or(|outcome| *outcome == said.digest)
             })
-            // Whoever withheld its evidence comes last.
+            // Provers that withheld their evidence come last.
             .max_by_key(|(worker, cast)| {
                 (!trials.withheld.contains_key(worker), agreeing(&cast.ballot.ballot().digest))
             })

@@ -1,4 +1,5 @@
-//! Audits, seen from outside: what passes is accepted, what fails gives way, and whoever lies about it changes nothing.
+//! Tests audits: an outcome that passes is accepted, one that fails is replaced, and a lying auditor cannot
+//! change the verdict.
 
 use job::policy::{Auditing, Mode, Policy};
 use proptest::prelude::*;
@@ -23,7 +24,7 @@ fn replicated_and_audited(audit: u32) -> Policy {
     Policy { auditing: Auditing { audit, ..Auditing::default() }, ..Policy::default() }
 }
 
-/// The ballots of those who computed, as they were recorded with the first verdict.
+/// The non-audit ballots that were recorded with the first verdict.
 fn computed(cluster: &Cluster) -> Vec<Ballot> {
     let decided = cluster.records.iter().find_map(|entry| match &entry.record {
         Record::Decided(decided) => Some(decided),
@@ -111,7 +112,7 @@ fn three_workers_that_agree_on_a_wrong_value_are_overturned_by_audits_and_a_four
         let mut cluster = Cluster::new(false, seed);
         let broken = ["a", "b", "c"].map(|operator| cluster.add(operator, Behaviour::Lies(1)));
         cluster.submit(replicated_and_audited(1), 1);
-        // The fourth comes when the three have agreed.
+        // The fourth worker joins after the first three have agreed.
         cluster.run_until_idle();
         assert_eq!(cluster.verdicts.get(&0), None, "an audit comes before the verdict");
         let right = cluster.add("d", Behaviour::Honest);
@@ -125,7 +126,7 @@ fn three_workers_that_agree_on_a_wrong_value_are_overturned_by_audits_and_a_four
             assert_eq!(
                 cluster.worker(worker).stored.get(&0),
                 Some(&truth(0)),
-                "everybody wrong is corrected"
+                "every wrong worker is corrected"
             );
         }
     }
@@ -208,7 +209,7 @@ fn auditors_are_taken_from_outside_the_electorate_while_there_are_any() {
             assert_eq!(cluster.verdicts[&index], Verdict::Accepted(truth(index)));
             let certificate = &cluster.certificates[&index];
             let audits = certificate.winning.iter().filter(|signed| signed.ballot.audit.is_some());
-            assert_eq!(audits.count(), 1, "seed {seed}: by somebody who had not computed");
+            assert_eq!(audits.count(), 1, "seed {seed}: the auditor did not compute the task");
         }
     }
 }
@@ -224,7 +225,7 @@ fn where_everybody_has_computed_they_audit_each_other() {
         cluster.run();
         assert_eq!(cluster.over, Some(JobState::Reconciled), "closed: {closed}");
         for (auditor, prover) in &cluster.audits {
-            assert_ne!(auditor, prover, "nobody vouches for itself");
+            assert_ne!(auditor, prover, "no worker audits itself");
         }
     }
 }
@@ -248,7 +249,7 @@ fn an_auditor_of_the_prover_s_own_operator_is_not_asked_where_operators_must_dif
     cluster.submit(Policy { distinct: vec![Axis::Operator], ..audited() }, 1);
     cluster.run_until_idle();
     assert_eq!(cluster.verdicts.get(&0), None);
-    let waiting = cluster.waiting().expect("it waits");
+    let waiting = cluster.waiting().expect("the job is waiting");
     assert!(waiting.contains("another operator"), "{waiting}");
     cluster.add("b", Behaviour::Honest);
     cluster.run();
@@ -291,7 +292,7 @@ fn verdicts_with_audits_are_as_they_were_after_a_crash() {
         cluster.over = None;
         cluster.crash(holds);
         let after = cluster.machine.certificate(JOB, 0);
-        // A settled task is known to the ledger alone.
+        // Only the ledger has the ballots of a settled task.
         if let Some(after) = after {
             assert_eq!(after.winning, before.winning);
             assert_eq!(after.rejections, before.rejections);
@@ -316,7 +317,7 @@ fn one_worker_that_cannot_compute_a_task_leaves_it_to_another() {
     }
 }
 
-/// What seemed to have the majority is on trial when one of those who said it says something else as well.
+/// One voter of the apparent majority equivocates while that majority's outcome is on trial.
 #[test]
 fn a_majority_that_is_lost_while_it_is_audited_is_sought_again() {
     for seed in 0..60 {
@@ -335,7 +336,7 @@ fn a_majority_that_is_lost_while_it_is_audited_is_sought_again() {
     }
 }
 
-/// It says for ever that it is at work, and no further than before.
+/// The worker keeps renewing its leases without making progress.
 #[test]
 fn a_worker_that_only_pretends_to_compute_or_to_audit_does_not_hold_up_a_task() {
     for (seed, policy) in (0..20).zip([audited(), replicated_and_audited(1)].into_iter().cycle()) {
@@ -349,7 +350,7 @@ fn a_worker_that_only_pretends_to_compute_or_to_audit_does_not_hold_up_a_task() 
             cluster.run_until_idle();
             let held = cluster.leases.iter().filter(|(worker, ..)| *worker == pretends);
             let under_way: Vec<_> = held.map(|(_, replica, _)| (*replica, 500)).collect();
-            cluster.tell(Input::Heartbeat { worker: pretends, under_way }).expect("it is known");
+            cluster.tell(Input::Heartbeat { worker: pretends, under_way }).expect("the input is valid");
             cluster.now_ms += 1000;
         }
         for index in 0..3 {
@@ -358,7 +359,8 @@ fn a_worker_that_only_pretends_to_compute_or_to_audit_does_not_hold_up_a_task() 
     }
 }
 
-/// Three compute, and two must audit whoever is chosen: the fourth, and one of the three.
+/// Three workers compute and two audits are required, so the auditors are the fourth worker and one of the
+/// three.
 #[test]
 fn when_the_only_outsider_has_audited_those_who_computed_audit_each_other() {
     for seed in 0..40 {
@@ -388,7 +390,7 @@ fn when_the_last_outsider_leaves_with_its_audit_those_who_computed_audit_each_ot
     }
 }
 
-/// It holds no lease of the task: nothing but its going happens to it.
+/// The outsider holds no lease on the task, so its departure is the only event that can unblock the trial.
 #[test]
 fn when_the_last_outsider_leaves_while_the_trial_waits_those_who_computed_audit_each_other() {
     let mut cluster = Cluster::new(false, 1);
@@ -400,7 +402,7 @@ fn when_the_last_outsider_leaves_while_the_trial_waits_those_who_computed_audit_
     {
         assert!(cluster.deliver_one(), "three compute");
     }
-    // The fourth has no room: it holds as many heavy tasks of another job as it takes at once.
+    // The fourth worker has no capacity, because another job's tasks fill its slots.
     let busy = cluster.add("d", Behaviour::Silent);
     let other = wire::names::JobId([8; 16]);
     cluster.submit_as(other, Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 500);
@@ -436,7 +438,7 @@ fn provers_that_were_cut_off_before_their_evidence_came_are_tried_again_when_the
         let prover = cluster.leases.last().expect("it was leased").0;
         cluster.lose(prover);
         let withheld = Input::EvidenceWithheld { job: JOB, index: 0, prover };
-        cluster.tell(withheld).expect("it is known");
+        cluster.tell(withheld).expect("the input is valid");
     }
     cluster.run_until_idle();
     assert_eq!(cluster.verdicts.get(&0), None, "they may come back");
@@ -447,8 +449,8 @@ fn provers_that_were_cut_off_before_their_evidence_came_are_tried_again_when_the
     assert_eq!(cluster.verdicts.get(&0), Some(&Verdict::Accepted(truth(0))));
 }
 
-/// The processors that audit compute nothing, and each of them tests liar after liar: more often than a worker may be asked
-/// to compute one task.
+/// The CPU workers only audit, and each audits one liar after another. That takes more leases than one worker
+/// may have for computing a task.
 #[test]
 fn ten_liars_in_turn_do_not_use_up_what_an_honest_worker_may_audit() {
     let mut cluster = Cluster::new(false, 2);
@@ -500,7 +502,7 @@ fn an_auditor_whose_rejection_came_too_late_is_no_dissenter_after_a_crash() {
     assert_eq!(dissents(&cluster), 0);
     assert!(
         cluster.records.iter().any(|entry| matches!(entry.record, Record::Late(_))),
-        "it is written down"
+        "the late audit is recorded"
     );
     cluster.over = None;
     cluster.crash(false);

@@ -1,28 +1,25 @@
-//! The ways in which a worker of a test is honest, broken or lying, as it computes and as it audits.
+//! Lists the honest and faulty behaviours of a fake worker, for computing and for auditing.
 
-/// How a worker behaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Behaviour {
     Honest,
-    /// Says the same wrong digest as every other worker with this number.
+    /// Votes for the same wrong digest as every other liar with this number.
     Lies(u8),
     Silent,
     Equivocates,
     Fails,
-    /// Computes rightly, except by the first of the task's formulas, which is broken alike in every such worker.
+    /// Is correct except with the task's first formula, for which all such workers get the same wrong digest.
     WrongByFirstFormula,
-    /// Computes rightly, and gives a witness that fails every audit.
+    /// Computes correctly, but its witness fails every audit.
     GivesBadWitness,
-    /// Computes rightly, and never hands out what an audit needs.
+    /// Computes correctly, but never delivers the evidence for an audit.
     WithholdsEvidence,
 }
 
-/// How a worker audits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AsAuditor {
     Honest,
     PassesAll,
     RejectsAll,
-    /// Says both.
     SaysBoth,
 }

@@ -1,4 +1,5 @@
-//! A cluster without I/O: the machine, workers that behave as told, and a queue of messages whose order a seed decides.
+//! Provides a test cluster without I/O: the vote's state machine, scripted workers, and a message queue that
+//! delivers in seeded random order.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -39,12 +40,12 @@ pub(crate) struct FakeWorker {
     pub(crate) behaviour: Behaviour,
     pub(crate) auditing: AsAuditor,
     pub(crate) connected: bool,
-    /// The newest version of answers that it knows.
+    /// The newest answer version that the worker supports.
     pub(crate) answers: u32,
     pub(crate) stored: BTreeMap<u64, Digest>,
 }
 
-/// What a worker was told.
+/// The kind of a message that was sent to a worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Told {
     Lease,
@@ -56,7 +57,7 @@ struct Sample {
     tasks: u64,
     engines: &'static [Engine],
     answers: Version,
-    /// All tasks after the first so many rest on these.
+    /// The number of leading tasks on which all later tasks depend.
     first_stage: u64,
 }
 
@@ -73,7 +74,7 @@ impl Tasks for Sample {
 }
 
 pub(crate) fn task(index: u64) -> Task {
-    // A constant of two formulas.
+    // This constant has two formulas.
     Task::Digits(Digits { constant: Constant::E, decimals: 100 + index })
 }
 
@@ -87,7 +88,8 @@ pub(crate) fn lie(index: u64, liar: u8) -> Digest {
 
 pub(crate) const JOB: JobId = JobId([7; 16]);
 
-/// What a follower of this log has when it is elected. `holds` says whether it has the accepted outcomes.
+/// Builds the takeover of a follower that is elected with this log. `holds` is whether it has the accepted
+/// outcomes.
 pub(crate) fn takeover(log: &[Entry], holds: bool, plan: impl Fn(JobId) -> Box<dyn Tasks>) -> Takeover {
     let mut state = record::state::State::default();
     for entry in log {
@@ -103,24 +105,24 @@ pub(crate) struct Cluster {
     pub(crate) workers: Vec<FakeWorker>,
     pub(crate) now_ms: u64,
     pub(crate) verdicts: BTreeMap<u64, Verdict>,
-    /// As they were when the verdicts were announced.
+    /// Captured when each verdict was announced.
     pub(crate) certificates: BTreeMap<u64, Certificate>,
     pub(crate) over: Option<JobState>,
     pub(crate) leases: Vec<(NodeId, ReplicaId, Formula)>,
     pub(crate) cancelled: Vec<ReplicaId>,
-    /// Who was asked to audit whom.
+    /// Pairs of auditor and prover.
     pub(crate) audits: Vec<(NodeId, NodeId)>,
-    /// What would be in the ledger.
+    /// The entries that a ledger would contain.
     pub(crate) records: Vec<Entry>,
-    /// Those that compute the tasks.
+    /// The engines that can compute the tasks.
     pub(crate) engines: &'static [Engine],
-    /// By which version tasks are answered.
+    /// The answer version of the tasks.
     pub(crate) answers: Version,
-    /// All tasks after the first so many rest on these; none where it is 0.
+    /// The number of leading tasks on which all later tasks depend. 0 means no dependencies.
     pub(crate) first_stage: u64,
-    /// When a worker was said to be heard otherwise than before.
+    /// Every liveness change, with its time.
     pub(crate) notes: Vec<(u64, NodeId, Liveness)>,
-    /// In the order in which they were sent: who was leased what, and who was corrected.
+    /// The leases and corrections in the order in which they were sent.
     pub(crate) told: Vec<(NodeId, Told)>,
     rhythm: Option<Rhythm>,
     queue: VecDeque<Input>,
@@ -134,11 +136,11 @@ impl Cluster {
         Self::with_rhythm(closed, seed, None)
     }
 
-    /// A cluster that watches who is heard, where a rhythm is given; its workers beat while time passes, unless they are
-    /// silent or not connected.
+    /// Enables failure detection if `rhythm` is given. Connected workers that are not silent then send
+    /// heartbeats as time passes.
     pub(crate) fn with_rhythm(closed: bool, seed: u64, rhythm: Option<Rhythm>) -> Self {
         let liveness = rhythm;
-        // Most tests are about leases that expire; `pace` is about those that end before.
+        // Most tests are about expiring leases. Only `pace` tests the reassignment of stragglers.
         let config = Config { electorate_closed: closed, liveness, relets_late: false, ..Config::default() };
         Self {
             machine: Machine::new(config, [seed.to_le_bytes()[0]; 32]),
@@ -172,7 +174,6 @@ impl Cluster {
         self.add_on(operator, behaviour, engine, &format!("{engine} device"))
     }
 
-    /// A worker whose engine is on this device.
     pub(crate) fn add_on(
         &mut self,
         operator: &str,
@@ -207,7 +208,6 @@ impl Cluster {
         self.join_with(id, Vec::new());
     }
 
-    /// Joins, and says which earlier replicas it resumes.
     pub(crate) fn join_with(&mut self, id: NodeId, resumes: Vec<ReplicaId>) {
         let worker = self.worker(id);
         worker.connected = true;
@@ -231,8 +231,8 @@ impl Cluster {
         self.machine.record(record, self.now_ms);
     }
 
-    /// The coordinator crashes and starts again from its records; what was under way is lost. `holds` says whether it
-    /// still has the outcomes of the tasks that it had accepted.
+    /// Restarts the coordinator from its records and drops all messages in flight. `holds` is whether the
+    /// coordinator still has the accepted outcomes.
     pub(crate) fn crash(&mut self, holds: bool) {
         self.queue.clear();
         let (electorate_closed, liveness) = (self.closed, self.rhythm);
@@ -264,7 +264,7 @@ impl Cluster {
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
         let tasks = Box::new(self.sample());
-        self.tell(Input::synthetic_job(job, policy, tasks)).expect("a new job is taken");
+        self.tell(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
     }
 
     fn sample(&self) -> Sample {
@@ -278,7 +278,7 @@ impl Cluster {
         result
     }
 
-    /// A ballot as the worker with this key would sign it.
+    /// Signs a ballot with the key of worker `id`.
     pub(crate) fn ballot(
         &mut self,
         id: NodeId,
@@ -297,7 +297,7 @@ impl Cluster {
         Ballot { replica, worker: id, digest, domain, audit: None, trace: None }.sign(&worker.key)
     }
 
-    /// The ballot of an auditor that finds an outcome right, or wrong.
+    /// Signs an audit ballot that passes or rejects an outcome.
     pub(crate) fn audit_ballot(
         &mut self,
         id: NodeId,
@@ -340,7 +340,7 @@ impl Cluster {
         self.tell(Input::BallotCast { ballot, outcome_held: false, compute_us: 10 })
     }
 
-    /// Why the job waits.
+    /// The reason why the job is waiting.
     pub(crate) fn waiting(&self) -> Option<String> {
         self.machine.progress(JOB)?.waiting
     }
@@ -354,7 +354,7 @@ impl Cluster {
         usize::try_from((z ^ (z >> 31)) % bound as u64).expect("below a usize")
     }
 
-    /// Does what the machine says; what the workers do in answer waits in the queue.
+    /// Executes the machine's outputs and queues the workers' responses.
     fn collect(&mut self) {
         while let Some(output) = self.machine.poll_output() {
             match output {
@@ -377,7 +377,7 @@ impl Cluster {
                         Input::EvidenceWithheld { job, index, prover }
                     });
                 }
-                // What is noted of verdicts and ends is that of the one job that most tests have.
+                // Verdicts and job ends are tracked only for `JOB`, the single job of most tests.
                 Output::Announce { job, .. } | Output::JobOver { job, .. } if job != JOB => {}
                 Output::Announce { index, verdict, .. } => {
                     self.certificates.extend(self.machine.certificate(JOB, index).map(|it| (index, it)));
@@ -442,22 +442,23 @@ impl Cluster {
         }
     }
 
-    /// Delivers one waiting message, of any worker; false when there is none.
+    /// Delivers one randomly chosen message. Returns `false` if the queue is empty.
     pub(crate) fn deliver_one(&mut self) -> bool {
         if self.queue.is_empty() {
             return false;
         }
         let at = self.random(self.queue.len());
         let input = self.queue.remove(at).expect("in bounds");
-        // What is late or about a job that is over may be rejected; it must then change nothing, which `collect`
-        // and the final assertions see.
+        // A late message, or one about a finished job, may be rejected. `collect` and the final assertions
+        // check that it then changes nothing.
         let _ = self.tell(input);
         true
     }
 
-    /// Delivers everything, and lets time pass when nothing is left, until the machine has nothing to wait for.
+    /// Delivers all messages, and advances the clock whenever the queue is empty, until the job ends or no
+    /// timer is left.
     pub(crate) fn run(&mut self) {
-        // Where workers beat, time passes in small steps, and a cluster that does not end must be found out soon.
+        // With heartbeats, time advances in small steps, so a lower limit detects a stuck cluster sooner.
         let steps_max = if self.rhythm.is_some() { 10_000 } else { 100_000 };
         for _ in 0..steps_max {
             if self.deliver_one() {
@@ -469,15 +470,15 @@ impl Cluster {
             let Some(at_ms) = self.machine.next_timeout_ms() else { return };
             self.pass_until(at_ms);
         }
-        panic!("the cluster does not come to rest");
+        panic!("the cluster never becomes idle");
     }
 
-    /// Delivers everything, and lets no time pass.
+    /// Delivers all messages without advancing the clock.
     pub(crate) fn run_until_idle(&mut self) {
         while self.deliver_one() {}
     }
 
-    /// Lets time pass, at most until `at_ms` and at most a heartbeat.
+    /// Advances the clock towards `at_ms` by at most one heartbeat interval.
     fn pass_until(&mut self, at_ms: u64) {
         let heartbeat_ms = self.rhythm.map_or(u64::MAX, |rhythm| rhythm.heartbeat_ms());
         self.now_ms = self.now_ms.max(at_ms.min(self.now_ms.saturating_add(heartbeat_ms)));
@@ -490,13 +491,13 @@ impl Cluster {
             .map(|worker| worker.key.node_id())
             .collect();
         for worker in beating {
-            self.tell(Input::Heartbeat { worker, under_way: Vec::new() }).expect("a heartbeat is welcome");
+            self.tell(Input::Heartbeat { worker, under_way: Vec::new() }).expect("the heartbeat is valid");
         }
         self.machine.handle_timeout(self.now_ms);
         self.collect();
     }
 
-    /// Lets so much time pass, heartbeat by heartbeat, and delivers nothing.
+    /// Advances the clock by `time_ms`, one heartbeat at a time, without delivering messages.
     pub(crate) fn pass_ms(&mut self, time_ms: u64) {
         let until_ms = self.now_ms + time_ms;
         while self.now_ms < until_ms {

@@ -1,4 +1,5 @@
-//! After the verdict: the accepted outcome is fetched, and dissenters are told until they have it.
+//! Tests the work after a verdict: the accepted outcome is fetched, and dissenters are corrected until they
+//! hold it.
 
 use job::policy::Policy;
 use record::verdict::Verdict;
@@ -57,7 +58,7 @@ fn a_winner_that_was_away_at_the_verdict_gives_the_outcome_when_it_comes_back() 
     assert!(cluster.verdicts.is_empty(), "its second lease may still bring another ballot");
     cluster.lose(right);
     cluster.lose(slow);
-    assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)), "and nobody who has it is here");
+    assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)), "decided while no holder of the outcome is connected");
     cluster.worker(slow).stored.insert(0, truth(0));
     cluster.join(slow);
     cluster.run();
@@ -80,7 +81,7 @@ fn the_certificate_of_a_task_holds_no_ballot_that_came_late() {
     cluster.run_until_idle();
     let certificate = cluster.certificates.get(&0).expect("accepted").clone();
     assert_eq!(certificate.verify(2), Ok(()));
-    assert!(certificate.dissenting.is_empty(), "the certificate holds what decided");
+    assert!(certificate.dissenting.is_empty(), "the certificate has only the deciding ballots");
 }
 
 #[test]
@@ -93,7 +94,7 @@ fn a_dissenter_that_left_is_corrected_when_it_comes_back() {
     cluster.add("b", Behaviour::Honest);
     cluster.add("c", Behaviour::Honest);
     cluster.run();
-    assert_eq!(cluster.over, Some(JobState::Reconciled), "nobody waits for a worker that left");
+    assert_eq!(cluster.over, Some(JobState::Reconciled), "the job does not wait for a worker that left");
     assert_eq!(cluster.worker(liar).stored[&0], lie(0, 1));
     cluster.join(liar);
     while cluster.deliver_one() {}

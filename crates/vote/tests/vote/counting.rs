@@ -1,4 +1,4 @@
-//! Counting: when a digest wins, when none can, and what a ballot counts for.
+//! Tests the count: when a digest wins, when no digest can win, and which ballots count.
 
 use job::{
     JobSpec,
@@ -168,14 +168,14 @@ fn an_embedded_cluster_that_cannot_fill_its_seats_ends_instead_of_waiting() {
     assert_eq!(cluster.verdicts[&0], Verdict::Undecided);
 }
 
-/// A job that an earlier version left unfinished may ask for a lead of several ballots in a dispute: its certificate is judged
-/// by that.
+/// An unfinished job from an earlier version may require a lead of several ballots in a dispute. Its
+/// certificate is verified against that rule.
 #[test]
 fn a_dispute_of_an_old_job_is_led_by_as_much_as_it_asks_for() {
     let text = "name = \"old\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 == 1\"]\n\
                 [policy]\nadaptive = true\nerror = 0.01\nfaulty = 0.01\n";
     let policy = JobSpec::parse_recorded(text).expect("an old job").policy;
-    let lead = policy.retired.lead().expect("it asks for one") as usize;
+    let lead = policy.retired.lead().expect("the policy requires a lead") as usize;
     assert_eq!(lead, 2);
     let mut cluster = Cluster::new(false, 3);
     cluster.add("a", Behaviour::Lies(1));
@@ -194,5 +194,5 @@ fn a_dispute_of_an_old_job_is_led_by_as_much_as_it_asks_for() {
         assert!(right >= 2 && (wrong == 0 || right >= wrong + lead), "{right} against {wrong}");
         disputes += usize::from(wrong > 0);
     }
-    assert!(disputes > 0, "the liar was heard in time");
+    assert!(disputes > 0, "the liar voted before some verdict");
 }

@@ -1,4 +1,4 @@
-//! How the workers' time is shared, under a virtual clock.
+//! Tests how the workers' time is shared among submitters, under a virtual clock.
 
 use std::collections::BTreeMap;
 
@@ -51,12 +51,12 @@ impl Tasks for Load {
     }
 }
 
-/// Three workers. Each computes its heavy tasks at once, and beside them its light tasks in a row.
+/// Three workers. Each runs its heavy tasks in parallel and, alongside them, its light tasks in sequence.
 struct Farm {
     machine: Machine,
     now_ms: u64,
     loads: Vec<Load>,
-    /// The leases, with their workers and ends.
+    /// Each lease with its worker and finish time.
     running: BTreeMap<ReplicaId, (NodeId, u64)>,
     keys: [SecretKey; 3],
 }
@@ -99,7 +99,7 @@ impl Farm {
     fn submit(&mut self, load: Load) -> JobId {
         let job = JobId([u8::try_from(self.loads.len()).unwrap(); 16]);
         self.loads.push(load);
-        // Every task needs all three, so accepted tasks measure the time used.
+        // Every task needs all three workers, so the number of accepted tasks measures the time used.
         let policy = Policy { quorum: 3, ..Policy::default() };
         self.tell(Input::synthetic_job(job, policy, Box::new(load)));
         job
@@ -163,7 +163,7 @@ impl Farm {
         self.machine.progress(job).expect("it is known").accepted
     }
 
-    /// Runs ten minutes, and compares the percentage of each job, in the order of submission.
+    /// Runs for ten minutes and checks each job's percentage of the time, in submission order.
     #[track_caller]
     fn assert_shares(&mut self, expected: &[u64]) {
         let used = |farm: &Self| -> Vec<u64> {

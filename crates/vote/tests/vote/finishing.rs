@@ -1,4 +1,5 @@
-//! After the verdict: who is late may finish for a while, and is corrected like any dissenter; then the job is over.
+//! Tests the grace period after a verdict: a late worker may finish and is corrected like any dissenter, and
+//! then the job ends.
 
 use job::policy::Policy;
 use record::{ledger::Record, verdict::Verdict};
@@ -7,7 +8,7 @@ use wire::{ballot::ReplicaId, formula::Formula, identity::NodeId, names::JobId, 
 
 use crate::cluster::{Behaviour, Cluster, JOB, lie, task, truth};
 
-/// Two honest workers, and one that has not answered when they have: who it is, and what it was leased first.
+/// Sets up two honest workers and a silent one. Returns the silent worker and its first lease.
 fn with_one_late(policy: Policy, tasks: u64) -> (Cluster, NodeId, (ReplicaId, Formula)) {
     let mut cluster = Cluster::new(false, 1);
     cluster.add("a", Behaviour::Honest);
@@ -23,11 +24,11 @@ fn leased(cluster: &Cluster, id: NodeId) -> (ReplicaId, Formula) {
     (lease.1, lease.2)
 }
 
-/// The late worker answers, with a lie, and obeys from now on.
+/// Makes the late worker cast a wrong ballot and accept corrections from then on.
 fn answer_wrongly(cluster: &mut Cluster, id: NodeId, (replica, formula): (ReplicaId, Formula)) {
     cluster.worker(id).behaviour = Behaviour::Lies(3);
     let ballot = cluster.ballot(id, replica, formula, lie(replica.index, 3));
-    cluster.cast(ballot).expect("late ballots are welcome");
+    cluster.cast(ballot).expect("late ballots are accepted");
 }
 
 fn state(cluster: &Cluster) -> JobState {
@@ -44,7 +45,7 @@ fn the_value_is_told_at_the_verdict_and_whoever_is_late_and_wrong_is_corrected_b
     answer_wrongly(&mut cluster, late, replica);
     assert_eq!(cluster.over, None, "it is being corrected");
     cluster.run_until_idle();
-    assert_eq!(cluster.over, Some(JobState::Reconciled), "and nobody waits any longer");
+    assert_eq!(cluster.over, Some(JobState::Reconciled), "the acknowledgement ends the job");
     assert_eq!(cluster.worker(late).stored[&0], truth(0));
     let progress = cluster.machine.progress(JOB).expect("the job is known");
     assert_eq!((progress.dissenting_ballots, progress.corrections), (1, 1));
@@ -64,25 +65,25 @@ fn who_is_late_has_a_tenth_of_the_tasks_time_again_and_a_second_at_least() {
         let mut cluster = Cluster::new(false, 1);
         let quick = ["a", "b"].map(|operator| cluster.add(operator, Behaviour::Silent));
         let late = cluster.add("c", Behaviour::Silent);
-        // It waits for no worker: the time that it took begins with its first lease.
+        // The workers are already connected, so the task's duration starts at this submission.
         cluster.submit(Policy::default(), 1);
         cluster.pass_ms(took_ms);
         for id in quick {
             let (replica, formula) = leased(&cluster, id);
             cluster.worker(id).stored.insert(0, truth(0));
             let ballot = cluster.ballot(id, replica, formula, truth(0));
-            cluster.cast(ballot).expect("it was leased that");
+            cluster.cast(ballot).expect("the replica was leased");
         }
         cluster.run_until_idle();
         cluster.pass_ms(left_ms - 1);
         assert_eq!((cluster.over, cluster.cancelled.len()), (None, 0), "after {took_ms} ms");
         cluster.pass_ms(1);
         assert_eq!(cluster.over, Some(JobState::Reconciled), "after {took_ms} ms");
-        assert_eq!(cluster.cancelled, [leased(&cluster, late).0], "it is told to stop");
+        assert_eq!(cluster.cancelled, [leased(&cluster, late).0], "the late replica is cancelled");
         let records = cluster.records.len();
         let (replica, formula) = leased(&cluster, late);
         let ballot = cluster.ballot(late, replica, formula, lie(0, 3));
-        cluster.cast(ballot).expect("it is too late, and no fault");
+        cluster.cast(ballot).expect("a ballot after the deadline is not an error");
         assert_eq!(cluster.records.len(), records);
     }
 }
@@ -97,12 +98,12 @@ fn nobody_waits_for_a_late_worker_that_leaves_or_fails() {
             cluster.lose(late);
         } else {
             let reason = "out of memory".to_owned();
-            cluster.tell(Input::ReplicaFailed { worker: late, replica, reason }).expect("it was leased that");
+            cluster.tell(Input::ReplicaFailed { worker: late, replica, reason }).expect("the replica was leased");
         }
         assert_eq!(cluster.over, Some(JobState::Reconciled), "leaves: {leaves}");
         if leaves {
             cluster.join_with(late, vec![replica]);
-            assert_eq!(cluster.cancelled, [replica], "what nobody wants is stopped when it comes back");
+            assert_eq!(cluster.cancelled, [replica], "the replica is cancelled when its worker returns");
         }
     }
 }
@@ -156,7 +157,7 @@ fn a_late_replica_of_a_question_that_is_forgotten_takes_no_room_at_its_worker() 
         ask(&mut cluster, JobId([100 + number; 16]));
         cluster.run_until_idle();
     }
-    assert_eq!(cluster.machine.sizes().leases, 1, "that of the last one");
+    assert_eq!(cluster.machine.sizes().leases, 1, "only the last question has a lease");
     cluster.pass_ms(1000);
     assert_eq!(cluster.machine.sizes().leases, 0);
 }
@@ -174,7 +175,7 @@ fn who_is_late_with_a_light_task_goes_on_with_those_that_wait_for_somebody() {
     assert_eq!(worker, late);
     answer_wrongly(&mut cluster, late, (cancelled, formula));
     let progress = cluster.machine.progress(JOB).expect("the job is known");
-    assert_eq!(progress.dissenting_ballots, 1, "its ballot had crossed the order");
+    assert_eq!(progress.dissenting_ballots, 1, "the ballot crossed the cancellation");
 }
 
 #[test]
@@ -186,7 +187,7 @@ fn an_abandoned_job_waits_for_nobody() {
     assert_eq!((cluster.over, &cluster.cancelled[..]), (Some(JobState::Abandoned), &[replica][..]));
     cluster.crash(true);
     cluster.join_with(late, vec![replica]);
-    assert_eq!(cluster.cancelled, [replica, replica], "nor does the coordinator after a restart");
+    assert_eq!(cluster.cancelled, [replica, replica], "the replica is cancelled again after a restart");
 }
 
 #[test]
@@ -204,10 +205,10 @@ fn a_demonstration_asks_everybody_and_waits_for_all() {
         assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
         let replica = leased(&cluster, liar);
         for _ in 0..10 {
-            // It computes, and says so.
+            // The worker renews its lease.
             cluster.pass_ms(50_000);
             let under_way = vec![(replica.0, 5)];
-            cluster.tell(Input::Heartbeat { worker: liar, under_way }).expect("it is welcome");
+            cluster.tell(Input::Heartbeat { worker: liar, under_way }).expect("the heartbeat is valid");
         }
         assert_eq!((cluster.over, cluster.cancelled.len()), (None, 0));
         answer_wrongly(&mut cluster, liar, replica);
@@ -226,7 +227,7 @@ fn a_job_does_not_seem_less_far_when_a_worker_comes_back_and_goes_on_from_a_chec
     let mut seen = Vec::new();
     let mut beat = |cluster: &mut Cluster, permille| {
         let under_way = vec![(replica, permille)];
-        cluster.tell(Input::Heartbeat { worker, under_way }).expect("it is welcome");
+        cluster.tell(Input::Heartbeat { worker, under_way }).expect("the heartbeat is valid");
         seen.push(cluster.machine.progress(JOB).expect("it is known").permille);
     };
     beat(&mut cluster, 600);

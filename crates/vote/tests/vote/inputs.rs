@@ -1,4 +1,4 @@
-//! What the machine is told: it refuses what cannot be, and keeps no more than it must.
+//! Tests that the machine rejects invalid inputs and bounds the number of workers that it tracks.
 
 use job::policy::Policy;
 use vote::{Abilities, Input, Rejected};

@@ -1,4 +1,5 @@
-//! Which jobs that are over a machine still knows: so many questions, so many others, and the same ones after a restart.
+//! Tests which finished jobs the machine retains: questions and other jobs have separate limits, and a
+//! restart retains the same jobs.
 
 use job::policy::Policy;
 use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
@@ -22,7 +23,7 @@ impl Tasks for One {
     }
 }
 
-/// Every third job is none.
+/// Every third job is not a question.
 fn tasks_of(job: JobId) -> Box<dyn Tasks> {
     Box::new(One { is_question: !job.0[0].is_multiple_of(3) })
 }

@@ -1,4 +1,4 @@
-//! Leases: they end, are given to others, and come back with the workers that held them.
+//! Tests how leases expire, move to other workers, and resume when their worker reconnects.
 
 use job::{answers::Version, policy::Policy};
 use record::verdict::Verdict;
@@ -26,16 +26,16 @@ fn workers_whose_leases_all_expired_are_asked_again_when_nobody_else_is_left() {
     let ids: Vec<_> = ["a", "b", "c"].map(|operator| cluster.add(operator, Behaviour::Silent)).to_vec();
     cluster.submit(Policy::default(), 1);
     for jumps in 1..=7 {
-        // The coordinator's clock jumps: every lease is over at once.
+        // The coordinator's clock jumps, so all leases expire at once.
         cluster.now_ms += 2 * Policy::default().lease_ms;
         cluster.machine.handle_timeout(cluster.now_ms);
-        cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("it is welcome");
+        cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("the heartbeat is valid");
         assert_eq!(cluster.leases.len(), 3 * (jumps + 1), "each is asked once more");
     }
     cluster.now_ms += 2 * Policy::default().lease_ms;
     cluster.machine.handle_timeout(cluster.now_ms);
-    cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("it is welcome");
-    assert_eq!(cluster.leases.len(), 24, "but not for ever");
+    cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("the heartbeat is valid");
+    assert_eq!(cluster.leases.len(), 24, "the number of attempts is bounded");
     let waiting = cluster.machine.progress(JOB).and_then(|progress| progress.waiting);
     assert_eq!(
         waiting.as_deref(),
@@ -53,7 +53,7 @@ fn workers_whose_leases_expired_are_asked_again_beside_the_last_one_that_was_lef
     cluster.machine.handle_timeout(cluster.now_ms);
     // The fourth worker is asked now, and may never answer.
     for _ in 0..2 {
-        cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("it is welcome");
+        cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("the heartbeat is valid");
     }
     assert_eq!(cluster.leases.len(), 6, "two of the first three are asked again beside it");
 }
@@ -88,7 +88,7 @@ fn a_worker_that_comes_and_goes_does_not_use_up_the_leases_of_the_others() {
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
-/// A worker whose lease expired, and who was asked again because nobody else is left: both of its leases.
+/// Lets the lease of `slow` expire, so that it is pardoned and asked again. Returns both of its leases.
 pub(super) fn leased_twice(cluster: &mut Cluster, slow: NodeId) -> [(ReplicaId, Formula); 2] {
     cluster.run_until_idle();
     let wake_ms = cluster.machine.next_timeout_ms().expect("its lease is out");
@@ -108,7 +108,7 @@ fn a_failure_to_answer_a_cancelled_lease_costs_nobody_its_vote() {
     let reason = "it was cancelled".to_owned();
     cluster
         .tell(Input::ReplicaFailed { worker: slow, replica: cancelled, reason })
-        .expect("it was leased that");
+        .expect("the replica was leased");
     cluster.lose(slow);
     cluster.join(slow);
     assert_eq!(cluster.leases.len(), 4, "it is asked once more");
@@ -127,7 +127,7 @@ fn a_heartbeat_keeps_a_lease_alive() {
         cluster.now_ms += 40_000;
         cluster
             .tell(Input::Heartbeat { worker: slow, under_way: vec![(replica, 5)] })
-            .expect("a heartbeat is welcome");
+            .expect("the heartbeat is valid");
         cluster.machine.handle_timeout(cluster.now_ms);
     }
     assert_eq!(cluster.leases.len(), 1);
@@ -160,7 +160,7 @@ fn a_worker_that_was_leased_a_task_twice_votes_once() {
     cluster.submit(Policy::default(), 1);
     cluster.now_ms += 2 * Policy::default().lease_ms;
     cluster.machine.handle_timeout(cluster.now_ms);
-    cluster.tell(Input::Heartbeat { worker: wanderer, under_way: Vec::new() }).expect("it is welcome");
+    cluster.tell(Input::Heartbeat { worker: wanderer, under_way: Vec::new() }).expect("the heartbeat is valid");
     let leased: Vec<_> = cluster.leases.iter().filter(|(worker, ..)| *worker == wanderer).copied().collect();
     assert_eq!(leased.len(), 2, "its first lease expired and it was asked again");
     for (liar, (_, replica, formula)) in (1..).zip(leased) {
@@ -169,7 +169,7 @@ fn a_worker_that_was_leased_a_task_twice_votes_once() {
     }
     let tally = cluster.machine.job(JOB).and_then(|job| job.tally(0)).expect("it is open");
     assert_eq!((tally.ballots().len(), tally.state()), (1, &State::Collecting));
-    assert_eq!(tally.ballots()[&wanderer].ballot.ballot().digest, lie(0, 1), "its first word stands");
+    assert_eq!(tally.ballots()[&wanderer].ballot.ballot().digest, lie(0, 1), "the first ballot stands");
     assert!(tally.equivocations().is_empty(), "two executions may differ without a lie");
 }
 
@@ -181,7 +181,7 @@ fn a_worker_that_comes_back_keeps_its_lease_unless_somebody_took_it_over() {
     let (_, replica, _) = cluster.leases[0];
     cluster.lose(wanderer);
     cluster.join_with(wanderer, vec![replica]);
-    assert_eq!(cluster.leases.len(), 1, "the same lease is out again");
+    assert_eq!(cluster.leases.len(), 1, "the same lease is resumed");
     assert!(cluster.cancelled.is_empty());
     cluster.lose(wanderer);
     cluster.add("b", Behaviour::Silent);
@@ -209,7 +209,7 @@ fn a_lease_that_ended_leaves_nothing_to_wait_for() {
     cluster.submit(Policy::default(), 200);
     cluster.run();
     assert_eq!(cluster.over, Some(JobState::Reconciled));
-    // Those that were asked and did not answer are listened to for as long as a lease lasts.
+    // Ballots for cancelled replicas are awaited for at most one lease duration.
     let lease_ms = Policy::default().lease_ms;
     let last_ms = cluster.machine.next_timeout_ms().expect("some were cancelled");
     assert!(last_ms <= cluster.now_ms + lease_ms);
@@ -225,7 +225,7 @@ fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_
         for place in from.. {
             let Some((worker, replica, _)) = cluster.leases.get(place).copied() else { return place };
             let refused = Input::ReplicaFailed { worker, replica, reason: reason.to_owned() };
-            cluster.tell(refused).expect("it was leased that");
+            cluster.tell(refused).expect("the replica was leased");
         }
         unreachable!("leases end")
     };
@@ -240,7 +240,7 @@ fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_
              of them has 45 MB)"
         )
     );
-    // Whoever joins again may have more.
+    // A worker that rejoins may have more memory, so it is asked again.
     cluster.lose(small[0]);
     cluster.join(small[0]);
     assert_eq!(refuse_all(&mut cluster, refused), refused + 1);

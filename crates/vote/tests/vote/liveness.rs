@@ -1,4 +1,5 @@
-//! Who is there: when silence becomes suspicion, what a suspect keeps, and what a worker that comes back is told first.
+//! Tests failure detection: when a silent worker becomes suspect, which leases it keeps, and that a returning
+//! worker gets its corrections first.
 
 use job::policy::{Electorate, Policy};
 use proptest::prelude::*;
@@ -37,7 +38,8 @@ fn leases_of(cluster: &Cluster, id: NodeId) -> u64 {
         .expect("known")
 }
 
-/// The share of a standard normal distribution beyond `z`, by Simpson's rule: slow, plain, and not how it is done.
+/// The tail probability of the standard normal distribution beyond `z`, by Simpson's rule. It is slow, but
+/// independent of the detector's table.
 fn normal_tail(z: f64) -> f64 {
     let (steps, end) = (20_000_u32, z + 12.0);
     let width = (end - z) / f64::from(steps);
@@ -61,17 +63,18 @@ fn normal_tail(z: f64) -> f64 {
 fn a_worker_is_suspect_when_phi_reaches_the_threshold() {
     for threshold in 1..=SUSPICION_THRESHOLD_MAX {
         let rhythm = Rhythm::new(1_000, threshold);
-        // Without intervals: the pause of two heartbeats, a mean of one, a deviation of a quarter.
+        // Without samples, the detector uses a pause of two heartbeats, a mean of one and a deviation of a
+        // quarter.
         let silence_ms = Watch::new(rhythm, 0).silence_ms();
-        #[expect(clippy::cast_precision_loss, reason = "some thousand milliseconds")]
+        #[expect(clippy::cast_precision_loss, reason = "at most a few thousand milliseconds")]
         let z = (silence_ms - 3_000) as f64 / 250.0;
         let phi = -normal_tail(z).log10();
         assert!((phi - f64::from(threshold)).abs() < 0.05, "threshold {threshold}: phi is {phi}");
     }
 }
 
-/// The silence by the formula of the paper, in floats, over the last 64 intervals.
-#[expect(clippy::cast_precision_loss, reason = "some thousand milliseconds")]
+/// The timeout by the paper's formula, in floating point, over the last 64 intervals.
+#[expect(clippy::cast_precision_loss, reason = "at most a few thousand milliseconds")]
 fn plain_silence_ms(intervals_ms: &[u64], rhythm: Rhythm) -> f64 {
     let heartbeat_ms = rhythm.heartbeat_ms() as f64;
     let learnt: Vec<f64> = intervals_ms
@@ -88,7 +91,7 @@ fn plain_silence_ms(intervals_ms: &[u64], rhythm: Rhythm) -> f64 {
 }
 
 proptest! {
-    /// The whole-number silence is the paper's, to a few milliseconds of rounding.
+    /// The integer timeout matches the paper's formula to within a few milliseconds of rounding.
     #[test]
     fn the_silence_follows_mean_and_deviation_of_the_window(
         intervals_ms in prop::collection::vec(0u64..9_000, 0..200),
@@ -100,7 +103,7 @@ proptest! {
             now_ms += interval_ms;
             watch.heard(now_ms);
         }
-        #[expect(clippy::cast_precision_loss, reason = "some thousand milliseconds")]
+        #[expect(clippy::cast_precision_loss, reason = "at most a few thousand milliseconds")]
         let silence_ms = watch.silence_ms() as f64;
         prop_assert!((silence_ms - plain_silence_ms(&intervals_ms, rhythm)).abs() < 12.0);
         prop_assert_eq!(watch.suspect_at_ms(), now_ms + watch.silence_ms());
@@ -119,7 +122,7 @@ proptest! {
         let mut watch = Watch::new(rhythm, 0);
         let mut now_ms = 0;
         for jitter in jitters {
-            // Up to two heartbeats late: the pause that anybody may make.
+            // A heartbeat may be up to two intervals late, which is the tolerated pause.
             now_ms += heartbeat_ms + 2 * heartbeat_ms * jitter / 1_000;
             prop_assert!(watch.suspect_at_ms() > now_ms);
             for step in 0..if bursts { 20 } else { 1 } {
@@ -128,8 +131,9 @@ proptest! {
         }
     }
 
-    /// Whatever it taught before, a silent worker is suspect within the stated bound, and on standby within twice that.
-    /// Silences that are each shorter than the least one are never suspicious, so suspicions cannot come faster.
+    /// Whatever its history, a silent worker becomes suspect within the upper bound and goes on standby
+    /// within twice that. A silence below the lower bound is never suspicious, which limits the rate of
+    /// suspicions.
     #[test]
     fn a_silent_worker_is_found_within_the_bound_and_flapping_is_bounded(
         gaps_ms in prop::collection::vec(0u64..60_000, 0..60),
@@ -161,11 +165,11 @@ fn a_suspect_keeps_its_leases_and_gets_no_new_ones() {
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     cluster.pass_ms(Rhythm::default().silence_ms_min());
     assert_eq!(liveness_of(&cluster, silent), Liveness::Suspect);
-    assert_eq!(leases_of(&cluster, silent), 1, "what it computes is still its own");
+    assert_eq!(leases_of(&cluster, silent), 1, "a suspect keeps its lease");
     cluster.tell(Input::JobAbandoned { job: JOB }).expect("it is known");
     let again = wire::names::JobId([8; 16]);
     cluster.submit_as(again, Policy::default(), 1);
-    assert_eq!(leases_of(&cluster, silent), 0, "nobody asks a suspect");
+    assert_eq!(leases_of(&cluster, silent), 0, "a suspect gets no new lease");
     let waiting = cluster.machine.progress(again).and_then(|progress| progress.waiting);
     assert_eq!(waiting.as_deref(), Some("the only worker here has fallen silent"));
     cluster.tell(Input::Heartbeat { worker: silent, under_way: Vec::new() }).expect("it is known");
@@ -198,9 +202,9 @@ fn a_worker_on_standby_that_is_heard_keeps_what_nobody_took_over() {
     assert_eq!((liveness_of(&cluster, silent), leases_of(&cluster, silent)), (Liveness::Standby, 0));
     cluster
         .tell(Input::Heartbeat { worker: silent, under_way: vec![(replica, 500)] })
-        .expect("a heartbeat is welcome");
+        .expect("the heartbeat is valid");
     assert_eq!(leases_of(&cluster, silent), 1);
-    assert_eq!((cluster.leases.len(), cluster.cancelled.len()), (1, 0), "the same lease is out again");
+    assert_eq!((cluster.leases.len(), cluster.cancelled.len()), (1, 0), "the same lease is resumed");
     let ballot = cluster.ballot(silent, replica, formula, truth(0));
     cluster.cast(ballot).expect("the lease is out");
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
@@ -222,8 +226,8 @@ fn a_worker_that_is_heard_again_is_told_what_it_missed_before_it_gets_work() {
         cluster.add("b", Behaviour::Honest);
         cluster.add("c", Behaviour::Honest);
         cluster.run();
-        assert_eq!(cluster.over, Some(JobState::Reconciled), "nobody waits for a worker on standby");
-        // More work than the others take: there is some for whoever comes.
+        assert_eq!(cluster.over, Some(JobState::Reconciled), "the job does not wait for a worker on standby");
+        // Submit more work than the other workers can take, so that some is left for the returning worker.
         let more = wire::names::JobId([8; 16]);
         cluster.submit_as(more, Policy { quorum: 3, ..Policy::default() }, 200);
         let before = cluster.told.len();
@@ -240,7 +244,7 @@ fn a_worker_that_is_heard_again_is_told_what_it_missed_before_it_gets_work() {
                 .map(|(_, told)| *told)
                 .collect()
         };
-        assert_eq!(told(&cluster), [Told::Correction], "first what it missed");
+        assert_eq!(told(&cluster), [Told::Correction], "the correction comes first");
         while cluster.deliver_one() {}
         assert_eq!(cluster.worker(liar).stored[&0], truth(0));
         assert_eq!(told(&cluster)[1], Told::Lease, "then work");
@@ -290,7 +294,7 @@ fn a_coordinator_that_slept_does_not_blame_its_workers() {
     cluster.machine.handle_timeout(cluster.now_ms);
     assert_eq!(liveness_of(&cluster, worker), Liveness::Alive);
     cluster.pass_ms(2 * Rhythm::default().silence_ms_min());
-    assert_eq!(liveness_of(&cluster, worker), Liveness::Standby, "it is watched as before");
+    assert_eq!(liveness_of(&cluster, worker), Liveness::Standby, "failure detection still works");
 }
 
 #[test]

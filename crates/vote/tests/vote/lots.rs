@@ -1,4 +1,5 @@
-//! Who shares a task with whom is chance, and follows from the seed alone.
+//! Tests that workers are assigned to tasks uniformly at random, and that the seed alone determines the
+//! assignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +43,7 @@ fn every_number_and_every_order_is_drawn_about_as_often() {
     assert!(orders.values().all(|count| count.abs_diff(1000) < 144), "{orders:?}");
 }
 
-/// Who was asked for each task.
+/// The workers that got a lease on each task.
 fn electorates(seed: u64) -> BTreeMap<u64, BTreeSet<NodeId>> {
     let mut cluster = Cluster::new(false, seed);
     for _ in 0..12 {

@@ -1,4 +1,5 @@
-//! The rules of the vote, seen from outside: what is announced, who is corrected, who is asked.
+//! Tests the vote through its public interface: which verdicts it announces, and which workers it leases to
+//! and corrects.
 
 mod audits;
 mod behaviour;

@@ -1,4 +1,5 @@
-//! Fast and slow workers: how much each is leased, and what happens to the last tasks of a job when one of them is slow.
+//! Tests how many leases fast and slow workers get, and how the last tasks of a job are taken from
+//! stragglers.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,7 @@ use wire::{
 
 use super::cluster::{JOB, task, truth};
 
-/// Light tasks that no formula or engine tells apart.
+/// Light tasks with a single formula and a single engine.
 struct Light(u64);
 
 impl Tasks for Light {
@@ -31,7 +32,7 @@ impl Tasks for Light {
     }
 }
 
-/// A machine, its workers' keys, and what they hold.
+/// A machine with its workers' keys and their current leases.
 struct Crew {
     machine: Machine,
     keys: BTreeMap<NodeId, SecretKey>,
@@ -62,7 +63,7 @@ impl Crew {
     }
 
     fn tell(&mut self, input: Input, now_ms: u64) {
-        self.machine.handle(input, now_ms).expect("it can be");
+        self.machine.handle(input, now_ms).expect("the input is valid");
         self.obey();
     }
 
@@ -83,7 +84,7 @@ impl Crew {
         self.held.get(&worker).map_or(0, Vec::len)
     }
 
-    /// The worker answers the first of what it holds; whether it held something.
+    /// Makes the worker answer its oldest lease. Returns `false` if it has none.
     fn answer(&mut self, worker: NodeId, compute_us: u64, now_ms: u64) -> bool {
         let held = self.held.entry(worker).or_default();
         if held.is_empty() {
@@ -107,7 +108,7 @@ impl Crew {
 
     fn wait_until(&mut self, now_ms: u64) {
         while self.machine.next_timeout_ms().is_some_and(|at_ms| at_ms <= now_ms) {
-            let at_ms = self.machine.next_timeout_ms().expect("it was there");
+            let at_ms = self.machine.next_timeout_ms().expect("a timeout is pending");
             self.machine.handle_timeout(at_ms);
             self.obey();
         }
@@ -142,7 +143,7 @@ fn the_last_tasks_of_a_job_do_not_wait_for_a_slow_worker_where_an_idle_one_can_t
     let waiting = 20 - crew.decided();
     assert!(waiting > 0, "some task has both slow workers in its electorate");
     crew.wait_until(600);
-    assert_eq!(crew.decided(), 20 - waiting, "nobody is late so early");
+    assert_eq!(crew.decided(), 20 - waiting, "no replica is a straggler yet");
     crew.wait_until(2_000);
     assert!(crew.cancelled.iter().any(|(worker, _)| slow.contains(worker)), "late leases have ended");
     while fast.iter().any(|worker| crew.held(*worker) > 0) {

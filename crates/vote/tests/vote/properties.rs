@@ -1,4 +1,4 @@
-//! What the vote guarantees, over random electorates, schedules and faults.
+//! Tests the guarantees of the vote over random electorates, schedules and faults.
 
 use job::policy::Policy;
 use proptest::prelude::*;
@@ -20,7 +20,8 @@ fn faulty() -> impl Strategy<Value = Behaviour> {
 }
 
 proptest! {
-    /// Safety and liveness at the bound of DESIGN: 2f + 1 workers on distinct operators, at most f of them faulty.
+    /// Safety and liveness at the design bound: 2f + 1 workers of distinct operators, at most f of them
+    /// faulty.
     #[test]
     fn with_at_most_f_faulty_of_2f_plus_1_every_task_is_decided_and_never_wrongly(
         faults in (1usize..=3).prop_flat_map(|f| (Just(f), prop::collection::vec(faulty(), 0..=f))),
@@ -76,8 +77,8 @@ proptest! {
         }
     }
 
-    /// A coordinator that crashes anywhere, any number of times, goes on from its records: nothing is decided twice or
-    /// otherwise, and what was decided and is held is not run again.
+    /// The coordinator may crash at any point, any number of times, and resumes from its records. No task is
+    /// decided twice or differently, and no decided task with a held outcome runs again.
     #[test]
     fn a_machine_made_again_from_its_records_goes_on_where_the_old_one_was(
         behaviours in prop::collection::vec(faulty(), 0..=2),

@@ -1,5 +1,5 @@
-//! A coordinator that comes back from its records: whatever workers still say about its former life does no harm, and
-//! workers that come and go use up nobody else's leases.
+//! Tests a coordinator that restarts from its records: messages about leases of its previous run do no harm,
+//! and flapping workers do not use up a task's attempts.
 
 use job::policy::{Electorate, Policy};
 use record::{
@@ -19,8 +19,8 @@ fn cluster(behaviours: &[Behaviour]) -> Cluster {
     cluster
 }
 
-/// A worker that hears late of the crash speaks about replicas of the former life. Were their numbers given out again, an
-/// honest worker could seem to change its mind about one replica.
+/// A worker that notices the crash late still reports on replicas of the previous run. If their numbers were
+/// reused, an honest worker could appear to equivocate.
 #[test]
 fn no_replica_of_a_former_life_has_the_number_of_one_that_is_leased_after_it() {
     let mut cluster = cluster(&[Behaviour::Honest; 3]);
@@ -47,7 +47,7 @@ fn a_correction_is_acknowledged_after_a_restart_and_not_owed_for_ever() {
         let tally = cluster.machine.job(JOB).and_then(|job| job.tally(0)).expect("it is open");
         tally.decision().is_some_and(|decision| decision.corrections.contains_key(&liar))
     };
-    // The liar is heard, and its acknowledgement is not.
+    // Deliver the liar's ballot, but not its acknowledgement.
     while !dissented(&cluster) {
         assert!(cluster.deliver_one(), "the liar casts a ballot");
     }
@@ -60,7 +60,7 @@ fn a_correction_is_acknowledged_after_a_restart_and_not_owed_for_ever() {
     cluster.lose(liar);
     let told = cluster.told.len();
     cluster.join(liar);
-    assert_eq!(cluster.told.len(), told, "it is told once");
+    assert_eq!(cluster.told.len(), told, "the correction is not resent");
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn a_task_of_one_seat_outlives_the_worker_that_comes_and_goes() {
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
-/// Sixty tasks that all three decided: what is left of them.
+/// A cluster in which all three workers have decided sixty tasks.
 fn settled_cluster() -> Cluster {
     let mut cluster = cluster(&[Behaviour::Honest; 3]);
     cluster.submit(Policy { quorum: 3, ..Policy::default() }, 60);
@@ -108,8 +108,8 @@ fn a_word_about_a_settled_task_is_answered_and_changes_nothing() {
     let (worker, replica, formula) = cluster.leases[7];
     let (cancelled, records) = (cluster.cancelled.len(), cluster.records.len());
     let ballot = cluster.ballot(worker, replica, formula, truth(replica.index));
-    cluster.cast(ballot).expect("it is late, and no fault");
-    assert_eq!(cluster.cancelled[cancelled..], [replica], "nobody waits for it");
+    cluster.cast(ballot).expect("a late ballot is not an error");
+    assert_eq!(cluster.cancelled[cancelled..], [replica], "the replica is cancelled");
     assert_eq!(cluster.records.len(), records);
 }
 
@@ -134,7 +134,7 @@ fn a_record_that_ends_a_job_again_or_without_an_end_is_refused() {
     cluster.run();
     assert_eq!(cluster.machine.open_jobs(), 0);
     cluster.crash(true);
-    assert_eq!(cluster.machine.open_jobs(), 0, "it is over after a restart, too");
+    assert_eq!(cluster.machine.open_jobs(), 0, "the job stays finished after a restart");
     for state in [JobState::Reconciled, JobState::Running] {
         let entry = Entry { at_ms: cluster.now_ms, record: Record::Over { job: JOB, state } };
         let broken = cluster.machine.state().clone().apply(&entry);

@@ -1,4 +1,5 @@
-//! Winners that differ: who is asked and who wins where a policy names axes of the failure domain.
+//! Tests which workers get seats and which digest wins when a policy requires the winners to differ on an
+//! axis of the failure domain.
 
 use job::{policy::Policy, task::Weight};
 use record::{

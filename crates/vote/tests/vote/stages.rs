@@ -1,4 +1,4 @@
-//! Tasks that rest on others: they begin when those are decided, after a crash too.
+//! Tests that a task starts only after its prerequisites are decided, including after a crash.
 
 use job::policy::Policy;
 use record::verdict::Verdict;
@@ -9,7 +9,7 @@ use crate::cluster::{Behaviour, Cluster, truth};
 const TASKS: u64 = 12;
 const FIRST_STAGE: u64 = 8;
 
-/// A cluster with a liar, and a job whose last tasks rest on the first ones.
+/// A cluster with a liar, and a job whose last tasks depend on its first ones.
 fn cluster(seed: u64) -> Cluster {
     let mut cluster = Cluster::new(false, seed);
     for operator in ["a", "b", "c"] {
@@ -21,11 +21,11 @@ fn cluster(seed: u64) -> Cluster {
     cluster
 }
 
-/// Whether a task has been leased that rests on others; then all of those are decided.
+/// Returns whether a dependent task has been leased, and asserts that all its prerequisites are then decided.
 fn has_begun_the_last_stage(cluster: &Cluster) -> bool {
     let has_begun = cluster.leases.iter().any(|(_, replica, _)| replica.index >= FIRST_STAGE);
     let decided = (0..FIRST_STAGE).filter(|index| cluster.verdicts.contains_key(index)).count();
-    assert!(!has_begun || decided == 8, "a task began when {decided} of the 8 that it rests on were decided");
+    assert!(!has_begun || decided == 8, "a task began when {decided} of its 8 prerequisites were decided");
     has_begun
 }
 

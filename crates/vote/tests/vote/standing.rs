@@ -1,4 +1,5 @@
-//! Standing: who is often wrong gets no leases, is told why, and comes back after a pause; all of it follows from the records.
+//! Tests quarantine: a worker that is often wrong gets no leases, the reason is recorded, and the worker is
+//! readmitted after a delay. Standings are derived from the records alone.
 
 use job::policy::Policy;
 use record::{
@@ -51,11 +52,11 @@ fn three_wrong_answers_in_a_row_end_the_leases() {
             |cluster: &Cluster| cluster.leases.iter().filter(|(worker, ..)| *worker == liar).count();
         cluster.submit(Policy::default(), 400);
         while quarantined(&cluster).is_empty() {
-            assert!(cluster.deliver_one(), "it is found out");
+            assert!(cluster.deliver_one(), "the liar is eventually quarantined");
         }
         let leased = leases_of(&cluster);
         cluster.run();
-        assert_eq!(leases_of(&cluster), leased, "it is leased nothing more");
+        assert_eq!(leases_of(&cluster), leased, "the liar gets no more leases");
         let found = quarantined(&cluster);
         let [(_, worker, engine, reason)] = found[..] else { panic!("{found:?}") };
         assert_eq!((worker, engine), (liar, Engine::Cpu));
@@ -80,12 +81,12 @@ fn an_equivocation_ends_them_at_once_for_every_engine() {
     assert_ne!(cpu, gpu);
 }
 
-/// Lets the cluster work on another job until somebody more is in quarantine, and until nothing is left to be said.
+/// Runs another job until one more quarantine is recorded, then delivers all remaining messages.
 fn until_quarantine(cluster: &mut Cluster, number: u8) {
     let before = quarantined(cluster).len();
     cluster.submit_as(JobId([number; 16]), Policy::default(), 100);
     while quarantined(cluster).len() == before {
-        assert!(cluster.deliver_one(), "it is found out");
+        assert!(cluster.deliver_one(), "the liar is eventually quarantined");
     }
     cluster.run_until_idle();
 }
@@ -101,7 +102,7 @@ fn a_worker_is_let_back_as_a_new_one_after_a_pause_that_doubles() {
     for (number, pause_ms) in [(0, FIRST_PAUSE_MS), (1, 2 * FIRST_PAUSE_MS), (2, 4 * FIRST_PAUSE_MS)] {
         until_quarantine(&mut cluster, number);
         cluster.pass_ms(pause_ms - 1);
-        assert_eq!(readmissions(&cluster), usize::from(number), "its pause is not over");
+        assert_eq!(readmissions(&cluster), usize::from(number), "the quarantine has not ended");
         cluster.crash(true);
         cluster.pass_ms(1);
         assert_eq!(readmissions(&cluster), usize::from(number) + 1);
@@ -120,7 +121,7 @@ fn an_operator_lets_a_worker_back_before_its_pause_is_over() {
     assert_eq!(
         cluster.tell(Input::Readmitted { worker: other }),
         Err(Rejected::NotQuarantined(other)),
-        "it may compute as it is"
+        "this worker is not quarantined"
     );
     cluster.tell(Input::Readmitted { worker }).expect("it is in quarantine");
     assert_eq!(record_of(&cluster, worker).quarantine, None);
@@ -168,11 +169,11 @@ fn a_quarantine_that_a_crash_cut_off_is_made_up_for() {
     let liar = id(&cluster, 0);
     cluster.submit(Policy::default(), 40);
     while quarantined(&cluster).is_empty() {
-        assert!(cluster.deliver_one(), "it is found out");
+        assert!(cluster.deliver_one(), "the liar is eventually quarantined");
     }
     cluster.records.retain(|entry| !matches!(entry.record, Record::Quarantined(_)));
     cluster.crash(true);
-    assert_eq!(quarantined(&cluster).len(), 1, "it is written down now");
+    assert_eq!(quarantined(&cluster).len(), 1, "the takeover records the quarantine");
     assert!(record_of(&cluster, liar).quarantine.is_some());
 }
 
@@ -182,7 +183,7 @@ fn a_job_says_that_it_waits_for_workers_in_quarantine() {
     let mut cluster = cluster(&behaviours, 1);
     cluster.submit(Policy { quorum: 2, replicas: 3, ..Policy::default() }, 400);
     while quarantined(&cluster).is_empty() {
-        assert!(cluster.deliver_one(), "it is found out");
+        assert!(cluster.deliver_one(), "the liar is eventually quarantined");
     }
     let gone = id(&cluster, 2);
     cluster.lose(gone);
