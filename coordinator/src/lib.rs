@@ -1,12 +1,13 @@
-//! The coordinator: plans, leases, counts, certifies, and never computes a task.
+//! The coordinator plans jobs, leases their tasks to workers, tallies the ballots and certifies the verdicts.
+//! It never computes a task.
 //!
-//! [`server`] is what `coordinator serve` runs, and [`ledger`] what it writes down. [`client`] is what people type at:
-//! it talks to a coordinator, or to the [`embedded`] cluster that is started where none is configured. [`group`] lets several
-//! coordinators share a ledger. [`commands`] leads from the command line to these. The ledger uses none of the others, the client no
-//! server, and the server no client.
+//! [`server`] implements `coordinator serve` and records its decisions in the [`ledger`]. [`client`] is the
+//! user's side: it connects to a coordinator, or to an [`embedded`] cluster if none is configured. [`group`]
+//! lets several coordinators share a ledger. [`commands`] maps the command line to these modules. The ledger
+//! depends on none of the others, and the client and the server do not depend on each other.
 #![forbid(unsafe_code)]
 
-// Its `println!` and the like are those of this package: the standard library's panic where nobody reads.
+// Replaces `println!` and related macros, because the standard ones panic on a closed pipe.
 #[macro_use]
 extern crate program as _;
 

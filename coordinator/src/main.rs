@@ -1,4 +1,4 @@
-//! The program `coordinator`: reads its settings, runs one command, and ends with that command's exit code.
+//! Entry point of `coordinator`: reads the settings, runs one command and returns its exit code.
 
 use std::process::ExitCode;
 
@@ -7,9 +7,9 @@ use coordinator::{
     commands::{self, PROGRAM},
 };
 
-/// Many small values are made on one thread and dropped on another, which the system's allocator is slow at: single checks
-/// took about a tenth less processor time with this one, and another tenth less without huge pages, which are cleared whole
-/// and used in part.
+/// The system allocator is slow when many small values are allocated on one thread and freed on another.
+/// Single checks take about 10% less CPU time with mimalloc, and another 10% less without huge pages, which
+/// are zeroed in full but only partly used.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

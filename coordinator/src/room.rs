@@ -1,19 +1,18 @@
-//! Room on a disk as people write it and read it: `100GB`.
+//! Parses and prints amounts of disk space, such as `100GB`.
 
 use std::{fmt, str::FromStr};
 
-/// So many bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Room(pub u64);
 
-/// What the units are worth, the largest first.
+/// Unit names and their sizes in bytes, largest first.
 const UNITS: [(&str, u64); 4] =
     [("TB", 1_000_000_000_000), ("GB", 1_000_000_000), ("MB", 1_000_000), ("kB", 1_000)];
 
 impl FromStr for Room {
     type Err = String;
 
-    /// Understands a whole number with a unit.
+    /// Parses an integer followed by a unit.
     fn from_str(text: &str) -> Result<Self, String> {
         let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
         let (number, unit) = text.split_at(digits);
@@ -25,7 +24,7 @@ impl FromStr for Room {
     }
 }
 
-/// Rounded down to a tenth of the largest unit that fits.
+/// Prints the size in the largest unit that fits, rounded down to one decimal.
 impl fmt::Display for Room {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self(bytes) = *self;

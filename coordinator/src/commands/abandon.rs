@@ -1,4 +1,4 @@
-//! `coordinator abandon`: stop a job that nobody wants any more.
+//! Implements `coordinator abandon`, which stops a job.
 
 use std::process::ExitCode;
 
@@ -21,13 +21,13 @@ pub(super) async fn run(arguments: OneJob) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(DONE))
 }
 
-/// Stops a job, and says what became of it: it may have ended by itself.
+/// Stops a job and returns a message about its final state. The job may have finished in the meantime.
 pub(super) async fn abandon(client: Client, job: JobId) -> Result<String, CommandError> {
     client.ask(Request::Abandon(job)).await?;
     let state = client.watch(job, |_| {}).await?.state;
     client.close().await;
     Ok(match state {
         JobState::Abandoned => format!("job {job} is abandoned"),
-        state => format!("job {job} was over before: {state}"),
+        state => format!("job {job} had already finished: {state}"),
     })
 }

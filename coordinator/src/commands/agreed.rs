@@ -1,4 +1,5 @@
-//! `coordinator propose`, `get` and `watch --keys`: small values that the cluster agrees on.
+//! Implements `coordinator propose`, `get` and `watch --keys`, which write, read and follow the small values
+//! that the cluster agrees on.
 
 use std::process::ExitCode;
 
@@ -49,14 +50,14 @@ pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(DONE))
 }
 
-/// Prints what stands under the keys that begin so, and whatever changes there, until Ctrl-C.
+/// Prints the current values under a key prefix, then every change, until Ctrl-C.
 pub(super) async fn follow(prefix: &str, json: bool, reach: &Reach) -> Result<ExitCode, CommandError> {
     let client = session::client(reach).await?;
     let print = |agreed: AgreedValue| {
         if json {
             println!("{}", json!(agreed));
         } else {
-            // One line each, whatever the value has.
+            // Replace control characters so that each value takes one line.
             let value: String = agreed.value.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
             println!("{} (version {}): {value}", agreed.key, agreed.version);
         }

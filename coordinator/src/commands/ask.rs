@@ -1,4 +1,5 @@
-//! `coordinator ask`: one expression, its verdict, who voted what, and how long it took.
+//! Implements `coordinator ask`: submits one expression and prints its verdict, the ballots and the elapsed
+//! time.
 
 use std::{
     io::IsTerminal,
@@ -28,7 +29,7 @@ use crate::{
 /// A question shows its progress once it has taken this long.
 const QUIET_FOR: Duration = Duration::from_secs(1);
 
-/// Runs `ask`; whatever goes wrong is neither true nor false.
+/// Runs `ask`. Any error exits with the code for neither true nor false.
 pub(super) async fn run(mut arguments: Ask) -> ExitCode {
     match Box::pin(ask(&mut arguments)).await {
         Ok(code) => ExitCode::from(code),
@@ -39,7 +40,7 @@ pub(super) async fn run(mut arguments: Ask) -> ExitCode {
     }
 }
 
-/// Runs a step unless Ctrl-C comes first.
+/// Runs `step`, or returns `Interrupted` on Ctrl-C.
 async fn interruptible<T>(step: impl Future<Output = Result<T, CommandError>>) -> Result<T, CommandError> {
     tokio::select! {
         result = step => result,
@@ -70,8 +71,8 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
     result
 }
 
-/// Asks until there is an answer, over `client` where there is a connection already. A question whose connection breaks, as the
-/// coordinator is started again, is asked anew: that changes nothing except that it may be computed twice.
+/// Submits the question and waits for the answer, reusing `client` if it is given. If the connection breaks,
+/// for example during a coordinator restart, the question is resubmitted. At worst it is then computed twice.
 async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Result<u8, CommandError> {
     let client = match client {
         Some(client) => client,
@@ -91,7 +92,7 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
                 client = interruptible(client.reconnect(&mut backoff, error)).await?;
             }
             result => {
-                // After Ctrl-C, this tells the coordinator to abandon the question.
+                // After Ctrl-C, closing the connection makes the coordinator abandon the question.
                 client.close().await;
                 return result;
             }
@@ -99,7 +100,7 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
     }
 }
 
-/// Shows the progress of a question that takes long. Ends when the question does.
+/// Shows the progress of a slow question until it finishes.
 async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) {
     tokio::time::sleep(QUIET_FOR).await;
     let mut display = Display::new(quiet);
@@ -126,7 +127,8 @@ async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8
     Ok(code)
 }
 
-/// A line for people beside a value that is hard to read: a fraction, a long number, or nearly zero.
+/// Returns an explanatory line for a value that is hard to read: a fraction, a long number, or a number near
+/// zero.
 fn explanation(answer: &str) -> Option<String> {
     if answer == "0…" {
         return Some(
@@ -146,7 +148,7 @@ fn explanation(answer: &str) -> Option<String> {
     Some(format!("{answer} = {}", decimals(&fraction)))
 }
 
-/// A fraction truncated to twelve significant digits, and to no fewer than two decimals.
+/// Formats a fraction truncated to twelve significant digits, with at least two decimals.
 fn decimals(fraction: &Rational) -> String {
     const SIGNIFICANT: u32 = 12;
     let least = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();

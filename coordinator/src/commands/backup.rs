@@ -1,4 +1,5 @@
-//! `coordinator backup`: everything that a coordinator needs to be itself again, copied while it runs.
+//! Implements `coordinator backup`, which copies a coordinator's state to a new directory, even while the
+//! coordinator runs.
 
 use std::{
     fs::{self, File},
@@ -18,7 +19,8 @@ use crate::{
     server::state,
 };
 
-/// What stands in the copy in another form, or belongs to the process that runs.
+/// Files that are not copied directly: the backup holds their content in another form, or they belong to the
+/// running process.
 const LEFT_OUT: [&str; 7] = [
     crate::ledger::ARCHIVE_FOLDER,
     DATABASE_FILE,
@@ -40,18 +42,18 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
         return Err(LedgerError::Absent { path: from.join(DATABASE_FILE) }.into());
     }
     if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
-        let reason = format!("there is something in {} already; name a new folder", to.display());
+        let reason = format!("{} is not empty; name a new directory", to.display());
         return Err(CommandError::Input(reason));
     }
     let parent = match to.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),
     };
-    // It gets its name when it is whole.
+    // The directory is renamed to its final name once the backup is complete.
     let unfinished = tempfile::Builder::new().prefix(".quorate-backup-").tempdir_in(parent);
     let unfinished = unfinished.map_err(failed("write in", parent))?;
-    // Files that the ledger names are never changed, but they come and go. Those that are there before and those that are there
-    // after make up all that it names.
+    // Files that the ledger refers to are immutable, but may be created or deleted at any time. Copying them
+    // both before and after the database captures all files that the database copy refers to.
     copy_folder(&from, unfinished.path()).map_err(failed("copy", &from))?;
     let database = unfinished.path().join(DATABASE_FILE);
     held_ledger::copy(&arguments.state, &database).await?;
@@ -68,7 +70,7 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(DONE))
 }
 
-/// Copies what is not there yet, folders with what is in them. What goes meanwhile is not needed.
+/// Recursively copies the files that `to` lacks. Files that are deleted during the copy are skipped.
 fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;

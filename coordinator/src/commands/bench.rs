@@ -1,5 +1,5 @@
-//! `coordinator bench agreement`: starts the cluster that is measured, or finds the one that the user named, and prints the
-//! figures. What is measured, and how, stands in the package `agreement`.
+//! Implements `coordinator bench agreement`: starts an embedded cluster or connects to the given one, and
+//! prints the measurements. The `agreement` crate defines the benchmark itself.
 
 use std::{path::Path, process::ExitCode};
 
@@ -23,22 +23,22 @@ use crate::{
     server::state,
 };
 
-/// What was measured, and on what.
+/// The measurements and the setup that produced them.
 #[derive(Debug, Serialize)]
 struct Figures {
-    /// How many workers; none where the cluster was there before.
+    /// `None` for an existing cluster.
     workers: Option<u32>,
-    /// Whether the ledger was on the disk; none where the cluster was there before.
+    /// Whether the ledger was on disk. `None` for an existing cluster.
     durable: Option<bool>,
     #[serde(flatten)]
     measured: agreement::Figures,
-    /// Where the processor time of single checks went.
+    /// The CPU time of single checks, by stage.
     stages: Option<Stages>,
     /// The points of the plot.
     sweep: Vec<Point>,
 }
 
-/// A client whose cluster is measured.
+/// Lets the benchmark drive a cluster through a client.
 struct Measured<'c>(&'c Client);
 
 #[derive(Debug, thiserror::Error)]
@@ -104,7 +104,8 @@ pub(super) async fn agreement(arguments: BenchAgreement) -> Result<ExitCode, Com
     Ok(ExitCode::from(DONE))
 }
 
-/// Measures in a task of its own: what the main thread waits for is waited for by one thread more.
+/// Runs the benchmark in a spawned task, because awaiting it on the main thread would involve one more thread
+/// in every wait.
 async fn measure(target: Target, arguments: &BenchAgreement) -> Result<agreement::Figures, CommandError> {
     let load = arguments.load.clone();
     let measured = tokio::spawn(async move {
@@ -116,7 +117,7 @@ async fn measure(target: Target, arguments: &BenchAgreement) -> Result<agreement
     measured.await.map_err(|error| CommandError::Broken(error.to_string()))?
 }
 
-/// Measures on a fresh embedded cluster, and on others for a plot.
+/// Runs the benchmark on a fresh embedded cluster, and on one more cluster for each point of the plot.
 async fn on_embedded(arguments: &BenchAgreement) -> Result<Figures, CommandError> {
     let workers = arguments.workers.get();
     let durability = if arguments.durable { Durability::Synced } else { Durability::Memory };
@@ -160,7 +161,7 @@ async fn point(
     Ok(point)
 }
 
-/// Takes verdicts apart that are written to a ledger in `folder`.
+/// Measures the CPU time of each stage of a verdict, with a ledger in `folder`.
 fn stages(bundle: u32, durability: Durability, folder: &Path) -> Result<Stages, Unexpected> {
     let unexpected = |error: LedgerError| Unexpected(error.to_string());
     std::fs::create_dir_all(folder).ok();
@@ -203,7 +204,7 @@ fn print(figures: &Figures) {
     }
 }
 
-/// What one single verdict costs.
+/// Prints the network and CPU cost of one unbatched verdict.
 fn print_cost(figures: &Figures, rate: &Rate) {
     if let Some(wire) = &figures.measured.wire {
         println!(

@@ -1,4 +1,5 @@
-//! `coordinator check`: says whether a job can run, and what it will cost. A job's program runs its first task twice.
+//! Implements `coordinator check`: reports whether a job can run and estimates its cost. If the job has a
+//! program, its first task runs twice.
 
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
@@ -14,7 +15,7 @@ use crate::{
     room::Room,
 };
 
-/// So much of what a program wrote is shown.
+/// The maximum number of bytes shown of a program's output or errors.
 const SHOWN_BYTES: usize = 400;
 
 pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
@@ -40,14 +41,14 @@ pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(if trial.is_same && trial.is_good { DONE } else { INCOMPLETE }))
 }
 
-/// What came of the first task.
+/// The result of running the first task twice.
 struct Trial {
     runs: Vec<Told>,
-    /// Without compiling.
+    /// Excludes compilation.
     elapsed: Duration,
-    /// Whether both times gave the same.
+    /// Whether both executions gave the same result.
     is_same: bool,
-    /// Whether every run has an output that counts.
+    /// Whether every run produced a valid output.
     is_good: bool,
 }
 
@@ -117,7 +118,7 @@ fn to_text(trial: &Trial) -> String {
         grouped(longest as u64)
     );
     if !trial.is_same {
-        let _ = writeln!(text, "the two times differ, which no program can cause; please report this");
+        let _ = writeln!(text, "the two executions differ, which no program can cause; please report this");
     }
     let bad = trial.runs.iter().position(|told| told.run.result().is_none());
     let shown = &trial.runs[bad.unwrap_or(0)];
@@ -139,7 +140,7 @@ fn to_text(trial: &Trial) -> String {
     text
 }
 
-/// The beginning of what a program wrote, line by line.
+/// Appends the beginning of a program's output to `text`, line by line.
 fn show(text: &mut String, name: &str, bytes: &[u8]) {
     let written = String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN_BYTES)]);
     for line in written.lines() {

@@ -1,4 +1,4 @@
-//! `coordinator example`: lists the ready-made jobs, or prints one.
+//! Implements `coordinator example`, which lists the ready-made jobs or prints one.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! `coordinator forget`: remove the value of a job that is over, to have its room back.
+//! Implements `coordinator forget`, which removes the value of a finished job to free disk space.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! The program that shows the cluster: `coordinator serve --http` starts it, `coordinator open` opens its page, and `coordinator
-//! top` shows the same in a terminal.
+//! Launches `quorate-gateway`, which displays the cluster. `coordinator serve --http` starts it as a server,
+//! `coordinator open` opens its web page, and `coordinator top` runs its terminal view.
 
 use std::{
     env::{self, consts::EXE_SUFFIX},
@@ -19,11 +19,11 @@ use crate::{
 };
 
 const PROGRAM: &str = "quorate-gateway";
-/// What opens an address, by system, unless `BROWSER` names something.
+/// The system commands that open a URL. `BROWSER` takes precedence.
 const OPENERS: [&str; 2] = ["xdg-open", "open"];
 
-/// Starts the gateway that lies beside this program, for the coordinator at an address. It ends with its standard input, which the
-/// handle has.
+/// Starts the gateway executable next to this program, connected to `coordinator`. The gateway exits when its
+/// standard input closes, that is, when the returned handle is dropped.
 pub(super) fn start(
     listen: SocketAddr,
     mut coordinator: SocketAddr,
@@ -38,7 +38,7 @@ pub(super) fn start(
     command.arg("--listen").arg(listen.to_string()).arg("--coordinator").arg(coordinator.to_string());
     command.arg("--state-dir").arg(state_dir).arg("--attached").stdin(Stdio::piped());
     command.args(certificates(state));
-    // Browsers may use the name under which workers reach this machine, and certificates are for it.
+    // Browsers may use the advertised host name, which is also the name in the TLS certificates.
     if let Some((host, _)) =
         advertised.rsplit_once(':').filter(|(host, _)| host.contains(char::is_alphabetic))
     {
@@ -47,7 +47,7 @@ pub(super) fn start(
     command.spawn().map_err(|source| CommandError::File { action: "start", path, source })
 }
 
-/// Shows the cluster in this terminal.
+/// Runs the gateway's terminal view.
 pub(super) async fn top(reach: &Reach) -> Result<ExitCode, CommandError> {
     let path = program();
     let mut command = Command::new(&path);
@@ -56,7 +56,7 @@ pub(super) async fn top(reach: &Reach) -> Result<ExitCode, CommandError> {
         command.arg("--state-dir").arg(state_dir);
     }
     if let Some(coordinator) = &reach.coordinator {
-        // It may be a token, which is not to stand in the list of processes.
+        // The value may be a token, so keep it out of the process list.
         command.env("QUORATE_COORDINATOR", coordinator);
     }
     let ended = command.status().await;
@@ -69,7 +69,7 @@ fn program() -> PathBuf {
     env::current_exe().unwrap_or_default().with_file_name(format!("{PROGRAM}{EXE_SUFFIX}"))
 }
 
-/// The flags for the certificates that this program was given.
+/// Returns the TLS flags that this process was given, to pass on to the gateway.
 fn certificates(state: &StateDir) -> impl Iterator<Item = &OsStr> {
     let files = &state.certificates;
     let flags = [("--tls-cert", &files.tls_cert), ("--tls-key", &files.tls_key), ("--tls-ca", &files.tls_ca)];
@@ -78,7 +78,7 @@ fn certificates(state: &StateDir) -> impl Iterator<Item = &OsStr> {
         .flat_map(|(flag, file)| file.iter().flat_map(move |file| [flag.as_ref(), file.as_os_str()]))
 }
 
-/// Opens the page of the gateway that was started last on this machine.
+/// Opens the page of the most recently started gateway on this machine.
 pub(super) async fn open() -> Result<ExitCode, CommandError> {
     let path = folders::state("gateway").join(client::reach::GATEWAY_ADDRESS_FILE);
     let Ok(address) = fs::read_to_string(&path) else {
@@ -87,7 +87,8 @@ pub(super) async fn open() -> Result<ExitCode, CommandError> {
     };
     let address = address.trim();
     println!("{address}");
-    // The key is not to stand in the list of processes: the browser opens a file that leads on.
+    // The URL contains a key. To keep it out of the process list, the browser opens a file that redirects to
+    // the URL.
     let page = folders::sign_in_file();
     let text = format!("<!doctype html><meta http-equiv=\"refresh\" content=\"0;url={address}\">");
     write_private(&page, &text).map_err(|source| CommandError::File {
@@ -99,17 +100,17 @@ pub(super) async fn open() -> Result<ExitCode, CommandError> {
     for opener in own.as_deref().into_iter().chain(OPENERS) {
         let mut command = Command::new(opener);
         let opened = command.arg(&page).stdout(Stdio::null()).stderr(Stdio::null()).status().await;
-        // Without any, the address can be copied.
+        // If no opener works, the user can copy the printed URL.
         if opened.is_ok_and(|status| status.success()) {
             return Ok(ExitCode::from(DONE));
         }
     }
-    // No browser will sign in, which is when the gateway removes the file.
+    // The gateway removes the file at sign-in, but no browser was started.
     let _ = fs::remove_file(&page);
     Ok(ExitCode::from(DONE))
 }
 
-/// Replaces a file by one that only its owner can read.
+/// Replaces a file with one that only its owner can read.
 fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
     let file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
     fs::write(&file, text)?;

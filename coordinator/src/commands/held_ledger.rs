@@ -1,4 +1,5 @@
-//! The ledger of a coordinator that may be running: then the coordinator hands out a copy of it as it is now.
+//! Opens a coordinator's ledger for reading. A running coordinator holds the lock on its ledger, so in that
+//! case this module fetches a current copy from the coordinator.
 
 use std::{
     fs::{File, OpenOptions},
@@ -18,22 +19,23 @@ use crate::{
     server::state,
 };
 
-/// A ledger to look at.
+/// A read-only view of a ledger.
 pub(super) struct HeldLedger {
     pub(super) reader: Reader,
-    /// The head that was acknowledged last.
+    /// The last acknowledged head.
     pub(super) acknowledged: Option<SignedHead>,
-    /// The last head on the disk, if entries from the log of the group follow it. Later heads were signed in memory.
+    /// The last head on disk, if entries from the group's log follow it. Later heads were signed in memory.
     pub(super) stored_head: Option<SignedHead>,
-    /// Where the copy is; it goes with this.
+    /// The directory of the fetched copy, deleted on drop.
     _copy: Option<TempDir>,
 }
 
-/// Opens the ledger of a stopped coordinator, with the entries that only the log of its group holds.
+/// Opens the ledger of a stopped coordinator, including entries that are only in the group's log.
 pub(super) fn open_stopped(state_dir: &Path) -> Result<HeldLedger, LedgerError> {
     let (reader, acknowledged) = Reader::open(state_dir)?;
     let mut stored_head = None;
-    // The log must not hide a loss in the database, which a coordinator would refuse.
+    // Overlay the log only on an intact database, so that it cannot hide a loss that a coordinator would
+    // reject.
     if reader.check(acknowledged.as_ref()).is_ok() {
         stored_head = Some(reader.head()?);
         match group::overlay_log(state_dir, &reader) {
@@ -50,14 +52,15 @@ pub(super) fn open_stopped(state_dir: &Path) -> Result<HeldLedger, LedgerError> 
 }
 
 impl HeldLedger {
-    /// Refuses a ledger that a coordinator would refuse.
+    /// Fails if a coordinator would refuse to open this ledger.
     pub(super) fn checked(self) -> Result<Self, LedgerError> {
         self.reader.check(self.acknowledged.as_ref())?;
         Ok(self)
     }
 }
 
-/// Opens the ledger in a state directory, or a copy of it while a coordinator has it. Changes nothing there.
+/// Opens the ledger in a state directory, or a copy if a coordinator has it open. Does not modify the
+/// directory.
 pub(super) async fn open(state: &StateDir) -> Result<HeldLedger, CommandError> {
     let state_dir = &state::coordinator_dir(state.state_dir.as_deref());
     match open_stopped(state_dir) {
@@ -74,7 +77,7 @@ pub(super) async fn open(state: &StateDir) -> Result<HeldLedger, CommandError> {
     }
 }
 
-/// Writes a copy of the database of a ledger to a new file.
+/// Copies the ledger's database to a new file.
 pub(super) async fn copy(state: &StateDir, to: &Path) -> Result<(), CommandError> {
     match open_stopped(&state::coordinator_dir(state.state_dir.as_deref())) {
         Ok(held) => Ok(held.checked()?.reader.copy_to(create(to)?)?),

@@ -1,7 +1,8 @@
-//! `coordinator ledger`: what a coordinator wrote down, verified, shown, exported, and proven to continue what it was.
+//! Implements `coordinator ledger`: verifies, shows and exports a ledger, and proves that one head extends
+//! another.
 //!
-//! All but `archive` works on the files in the state directory, or on a copy of them, and changes nothing there. While a coordinator
-//! runs, it hands out the copy.
+//! All subcommands except `archive` read the files in the state directory without modifying them. While a
+//! coordinator runs, they read a copy fetched from it.
 
 use std::{
     collections::BTreeSet,
@@ -50,7 +51,7 @@ fn state_dir(state: &StateDir) -> PathBuf {
     state::coordinator_dir(state.state_dir.as_deref())
 }
 
-/// A ledger that a coordinator would take.
+/// Opens the ledger, and fails if a coordinator would refuse it.
 async fn sound(state: &StateDir) -> Result<HeldLedger, CommandError> {
     Ok(held_ledger::open(state).await?.checked()?)
 }
@@ -65,7 +66,7 @@ fn verified(arguments: &LedgerVerify, held: &HeldLedger) -> Result<ExitCode, Com
     bar.finish_and_clear();
     let tree = found.head.map(|signed| signed.head.tree);
     if let Some(stored) = held.stored_head {
-        // Heads that this command signed itself are no evidence.
+        // Heads that this command signed itself are not evidence, so they are not counted.
         let own = reader
             .heads()
             .unwrap_or_default()
@@ -140,7 +141,7 @@ fn export(arguments: &LedgerExport, reader: &Reader) -> Result<ExitCode, Command
     Ok(ExitCode::from(DONE))
 }
 
-/// Writes every entry and every signed head, one a line; returns how many there were of each, or what writing said.
+/// Writes every entry and every signed head, one per line. Returns the two counts, or the write error.
 fn write_all(reader: &Reader, out: &mut impl io::Write) -> Result<io::Result<(u64, usize)>, LedgerError> {
     let mut count = 0;
     for found in reader.entries(..)? {
@@ -158,7 +159,7 @@ fn write_all(reader: &Reader, out: &mut impl io::Write) -> Result<io::Result<(u6
 fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
     let state_dir = state_dir(&arguments.state);
     let head = match acknowledged_head(&state_dir)? {
-        // A member commits to the log of its group, and updates the mark only now and then.
+        // A member commits to the group's log and updates the head file only periodically.
         Some(marked) if state_dir.join(GROUP_FOLDER).exists() => {
             let newest = held_ledger::open_stopped(&state_dir).and_then(|held| held.checked()?.reader.head());
             newest.unwrap_or_else(|error| {
@@ -170,7 +171,7 @@ fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
         }
         Some(head) => head,
         None if arguments.restore => restore_head(&state_dir)?,
-        // Why there is none: no ledger, or a lost file.
+        // Opening the ledger reports why there is no head: the ledger or the head file is missing.
         None => Reader::open_checked(&state_dir)?.head()?,
     };
     println!("{}", json!(head));
@@ -207,7 +208,7 @@ fn consistency(arguments: &LedgerConsistency, reader: &Reader) -> Result<ExitCod
                 let mut reason = format!(
                     "{text} vouches for {size} entries with another root; the ledger here has {root}"
                 );
-                // Only then no history has both of them.
+                // Only in these cases is it certain that no single history contains both heads.
                 let are_two = old != new
                     && (old.size == new.size || reader.root(new.size).is_ok_and(|root| root == new));
                 let both: Vec<String> =
@@ -244,7 +245,7 @@ fn no(reason: &str) -> ExitCode {
     ExitCode::from(FALSE)
 }
 
-/// The head in a file that `ledger head` printed, or in a certificate.
+/// Reads the head from a certificate or from the output of `ledger head`.
 fn read_heading(path: &Path) -> Result<Heading, CommandError> {
     let failed = |source| CommandError::File { action: "read", path: path.to_owned(), source };
     let file = std::fs::File::open(path).map_err(failed)?;
@@ -257,7 +258,7 @@ fn read_heading(path: &Path) -> Result<Heading, CommandError> {
     let head: Result<SignedHead, _> = serde_json::from_slice(&bytes);
     head.map(Heading::from).map_err(|error| {
         CommandError::Input(format!(
-            "{path} is no head as `coordinator ledger head` prints it, and no certificate: {error}"
+            "{path} is neither a head from `coordinator ledger head` nor a certificate: {error}"
         ))
     })
 }

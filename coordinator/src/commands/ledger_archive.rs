@@ -1,4 +1,5 @@
-//! `coordinator ledger archive` moves old entries to a folder. If a coordinator has the ledger open, it does the work.
+//! Implements `coordinator ledger archive`, which moves old entries to a directory. If a coordinator has the
+//! ledger open, the command asks that coordinator to move them.
 
 use std::{
     process::ExitCode,

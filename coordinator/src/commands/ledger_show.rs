@@ -1,4 +1,5 @@
-//! `coordinator ledger show`: prints selected entries. A running coordinator selects them itself, so nothing is copied.
+//! Implements `coordinator ledger show`, which prints selected entries. A running coordinator selects the
+//! entries itself, so the ledger is not copied.
 
 use std::{fmt::Write as _, process::ExitCode};
 
@@ -37,7 +38,7 @@ pub(super) async fn run(arguments: &LedgerShow) -> Result<ExitCode, CommandError
     Ok(ExitCode::from(DONE))
 }
 
-/// Returns false if the coordinator is of an older version, which can only send a copy.
+/// Returns `false` if the coordinator is an older version, which can only send a full copy.
 async fn show_running(arguments: &LedgerShow, client: &Client) -> Result<bool, CommandError> {
     let Some(found) = client.find_in_ledger(arguments.job.clone().unwrap_or_default()).await? else {
         return Ok(false);
@@ -62,7 +63,7 @@ fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
     JobId::from_hex(text).map_or_else(|| job_name::choose(text, found), Ok)
 }
 
-/// Prints a page, and returns whether to go on.
+/// Prints a page and returns whether to continue.
 fn print(arguments: &LedgerShow, page: &[(u64, Entry)]) -> bool {
     let mut text = String::new();
     for (position, entry) in page {

@@ -1,4 +1,4 @@
-//! `coordinator members`: the coordinators that share a ledger.
+//! Implements `coordinator members`, which lists and manages the coordinators that share a ledger.
 
 use std::process::ExitCode;
 
@@ -12,7 +12,7 @@ use crate::{
     exit::{CommandError, DONE},
 };
 
-/// With growing pauses, this many attempts at a handover take about 15 seconds.
+/// With backoff, these attempts take about 15 seconds in total.
 const HANDOVER_ATTEMPTS_MAX: u32 = 7;
 
 pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
@@ -20,7 +20,7 @@ pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
         let (reach, request, said) = match what {
             MembersWhat::Lead { address, reach } => return lead(&reach::target(&reach)?, &address).await,
             MembersWhat::Remove { address, reach } => {
-                let said = format!("the coordinator at {address} was taken out; it stops by itself");
+                let said = format!("the coordinator at {address} was removed and will stop by itself");
                 (reach, Request::Dismiss(address), said)
             }
             MembersWhat::Promote { address, reach } => {
@@ -54,7 +54,8 @@ pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(DONE))
 }
 
-/// Asks for a handover until the coordinator at `address` leads. The old leader closes its connections when it steps down.
+/// Requests a handover until the coordinator at `address` is the leader. The old leader closes its
+/// connections when it steps down.
 async fn lead(target: &Target, address: &str) -> Result<ExitCode, CommandError> {
     let mut backoff = Backoff::new();
     loop {
@@ -82,7 +83,7 @@ async fn lead(target: &Target, address: &str) -> Result<ExitCode, CommandError> 
     Ok(ExitCode::from(DONE))
 }
 
-/// The coordinators as a table.
+/// Prints the coordinators as a table.
 pub(super) fn print(members: &[MemberStatus]) {
     let term = members.iter().map(|member| member.term).max().unwrap_or(0);
     println!("{:<31} {:<12}{:>8}  {:<17}election {term}", "coordinator", "state", "behind", "key");
@@ -91,7 +92,8 @@ pub(super) fn print(members: &[MemberStatus]) {
     }
 }
 
-/// How the key of a coordinator begins, which is its number. The first that there were had none, and short numbers.
+/// Formats a member's number, which is a prefix of its key. Members from early versions have a small number
+/// and no key.
 fn key(number: u64) -> String {
     if number >> 32 == 0 { "-".to_owned() } else { format!("{number:016x}") }
 }

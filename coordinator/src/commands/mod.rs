@@ -1,4 +1,4 @@
-//! The commands of `coordinator`, one a file.
+//! Dispatches the command line of `coordinator` to the module that implements each command.
 
 mod abandon;
 mod agreed;
@@ -38,27 +38,28 @@ use crate::{
     exit::{CommandError, DONE},
 };
 
-/// The program, with what its settings are where nobody says.
+/// The program's settings table and default settings.
 pub const PROGRAM: Program = Program {
     table: "coordinator",
     log: "warn",
     computed: |key| (key == "state_dir").then(|| folders::state("coordinator").display().to_string()),
 };
 
-/// Runs one command from its beginning to its end.
+/// Runs one command to completion.
 ///
 /// # Errors
-/// [`CommandError`], which has the exit code.
+/// Returns the command's [`CommandError`], which determines the exit code.
 pub fn block_on(command: Command) -> Result<ExitCode, CommandError> {
     let runtime = runtime(&command).map_err(CommandError::Runtime)?;
     let result = runtime.block_on(run(command));
-    // Nothing that still blocks a thread is waited for: what had to be finished is.
+    // Do not wait for blocking tasks: all required work is complete.
     runtime.shutdown_background();
     result
 }
 
-/// The threads that a command runs on. A question that goes to a coordinator elsewhere takes a few milliseconds, of
-/// which threads that wake each other would be a good part; whatever serves, computes or writes much has them.
+/// Builds the runtime for a command. A question to a remote coordinator takes a few milliseconds, and wakeups
+/// between threads would be a large part of that. Only commands that serve, compute or write much data get a
+/// multi-threaded runtime.
 fn runtime(command: &Command) -> io::Result<Runtime> {
     let threads = match command {
         Command::Ask(arguments) => arguments.embedded || arguments.reach.coordinator.is_none(),

@@ -1,4 +1,5 @@
-//! `coordinator workers`, `clients`, `share`, `remove`, `drain`, `readmit` and `revoke`: who belongs to a cluster.
+//! Implements the commands that list and manage workers and clients: `workers`, `clients`, `share`, `remove`,
+//! `drain`, `readmit` and `revoke`.
 
 use std::{
     process::ExitCode,
@@ -22,7 +23,7 @@ use crate::{
     server::admission::OWNER,
 };
 
-/// How many workers are taken off the list with one request, so that it fits a frame.
+/// The maximum number of workers removed by one request, so that the request fits in a frame.
 const REMOVED_TOGETHER: usize = 1024;
 
 pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> {
@@ -34,7 +35,7 @@ pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> 
         let told = workers.iter().map(|status| ToldWorker { status, state: status.state() });
         println!("{}", serde_json::json!(told.collect::<Vec<_>>()));
     } else if workers.is_empty() {
-        println!("no workers; let one join with a token of `coordinator token --operator NAME`");
+        println!("no workers; add one with a token from `coordinator token --operator NAME`");
     } else {
         print_workers(&workers);
     }
@@ -46,7 +47,7 @@ pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> 
 struct ToldWorker<'a> {
     #[serde(flatten)]
     status: &'a WorkerStatus,
-    /// As the table calls it.
+    /// The state as the table prints it.
     state: &'static str,
 }
 
@@ -88,7 +89,7 @@ pub(super) async fn clients(arguments: Query) -> Result<ExitCode, CommandError> 
         println!("{}", serde_json::json!(clients));
     } else if clients.is_empty() {
         println!(
-            "no clients but the operator; let one in with a token of `coordinator token --client --operator NAME`"
+            "no clients but the operator; add one with a token from `coordinator token --client --operator NAME`"
         );
     } else {
         print_clients(&clients);
@@ -158,7 +159,7 @@ pub(super) async fn drain(arguments: OneWorker) -> Result<ExitCode, CommandError
     client.close().await;
     let key = worker.short();
     println!(
-        "worker {name} ({key}) gets nothing new until `coordinator readmit {key}`; leases to finish: {leases}"
+        "worker {name} ({key}) gets no new tasks until `coordinator readmit {key}`; leases to finish: {leases}"
     );
     Ok(ExitCode::from(DONE))
 }
@@ -180,7 +181,7 @@ pub(super) async fn readmit(arguments: OneWorker) -> Result<ExitCode, CommandErr
 
 pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
-    // A whole key need not be known: it may be about to come.
+    // A full key is accepted even if unknown, so that a node can be revoked before it joins.
     let key = if let Some(key) = NodeId::from_hex(&arguments.key) {
         key
     } else {
@@ -195,13 +196,13 @@ pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> 
     Ok(ExitCode::from(DONE))
 }
 
-/// Somebody that a person may mean.
+/// A worker or client that the user can select by name or key prefix.
 #[derive(Debug)]
 struct Member {
     key: NodeId,
-    /// A client is called by its operator.
+    /// For a client, the name of its operator.
     name: String,
-    /// For the list of those that are possible.
+    /// Shown in the list of candidates if the selection is ambiguous.
     described: String,
 }
 
@@ -219,19 +220,19 @@ impl From<&ClientStatus> for Member {
     }
 }
 
-/// The one that is meant by its name or by the beginning of its key.
+/// Returns the key of the only node that has this name or key prefix.
 fn find(text: &str, members: impl Iterator<Item = Member>) -> Result<NodeId, CommandError> {
     let is_meant = |member: &Member| {
         !text.is_empty() && (member.name == text || member.key.to_string().starts_with(text))
     };
     let mut meant: Vec<Member> = members.filter(is_meant).collect();
-    // A key may be that of a worker and of a client.
+    // The same key may belong to both a worker and a client.
     meant.sort_by_key(|member| member.key);
     meant.dedup_by_key(|member| member.key);
     match &meant[..] {
         [member] => Ok(member.key),
         [] => Err(CommandError::Input(format!(
-            "nobody has the name `{text}` or a key that begins so; `coordinator workers` and `coordinator clients` list \
+            "no worker or client has the name or key prefix `{text}`; `coordinator workers` and `coordinator clients` list \
              names and keys"
         ))),
         several => {
@@ -266,9 +267,9 @@ mod tests {
             assert_eq!(meant(text), Ok(key), "{text}");
         }
         for (text, complaint) in
-            [("a", "or ae0707"), ("bob", "ae0707"), ("eve", "nobody has the name `eve`"), ("", "nobody")]
+            [("a", "or ae0707"), ("bob", "ae0707"), ("eve", "name or key prefix `eve`"), ("", "no worker")]
         {
-            let told = meant(text).expect_err("nobody in particular");
+            let told = meant(text).expect_err("no unique match");
             assert!(told.contains(complaint), "{text}: {told}");
         }
     }

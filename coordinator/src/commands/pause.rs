@@ -1,4 +1,4 @@
-//! `coordinator pause` and `resume`.
+//! Implements `coordinator pause` and `coordinator resume`.
 
 use std::process::ExitCode;
 
@@ -17,9 +17,9 @@ pub(super) async fn run(arguments: OneJob, pauses: bool) -> Result<ExitCode, Com
     client.set(&Setting::Paused(job), if pauses { ON } else { "" }).await?;
     client.close().await;
     if pauses {
-        println!("job {job} is paused; `coordinator resume {}` lets it go on", short(job));
+        println!("job {job} is paused; `coordinator resume {}` resumes it", short(job));
     } else {
-        println!("job {job} goes on");
+        println!("job {job} is resumed");
     }
     Ok(ExitCode::from(DONE))
 }

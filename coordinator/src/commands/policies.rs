@@ -1,4 +1,5 @@
-//! `coordinator simulate --policies`: the cost and the error of each policy, as a table and as a plot.
+//! Implements `coordinator simulate --policies`, which compares the cost and error rate of the policies in a
+//! table and a plot.
 
 use std::{fs::File, ops::RangeInclusive, process::ExitCode};
 
@@ -19,7 +20,7 @@ const POLICIES: [(&str, Replication); 3] = [
 ];
 const NODES: RangeInclusive<u32> = 20..=10_000;
 
-/// One policy against one share of colluders.
+/// The results of one policy at one share of colluding nodes.
 struct Row {
     policy: &'static str,
     colluding: u32,
@@ -58,7 +59,7 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
         rows.iter().flatten().for_each(Row::print);
     }
     if let Some(path) = &arguments.plot {
-        // Both axes are logarithmic, so no error is drawn as one wrong task.
+        // Both axes are logarithmic, so zero errors are plotted as one wrong task.
         let point = |(_, costs): (Lying, Costs)| {
             (costs.overhead().max(0.01), costs.error().max(1.0 / f64::from(tasks)))
         };
@@ -72,7 +73,8 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
 }
 
 impl Row {
-    /// `bound` and `reopened` belonged to adaptive replication; scripts may still read them.
+    /// `bound` and `reopened` are constant. They describe the retired adaptive replication, and scripts may
+    /// still read them.
     fn to_json(&self) -> serde_json::Value {
         let ways = self.ways.map(|(lying, costs)| {
             json!({

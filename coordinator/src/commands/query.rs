@@ -1,4 +1,5 @@
-//! `coordinator status`: what is going on.
+//! Implements `coordinator status`, which lists the jobs, the disk usage of results and the members of the
+//! group.
 
 use std::process::ExitCode;
 
@@ -16,7 +17,7 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
     let client = session::asking(&arguments.reach).await?;
     let jobs = client.jobs().await?;
     session::note_if_stale(&client).await;
-    // A coordinator of an earlier version does not tell.
+    // Older coordinators do not report disk usage.
     let room = if arguments.json { None } else { client.room().await.ok() };
     let members = if arguments.json { Vec::new() } else { client.members().await.unwrap_or_default() };
     if !arguments.json {
@@ -40,7 +41,7 @@ fn print_room(room: &ResultsRoom) {
     println!("the results take {} of {}", Room(held_bytes), Room(keep_bytes));
     if removed > 0 {
         println!(
-            "{removed} of the oldest were removed to make room; `coordinator propose cluster/keep ROOM` gives more"
+            "{removed} of the oldest were removed to make room; `coordinator propose cluster/keep ROOM` raises the limit"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! `coordinator serve`: a coordinator until Ctrl-C.
+//! Implements `coordinator serve`, which runs a coordinator until Ctrl-C.
 
 use std::{path::Path, process::ExitCode, time::Duration};
 
@@ -22,9 +22,9 @@ use crate::{
     server::{self, Behaviour, ServeError, state},
 };
 
-/// How long the others may take to say that one of them leads.
+/// How long `--alone` waits to find out whether a peer is the leader.
 const OTHERS_TIMEOUT: Duration = Duration::from_secs(2);
-/// How often it is tried again to join, where the connection breaks.
+/// The maximum number of retries if the connection breaks during a join.
 const JOINS_MAX: u32 = 5;
 
 pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> {
@@ -38,7 +38,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         |address| address.or_port(arguments.listen.port()).to_string(),
     );
     identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
-    // Before anything there is changed.
+    // Lock the state directory before changing anything in it.
     let _claimed = claim::claim(&state_dir).map_err(ServeError::from)?;
     if let Some(given) = &arguments.join {
         let token = Token::from_text(&secret::read(given)?);
@@ -50,7 +50,8 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         loop {
             let member = (told.clone(), !arguments.without_vote);
             match group::joining::join(&state_dir, &token, member, certificates.clone()).await {
-                // Another one may be joining as well: then the first coordinator begins the group, and all connections anew.
+                // If another coordinator joins at the same time, the first coordinator founds the group and
+                // resets all connections.
                 Err(error) if error.is_broken() && backoff.failures() < JOINS_MAX => backoff.wait().await,
                 joined => break joined?,
             }
@@ -65,9 +66,9 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     let behaviour = Behaviour { vote, keep_bytes: arguments.keep.0 };
     let mut config = ListenerConfig::default();
     config.connection.certificates.clone_from(&certificates);
-    // Whoever looks out for the one that leads has a connection for that.
+    // Each node that watches for the leader uses a second connection.
     config.connections_max *= 2;
-    // The founder of a group began to listen while it was alone, without a salt.
+    // The founder of a group began to listen while it was alone, so it has no salt.
     let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
     config.reset_salt = membership
         .filter(|member| !member.founds)
@@ -90,7 +91,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         state_dir.display()
     );
     println!("let workers join: coordinator token --operator NAME");
-    // In a group, tokens name the addresses at which the others see each other.
+    // In a group, tokens contain the addresses that the members use for each other.
     let is_alone = Membership::read(&state_dir).is_ok_and(|membership| membership.is_none());
     if is_alone && server.address.ip().is_unspecified() && advertised == server.address.to_string() {
         eprintln!(
@@ -123,7 +124,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     }
 }
 
-/// Sees to it that a coordinator of a group does not go on alone by mistake: there would be two ledgers.
+/// Prevents a member of a group from continuing alone by mistake, which would fork the ledger.
 async fn check_alone(
     state_dir: &Path,
     alone: bool,

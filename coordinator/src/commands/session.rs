@@ -1,4 +1,4 @@
-//! What commands share when they talk to a coordinator: which one.
+//! Chooses and connects to the coordinator that a command uses.
 
 use std::time::Duration;
 
@@ -14,22 +14,23 @@ use crate::{
     ledger::time,
 };
 
-/// How long the usual coordinator may take to say that it has workers, before a cluster of one's own is quicker.
+/// How long to wait for the default coordinator's list of workers before starting an embedded cluster
+/// instead.
 const HERE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long several may take: longer than a client looks for the one that leads.
+/// The same timeout for a group. It must be longer than a client's search for the leader.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Where a job or a question goes.
+/// Where a job or a question is submitted.
 pub(super) enum Place {
-    /// To a coordinator; the connection that found it is used further.
+    /// A coordinator, with the connection that was used to probe it, if any.
     Cluster(Box<(Target, Option<Client>)>),
-    /// To a cluster in this process, for this reason, where the user did not ask for it.
+    /// An embedded cluster, with the reason if the user did not request one.
     Embedded(Option<String>),
 }
 
 impl Place {
-    /// To the coordinator that the user named, else to the usual one if it has workers.
+    /// Chooses the coordinator that the user named, or else the default coordinator if it has workers.
     pub(super) async fn find(reach: &Reach, embedded: bool, quiet: bool) -> Result<Self, CommandError> {
         if embedded {
             return Ok(Self::Embedded(None));
@@ -41,7 +42,7 @@ impl Place {
             return Ok(Self::Embedded(Some("no coordinator is configured".to_owned())));
         };
         let address = &target.address;
-        // Several coordinators may be agreeing on who leads, and their workers on their way there.
+        // A group may be in an election, with its workers still reconnecting.
         let is_group = lookout::addresses(address).nth(1).is_some();
         let patience = if is_group { GROUP_TIMEOUT } else { HERE_TIMEOUT };
         let workers = async {
@@ -74,23 +75,23 @@ impl Place {
     }
 }
 
-/// Says that an embedded cluster is started, and why.
+/// Prints that an embedded cluster is starting, and why.
 pub(super) fn say_embedded(reason: Option<&str>, workers: &str) {
     let reason = reason.map(|reason| format!("{reason}: ")).unwrap_or_default();
     eprintln!("{reason}starting an embedded cluster of {workers}");
 }
 
-/// So many workers, in words.
+/// Formats "1 worker" or "N workers".
 pub(super) fn number_of_workers(count: usize) -> String {
     format!("{count} worker{}", if count == 1 { "" } else { "s" })
 }
 
-/// As [`client`], for a command that changes nothing: where no coordinator leads, one that is there answers.
+/// Like [`client`], for read-only commands: if there is no leader, any reachable member answers.
 pub(super) async fn asking(reach: &Reach) -> Result<Client, CommandError> {
     Client::connect_to_ask(&target(reach)?).await
 }
 
-/// If no leader answered, names the coordinator that did and the age of its ledger.
+/// If a follower answered, prints its address and the time of its newest entry.
 pub(super) async fn note_if_stale(client: &Client) {
     if let Some(address) = client.told_by() {
         let age =
@@ -99,14 +100,14 @@ pub(super) async fn note_if_stale(client: &Client) {
     }
 }
 
-/// Prints the coordinator's warnings. An older version has none.
+/// Prints the coordinator's health warnings. Older versions report none.
 pub(super) async fn print_warnings(client: &Client) {
     for (title, details) in client.health().await.unwrap_or_default().warnings() {
         eprintln!("warning: {title}: {details}");
     }
 }
 
-/// A client of the coordinator that the user named, or of the one whose state is here.
+/// Connects to the coordinator that the user named, or else to the one in the local state directory.
 pub(super) async fn client(reach: &Reach) -> Result<Client, CommandError> {
     Client::connect(&target(reach)?).await
 }

@@ -1,6 +1,7 @@
-//! `coordinator simulate`: rounds of a simulated cluster told one by one, or a campaign of many worlds in a table.
+//! Implements `coordinator simulate`, which prints the rounds of one simulated cluster, or a summary table
+//! for a campaign of many worlds.
 //!
-//! The simulator knows no clock; how many votes it decides in a second is measured here.
+//! The simulator has no real clock, so this module measures the votes per second.
 
 use std::{
     io::IsTerminal,
@@ -23,9 +24,9 @@ use crate::{
     exit::{CommandError, DONE, FALSE},
 };
 
-/// Most referendums of a campaign that are shown one by one.
+/// The maximum number of referendums for `--show`.
 const SHOWN_MAX: u64 = 1000;
-/// How often the bar moves.
+/// The refresh interval of the progress bar.
 const BAR_PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
@@ -43,7 +44,8 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(if holds { DONE } else { FALSE }))
 }
 
-/// Rounds are for looking: a small cluster that is told of, everybody votes, and nothing goes wrong but the workers.
+/// Applies the defaults. Rounds are meant to be read, so they use a small fixed cluster in which every worker
+/// votes and only workers are faulty.
 fn options(arguments: &Simulate) -> Options {
     let rounds = arguments.referendums.is_none();
     let faults = match (arguments.faults, rounds) {
@@ -64,7 +66,7 @@ fn options(arguments: &Simulate) -> Options {
     }
 }
 
-/// Whether all invariants hold.
+/// Runs and prints the rounds. Returns whether all invariants held.
 fn rounds(arguments: &Simulate, options: &Options) -> bool {
     let scenario = Scenario::draw(options, arguments.seed, NonZeroU32::get(arguments.rounds)).in_rounds();
     let (report, story) = World::new(scenario.clone()).with_story().run();
@@ -131,7 +133,7 @@ fn conclusion(report: &WorldReport, story: &Story) -> String {
     )
 }
 
-/// Whether all invariants hold.
+/// Runs the campaign and prints its table. Returns whether all invariants held.
 fn campaign(arguments: &Simulate, options: Options, referendums: u64) -> bool {
     let mut campaign = Campaign::new(options, arguments.seed, referendums);
     let bar = bar(referendums, arguments);

@@ -1,4 +1,5 @@
-//! `coordinator serve --standby-of`: a copy of a coordinator's state that grows with it, to take its place when it is lost.
+//! Implements `coordinator serve --standby-of`, which keeps a copy of another coordinator's state up to date
+//! so that the copy can replace it.
 
 use std::{convert::Infallible, process::ExitCode};
 
@@ -32,7 +33,7 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
     let key = identity::load_or_create(&state_dir)?;
     let _claimed = claim::claim(&state_dir).map_err(ServeError::from)?;
     let disk = Disk::open(Home { key: &key, state_dir: &state_dir, durability: Durability::Synced })?;
-    // Whoever looks for the coordinator of this state would find the other one.
+    // Clear the copied address, or local commands would connect to the primary coordinator.
     state::write_address(&state_dir, "").map_err(|source| CommandError::File {
         action: "write in",
         path: state_dir.clone(),
@@ -54,12 +55,13 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
 struct Standby {
     copying: Copying,
     disk: Disk,
-    /// What was said last: that the copy is current, or that the coordinator does not answer.
+    /// The last status printed: `true` for "the copy is current", `false` for "the coordinator is
+    /// unreachable".
     is_current: Option<bool>,
 }
 
 impl Standby {
-    /// Follows the coordinator, and waits for it where it is away.
+    /// Follows the coordinator's ledger, and retries while the coordinator is unreachable.
     async fn follow(&mut self, target: &Target) -> Result<Infallible, CommandError> {
         let mut backoff = Backoff::new();
         loop {

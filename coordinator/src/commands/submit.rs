@@ -1,4 +1,5 @@
-//! `coordinator submit`: run a job to its end, write what came out, and say what it is worth.
+//! Implements `coordinator submit`: runs a job to completion, writes its results and prints how well they are
+//! verified.
 
 use std::{
     process::ExitCode,
@@ -28,7 +29,7 @@ use crate::{
     exit::{CommandError, DONE, INTERRUPTED},
 };
 
-/// How long the command stays after Ctrl-C, so that another one can stop the job too.
+/// How long the command waits after Ctrl-C for a second Ctrl-C, which abandons the job.
 const FAREWELL: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
@@ -60,7 +61,7 @@ pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
             run_on((&target, client), job, &arguments, OnInterrupt::Leave).await
         }
         Place::Embedded(_) if arguments.detach => {
-            let reason = "--detach needs a coordinator that goes on running; name one with --coordinator, or leave \
+            let reason = "--detach needs a coordinator that keeps running; name one with --coordinator, or leave \
                           out --detach";
             Err(CommandError::Input(reason.to_owned()))
         }
@@ -78,7 +79,7 @@ async fn run_embedded(
     let asks_for_one =
         job.spec.policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device));
     let gpus = match () {
-        // A driver is looked for only where a kernel waits for it: that takes time.
+        // Probing for a GPU driver is slow, so skip it unless the job has a kernel.
         () if arguments.no_gpu || !job.plan.has_kernel() => EmbeddedGpus::None,
         () if asks_for_one => EmbeddedGpus::Any,
         () => EmbeddedGpus::Hardware,
@@ -107,12 +108,12 @@ async fn run_embedded(
     result
 }
 
-/// What becomes of a job whose submitter presses Ctrl-C.
+/// What happens to the job when the user presses Ctrl-C.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum OnInterrupt {
-    /// It goes on: others compute it.
+    /// The job continues on the remote cluster.
     Leave,
-    /// It ends with this process, where it is computed.
+    /// The job ends with this process, which hosts the embedded cluster.
     Stop,
 }
 
@@ -122,7 +123,7 @@ async fn run_on(
     arguments: &Submit,
     on_interrupt: OnInterrupt,
 ) -> Result<ExitCode, CommandError> {
-    // From here on there may be a job to leave or to stop.
+    // Catch Ctrl-C from here on, because there may be a job to detach from or to abandon.
     let (interrupted, started) = (interrupted(), Instant::now());
     let file = job.file.clone().map(|file| Bytes::from_owner(Arc::<[u8]>::from(file)));
     let (client, id) = client.submit_surely(&job.text, file).await?;
@@ -153,7 +154,7 @@ async fn run_on(
     }
 }
 
-/// Says how to come back to a job that goes on, and stops it if the user presses Ctrl-C once more.
+/// Prints how to return to the running job, and abandons the job on a second Ctrl-C.
 async fn leave(target: &Target, id: JobId, name: &str) -> Result<ExitCode, CommandError> {
     let again = interrupted();
     let short = short(id);

@@ -1,4 +1,5 @@
-//! Simulated rounds and campaigns in words: who said what, and how often which end was reached.
+//! Formats the results of `coordinator simulate` as text and JSON: the ballots of each round, and the totals
+//! of a campaign.
 
 use std::{collections::BTreeSet, fmt::Write as _, time::Duration};
 
@@ -12,18 +13,18 @@ use simulator::{
 };
 use wire::{grouped::grouped, v1::RETIRED_COUNTS};
 
-/// How wide the name of a line is.
+/// The width of the label column.
 const NAME_WIDTH: usize = 12;
 
 /// The nodes and rounds of a simulation as JSON.
 pub(super) struct Told {
     pub(super) nodes: Vec<Value>,
     pub(super) rounds: Vec<Value>,
-    /// Who led, from when on.
+    /// Each leader and the time of its election.
     pub(super) elections: Vec<Value>,
 }
 
-/// How many agreeing ballots a verdict needs at least.
+/// Returns the minimum number of agreeing ballots for a verdict.
 pub(super) fn quorum(scenario: &Scenario) -> u32 {
     match scenario.policy.electorate {
         Electorate::Sample => scenario.policy.quorum,
@@ -31,7 +32,7 @@ pub(super) fn quorum(scenario: &Scenario) -> u32 {
     }
 }
 
-/// Who takes part, and how it is voted.
+/// Describes the nodes and the voting rule in one line.
 pub(super) fn cast_of_characters(scenario: &Scenario) -> String {
     let faulty: Vec<String> = (0..)
         .zip(&scenario.members)
@@ -55,10 +56,10 @@ pub(super) fn cast_of_characters(scenario: &Scenario) -> String {
     )
 }
 
-/// Each round, readably.
+/// Formats all rounds as text.
 pub(super) fn rounds(story: &Story) -> String {
     let mut text = String::new();
-    // Where there is one coordinator, it leads.
+    // Omit the elections if there was only one.
     let mut elections = story.elections().iter().filter(|_| story.elections().len() > 1).peekable();
     for (number, (_, round)) in (1..).zip(story.rounds()) {
         // Writing to a string cannot fail.
@@ -137,7 +138,7 @@ fn names(workers: &BTreeSet<u32>) -> String {
     workers.iter().map(|worker| worker_name(*worker)).collect::<Vec<_>>().join(", ")
 }
 
-/// Whom the ballots of all rounds convict.
+/// Lists the workers that the ballots of any round prove faulty.
 pub(super) fn found_in_all(story: &Story) -> String {
     let found: BTreeSet<u32> = story.rounds().flat_map(|(_, round)| round.found.iter().copied()).collect();
     let faulty = story.behaviours().iter().filter(|behaviour| behaviour.is_faulty()).count();
@@ -145,7 +146,7 @@ pub(super) fn found_in_all(story: &Story) -> String {
     format!("{} ({} of {faulty})", names(&found), found.iter().filter(right).count())
 }
 
-/// The same as JSON.
+/// Formats the nodes, elections and rounds as JSON.
 pub(super) fn to_json(scenario: &Scenario, story: &Story) -> Told {
     let nodes = (0..).zip(&scenario.members).map(|(number, member)| {
         json!({
@@ -193,7 +194,7 @@ fn round_json(round: &Round) -> Value {
     })
 }
 
-/// The table of a campaign.
+/// Formats the totals of a campaign as a table.
 pub(super) fn campaign(campaign: &Campaign, elapsed: Duration) -> String {
     let totals = campaign.totals();
     let counts = &totals.counts;
@@ -220,16 +221,16 @@ pub(super) fn campaign(campaign: &Campaign, elapsed: Duration) -> String {
     line("forged bundles refused", grouped(counts.forgeries));
     line("corrections sent", grouped(counts.corrections));
     line("messages lost, with their link", grouped(counts.lost));
-    line("messages doubled", grouped(counts.doubled));
+    line("messages duplicated", grouped(counts.doubled));
     line("worker crashes", grouped(counts.crashes));
     line("workers put on standby", grouped(counts.standbys));
     line("faulty nodes put in quarantine", grouped(counts.quarantines));
     line("honest nodes put in quarantine", grouped(counts.honest_quarantines));
-    line("nodes let back", grouped(counts.readmissions));
+    line("nodes readmitted", grouped(counts.readmissions));
     line("coordinator crashes and elections", grouped(counts.coordinator_crashes));
     line("another coordinator took over", grouped(counts.takeovers));
     line("coordinators replaced by new ones", grouped(counts.replaced));
-    line("leases by one that was replaced", grouped(counts.deposed_leases));
+    line("leases by a deposed leader", grouped(counts.deposed_leases));
     line("records written", grouped(counts.records));
     line("syncs", grouped(counts.syncs));
     line("records lost, not synced", grouped(counts.records_lost));
@@ -260,7 +261,7 @@ pub(super) fn campaign(campaign: &Campaign, elapsed: Duration) -> String {
     text
 }
 
-/// The same as JSON.
+/// Formats the totals of a campaign as JSON.
 pub(super) fn campaign_json(campaign: &Campaign, elapsed: Duration) -> Value {
     let totals = campaign.totals();
     let counts = &totals.counts;

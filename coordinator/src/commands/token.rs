@@ -1,4 +1,4 @@
-//! `coordinator token`: prints what lets a worker or a client in, and lists what was printed.
+//! Implements `coordinator token`, which issues join tokens and lists the issued ones.
 
 use std::{
     process::ExitCode,
@@ -17,10 +17,10 @@ use crate::{
     server::{admission::unix_now_s, state},
 };
 
-/// The year 10000, which no date is written for.
+/// The start of the year 10000, which RFC 3339 cannot represent.
 const CALENDAR_END_UNIX_S: u64 = 253_402_300_800;
 
-/// Prints a token. It is made from the coordinator's key, so the coordinator need not run.
+/// Prints a token. Tokens are derived from the coordinator's key, so the coordinator need not be running.
 pub(super) fn issue(arguments: TokenFor) -> Result<ExitCode, CommandError> {
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let operator = arguments.operator.or_else(|| arguments.coordinator.then(|| "owner".to_owned()));
@@ -46,7 +46,7 @@ pub(super) fn issue(arguments: TokenFor) -> Result<ExitCode, CommandError> {
     if let Err(error) = state::note_grant(&state_dir, &grant) {
         eprintln!("`coordinator token --list` will not show this token: {error}");
     }
-    // Of coordinators that share a ledger one is enough; further ones are for when it is away.
+    // Drop trailing addresses that do not fit. One member of a group is enough, and the others are fallbacks.
     let mut address = address;
     while address.len() > TOKEN_ADDRESS_BYTES_MAX
         && let Some((fewer, _)) = address.rsplit_once(',')
@@ -68,7 +68,7 @@ fn print_valid(grants: &[Grant]) {
     for grant in valid {
         let role = grant.role.name();
         let until = SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(grant.expires_unix_s));
-        // `--expires` may name a time beyond every calendar.
+        // `--expires` may give a time that cannot be formatted.
         let until = until.filter(|_| grant.expires_unix_s < CALENDAR_END_UNIX_S);
         let until =
             until.map_or("for ever".to_owned(), |at| humantime::format_rfc3339_seconds(at).to_string());

@@ -1,4 +1,5 @@
-//! `coordinator watch` and `result`: the results of a job that was submitted earlier, or elsewhere.
+//! Implements `coordinator watch` and `coordinator result`, which write the results of a job that is already
+//! submitted.
 
 use std::{path::Path, process::ExitCode};
 
@@ -15,9 +16,9 @@ use crate::{
     exit::{CommandError, INTERRUPTED},
 };
 
-/// Follows a job to its end, as `submit` does. Whoever stops watching stops nothing else.
+/// Follows a job to completion, as `submit` does. Interrupting the command does not stop the job.
 pub(super) async fn run(arguments: Watch) -> Result<ExitCode, CommandError> {
-    // No job's name has a slash.
+    // Job names cannot contain a slash.
     let keys = arguments.keys.as_ref().or(arguments.job.as_ref().filter(|text| text.contains('/')));
     if let Some(prefix) = keys {
         if Path::new(prefix).is_file() {
@@ -44,7 +45,7 @@ pub(super) async fn run(arguments: Watch) -> Result<ExitCode, CommandError> {
     }
 }
 
-/// Writes the results of a job that is over.
+/// Writes the results of a finished job.
 pub(super) async fn result(arguments: ResultOf) -> Result<ExitCode, CommandError> {
     let client = session::asking(&arguments.reach).await?;
     let id = job_name::find(&client, &arguments.job, Purpose::Result).await?;

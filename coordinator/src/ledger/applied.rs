@@ -1,7 +1,7 @@
 //! Applies each committed entry to this coordinator's [`State`], whatever its role, and stores snapshots of the result.
 //!
-//! A start reads the last snapshot and the entries after it. A snapshot only saves time: if it is missing, damaged, of another
-//! version or of another ledger, the start reads all entries.
+//! At startup the coordinator reads the last snapshot and the entries after it. A snapshot only saves time:
+//! if it is missing, damaged, or from another version or ledger, all entries are read.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,27 +32,29 @@ use super::{
 /// Change the suffix when the meaning of a snapshot's fields changes.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "/state-1");
 
-/// The committed state, and where its accepted outcomes are.
+/// The committed state, and the locations of its accepted outcomes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Applied {
     pub state: State,
-    /// The accepted outcomes that are not rows of the database, with the positions of their verdicts. Each is a file, or missing.
+    /// The accepted outcomes that are not stored in the database, with the positions of their verdicts. Each
+    /// is either a file or missing.
     outside: BTreeMap<JobId, BTreeMap<Digest, Vec<u64>>>,
-    /// Why the state ends before the ledger does.
+    /// The error that stopped the state from reaching the end of the ledger.
     #[serde(skip)]
     stuck: Option<String>,
 }
 
-/// What the writer of a ledger shares with its readers.
+/// The state that a ledger's writer shares with its readers.
 #[derive(Debug, Default)]
 pub(super) struct SharedState {
     applied: RwLock<Applied>,
     pub(super) archiving: Mutex<()>,
-    /// The task counts of open and abandoned jobs. No entry has them, and planning a job may mean reading 256 MiB.
+    /// The task counts of open and abandoned jobs. Entries do not record them, and planning a job may require
+    /// reading 256 MiB.
     task_counts: Mutex<BTreeMap<JobId, u64>>,
 }
 
-/// The accepted outcomes of an ended job.
+/// The accepted outcomes of a finished job.
 #[derive(Debug, Default)]
 pub struct StoredValue {
     /// The outcomes that are stored as files.
@@ -81,7 +83,7 @@ impl Applied {
                 }
             }
             Record::Forgotten { job, .. } => drop(self.outside.remove(job)),
-            // Nobody comes back for the answer to a question.
+            // The outcome of a finished question is never fetched again.
             Record::Over { job, .. } if self.state.job(*job).is_some_and(|job| job.is_question) => {
                 drop(self.outside.remove(job));
             }
@@ -89,13 +91,14 @@ impl Applied {
         }
     }
 
-    /// The accepted outcomes of a job that are not rows, with the positions of their verdicts.
+    /// Returns the accepted outcomes of a job that are not stored in the database, with the positions of
+    /// their verdicts.
     pub fn outcomes_outside(&self, job: JobId) -> impl Iterator<Item = (&Digest, &Vec<u64>)> {
         self.outside.get(&job).into_iter().flatten()
     }
 
-    /// What the disk has of an ended job's value, given the digests of all `files`. None if an old version removed the value,
-    /// which it did without an entry.
+    /// Returns the stored parts of a finished job's value, given the digests of all `files`. Returns `None`
+    /// if an old version removed the value without recording an entry.
     ///
     /// # Errors
     /// If the database cannot be read.
@@ -114,7 +117,8 @@ impl Applied {
     }
 }
 
-/// Looks up rows, and remembers the last hit: most verdicts of a job of checks accept the same outcome.
+/// Returns a function that tests whether an outcome is in the database. It caches the last hit, because most
+/// verdicts of a job of checks accept the same outcome.
 fn row_finder(rows: &JobRows) -> impl FnMut(JobId, Digest) -> bool {
     let mut last = None;
     move |job, digest| {
@@ -125,15 +129,16 @@ fn row_finder(rows: &JobRows) -> impl FnMut(JobId, Digest) -> bool {
 }
 
 impl Reader {
-    /// A copy of the committed state. Blocks until every committed entry is applied.
+    /// Returns a copy of the committed state. Blocks until every committed entry is applied.
     ///
     /// # Errors
-    /// If an entry is damaged, or contradicts those before it.
+    /// If an entry is damaged or contradicts earlier entries.
     pub fn applied(&self) -> Result<Applied, LedgerError> {
         self.with_applied(Applied::clone)
     }
 
-    /// As [`Reader::applied`], without the copy. Commits wait for `look`, which must not read the ledger.
+    /// Like [`Reader::applied`], without the copy. Commits block while `look` runs, so `look` must not read
+    /// the ledger.
     ///
     /// # Errors
     /// As [`Reader::applied`].
@@ -147,12 +152,13 @@ impl Reader {
         self.state.task_counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Spares [`Reader::task_count`] the planning of this job.
+    /// Caches a task count, so that [`Reader::task_count`] need not plan the job.
     pub fn note_task_count(&self, job: JobId, count: u64) {
         self.task_counts().insert(job, count);
     }
 
-    /// The number of tasks of a job, or of its decided tasks if it cannot be planned any more. May block on the disk.
+    /// Returns the number of tasks of a job, or the number of decided tasks if the job cannot be planned. May
+    /// block on the disk.
     pub fn task_count(&self, state: &State, id: JobId) -> u64 {
         let Some(job) = state.job(id) else { return 0 };
         if let Some(count) = job.task_count().or_else(|| self.task_counts().get(&id).copied()) {
@@ -167,7 +173,7 @@ impl Reader {
         plan().inspect(|count| self.note_task_count(id, *count)).unwrap_or_else(|| job.decided())
     }
 
-    /// Applies batches that the database has just taken.
+    /// Applies batches that were just written to the database.
     pub(super) fn apply(&self, batches: &[Pending]) -> Result<(), LedgerError> {
         let rows = JobRows(self.snapshot_now()?);
         let mut is_row = row_finder(&rows);
@@ -183,11 +189,11 @@ impl Reader {
         Ok(())
     }
 
-    /// Builds the state at a start. Returns the number of entries that the snapshot covered.
+    /// Builds the state at startup. Returns the number of entries that the snapshot covered.
     pub(super) fn load_state(&self) -> Result<u64, LedgerError> {
         let (mut applied, rows) = (self.read_snapshot().unwrap_or_default(), self.job_rows()?);
         let (first, mut is_row) = (applied.state.size(), row_finder(&rows));
-        // Outcomes may have become rows since the snapshot.
+        // Outcomes may have been added to the database since the snapshot.
         applied.outside.retain(|job, outside| {
             outside.retain(|digest, _| !is_row(*job, *digest));
             !outside.is_empty()

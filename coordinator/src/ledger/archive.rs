@@ -1,7 +1,7 @@
-//! Moves old blocks of entries to archive files, while the ledger grows.
+//! Moves old blocks of entries to archive files while the ledger keeps accepting commits.
 //!
-//! A file is durable and was read back before its blocks leave the database. A crash in between leaves a file that the ledger does
-//! not name, which the next run replaces.
+//! Each file is read back and synced before its blocks are deleted from the database. A crash in between
+//! leaves an unreferenced file, which the next run replaces.
 
 use std::{collections::BTreeMap, fs, ops::Range, path::Path};
 
@@ -21,18 +21,19 @@ use super::{
     tables::{ARCHIVES, BLOCKS, ENTRIES, JOB_ENTRIES, JOBS},
 };
 
-/// The most blocks in one file. Commits wait while these leave the database.
+/// The maximum number of blocks in one file. Commits wait while these blocks are deleted from the database.
 const FILE_BLOCKS_MAX: u64 = 1024;
 
-/// The positions of the entries of each question whose index moves too.
+/// The entry positions of each question whose index is archived with its entries.
 type Questions = BTreeMap<JobId, Vec<u64>>;
 
 impl Reader {
-    /// Moves the entries older than `before_ms` to files in `folder`, an absolute path. What a start needs stays: the first block,
-    /// the last one, and everything since the oldest open job.
+    /// Moves the entries older than `before_ms` to files in `folder`, an absolute path. The entries needed at
+    /// startup stay: the first block, the last block, and everything since the oldest open job.
     ///
     /// # Errors
-    /// If the ledger is damaged, or the folder cannot be written. The files that are complete by then stay archived.
+    /// If the ledger is damaged or the directory cannot be written. Files completed before the error stay
+    /// archived.
     pub fn archive(&self, folder: &str, before_ms: u64) -> Result<Archived, LedgerError> {
         let _one_at_a_time = self.state.archiving.lock();
         let state = self.applied()?.state;
@@ -52,7 +53,7 @@ impl Reader {
             if end == first {
                 return Ok(archived);
             }
-            // The root in the name lets several ledgers share a folder.
+            // The root in the name lets several ledgers share a directory.
             let (size, root) = (end * BLOCK_ENTRIES, snapshot.root(end * BLOCK_ENTRIES)?.root.short());
             let name = format!("{folder}/ledger-{:012}-{:012}-{root}.redb", first * BLOCK_ENTRIES, size - 1);
             let path = Path::new(&name);
@@ -91,7 +92,7 @@ fn write_file(
             .map(|position| snapshot.entry_with_bytes(position))
             .collect::<Result<Vec<_>, _>>()?;
         for (position, (entry, _)) in blocks::positions(block).zip(&entries) {
-            // No entry follows for a question that has left the state.
+            // A question that has left the state gets no further entries.
             if let Some(job) = entry.record.job().filter(|job| state.job(*job).is_none()) {
                 questions.entry(job).or_default().push(position);
             }
@@ -170,10 +171,10 @@ fn remove(
     Ok(transaction.commit()?)
 }
 
-/// Gives the free pages of a stopped coordinator's database back to the file system.
+/// Returns the free pages of a stopped coordinator's database to the file system.
 ///
 /// # Errors
-/// If the database is in use, or the disk refuses.
+/// If the database is in use or cannot be written.
 pub fn shrink(state_dir: &Path) -> Result<(), LedgerError> {
     let open = |path: &Path| {
         let file = fs::OpenOptions::new()

@@ -1,5 +1,5 @@
-//! Reads an archive file: a database with packed blocks, and the index of the questions in them. The ledger keeps the root of
-//! each block, so a changed archive fails every proof.
+//! Reads an archive file: a database of packed blocks and the index of the questions in them. The ledger
+//! keeps the root of each block, so proofs fail if an archive is modified.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use redb::ReadTransaction;
 
 use super::{LedgerError, database::OpenDatabase, error::guarded, overlay::Overlay};
 
-/// The folder of the state directory in which an archive file is looked for if it is not at its recorded path.
+/// The subdirectory of the state directory that is searched if an archive file is not at its recorded path.
 pub const ARCHIVE_FOLDER: &str = "ledger.archive";
 
 pub(super) struct ArchiveFile {

@@ -25,17 +25,19 @@ pub(super) fn parts(block: u64) -> Range<PartKey> {
     (block, 0)..(block + 1, 0)
 }
 
-/// The block that a node of the tree lies in; none for the root of a block and the nodes above it.
+/// Returns the block that contains a tree node. Returns `None` for the root of a block and the nodes above
+/// it.
 pub(super) fn block_of_node(node: u64) -> Option<u64> {
     (node.trailing_ones() < BLOCK_ENTRIES.ilog2()).then_some(node / (2 * BLOCK_ENTRIES))
 }
 
-/// The number is covered too, so that damage cannot lead to another block.
+/// The checksum covers the block number, so that a damaged key cannot return a different block.
 fn checksum(block: u64, compressed: &[u8]) -> [u8; 32] {
     *blake3::Hasher::new().update(compressed).update(&block.to_le_bytes()).finalize().as_bytes()
 }
 
-/// Stores a block: the entries, each behind its length of four bytes, compressed, and then a checksum.
+/// Stores a block. Each entry gets a four-byte length prefix, the whole is compressed, and a checksum is
+/// appended.
 pub(super) fn write(
     table: &mut Table<'_, PartKey, &'static [u8]>,
     block: u64,
@@ -53,7 +55,7 @@ pub(super) fn write(
         .try_for_each(|(part, bytes)| table.insert((block, part), bytes).map(drop))
 }
 
-/// The stored bytes of a block; empty if the table lacks it.
+/// Returns the stored bytes of a block, or an empty vector if the block is not in the table.
 pub(super) fn read(
     table: &impl ReadableTable<PartKey, &'static [u8]>,
     block: u64,
@@ -74,7 +76,7 @@ pub(super) struct EntryBlock {
 }
 
 impl EntryBlock {
-    /// None if the bytes are damaged.
+    /// Returns `None` if the bytes are damaged.
     pub(super) fn unpack(number: u64, stored: &[u8]) -> Option<Self> {
         let (compressed, _) =
             stored.split_last_chunk().filter(|(compressed, sum)| checksum(number, compressed) == **sum)?;
@@ -96,7 +98,7 @@ impl EntryBlock {
         let nodes = self.nodes.get_or_init(|| {
             let (mut frontier, mut nodes) = (Frontier::default(), Vec::new());
             for position in 0..BLOCK_ENTRIES {
-                // A tree of one block is far below the limit.
+                // Cannot fail: one block is far below the tree's size limit.
                 let _ = frontier
                     .push(leaf_digest(self.entry(position)), |number, digest| nodes.push((number, digest)));
             }

@@ -1,4 +1,5 @@
-//! Writing the certificate of a job from the ledger: its entries with the tree that they stand in, and the accepted outcomes.
+//! Builds a job's certificate from the ledger: the job's entries, their Merkle proofs and the accepted
+//! outcomes.
 
 use std::{
     collections::BTreeMap,
@@ -23,24 +24,23 @@ use wire::{
 
 use super::{LedgerError, ProvenEntries, Reader, WrittenEntry};
 
-/// Up to so many bytes wait in memory for the end of a job, and more in a nameless file.
+/// A draft is buffered in memory up to this size, and in an anonymous temporary file beyond it.
 const SPOOLED_BYTES: usize = 1024 * 1024;
 
-/// How much of a certificate is written.
+/// Which parts of a certificate are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// All of it.
     Whole,
-    /// Not the expression file and the outcomes, which whoever has the result can put in.
+    /// Omits the expression file and the outcomes, which a client that has the result can add itself.
     Abridged,
 }
 
-/// Who signs a certificate.
+/// The signers of a certificate.
 #[derive(Clone, Copy)]
 pub struct Signers<'s> {
-    /// The key of the coordinator, or of those that share the ledger.
+    /// The coordinator's key, or the shared key of its group.
     pub coordinator: &'s SecretKey,
-    /// What each of them signs by itself under a tree of the ledger.
+    /// Returns the members' individual signatures on a tree root.
     pub others: &'s dyn Fn(TreeRoot) -> Option<Cosigned>,
 }
 
@@ -50,28 +50,25 @@ impl<'s> From<&'s SecretKey> for Signers<'s> {
     }
 }
 
-/// Why there is no certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
-    /// The ledger cannot be read.
     #[error(transparent)]
     Ledger(#[from] LedgerError),
-    /// It cannot be written, or its entries do not follow each other.
+    /// The certificate cannot be written, or its entries are out of order.
     #[error(transparent)]
     Build(#[from] BuildError),
-    /// The ledger does not know the job.
     #[error("the ledger holds no job {0}")]
     UnknownJob(JobId),
-    /// What the ledger says of the job does not make sense.
-    #[error("the ledger does not say what job {0} was; run `coordinator ledger verify`")]
+    /// The job's submission is missing or cannot be planned.
+    #[error("the ledger has no readable submission of job {0}; run `coordinator ledger verify`")]
     Unreadable(JobId),
 }
 
-/// What a result needs of a job's entries beside the entries themselves.
+/// A summary of a job's verdicts, needed to write its result.
 #[derive(Debug, Default)]
 pub struct Verdicts {
     pub accepted: BTreeMap<u64, Digest>,
-    /// The first disputes that ended undecided.
+    /// The first `UNDECIDED_MAX` disputes that ended undecided.
     pub undecided: Vec<Decided>,
     pub voters: BTreeSet<NodeId>,
 }
@@ -90,29 +87,30 @@ impl Verdicts {
     }
 }
 
-/// The certificate of a job as far as the ledger has it: of a long job most of it is written while the job runs. The memory is that
-/// of a digest for each task.
+/// A partly built certificate. For a long job, most of the certificate is built while the job runs. A draft
+/// keeps one digest per task in memory.
 pub struct Draft {
     job: JobId,
     beginning: Beginning<SpooledTempFile>,
-    /// How it was submitted, which its first entry says.
+    /// Taken from the job's first entry.
     submitted: Option<Submitted>,
     pub verdicts: Verdicts,
     is_reconciled: bool,
 }
 
 impl Draft {
-    /// Nothing of it yet.
+    /// Creates an empty draft.
     #[must_use]
     pub fn of(job: JobId) -> Self {
         let beginning = Beginning::new(SpooledTempFile::new(SPOOLED_BYTES));
         Self { job, beginning, submitted: None, verdicts: Verdicts::default(), is_reconciled: false }
     }
 
-    /// Takes in what the ledger says of the job by now, and gives back where that ends. Blocks on the disk.
+    /// Adds the job's new entries from the ledger. Returns the exhausted iterator, which carries the head
+    /// that was read. Blocks on the disk.
     ///
     /// # Errors
-    /// [`CertificateError`] when the job is not known, the ledger cannot be read, or there is no room for a temporary file.
+    /// If the job is unknown, the ledger cannot be read, or the temporary file cannot be written.
     pub fn follow(&mut self, ledger: &Reader) -> Result<ProvenEntries, CertificateError> {
         let mut entries = ledger.proven_entries(self.job)?.behind(self.beginning.given());
         while let Some(found) = entries.next() {
@@ -129,7 +127,7 @@ impl Draft {
         Ok(entries)
     }
 
-    /// Gives away the next piece of its entries, as [`Beginning::give`].
+    /// Removes and returns the next chunk of encoded entries, like [`Beginning::give`].
     ///
     /// # Errors
     /// [`CertificateError::Build`].
@@ -137,11 +135,11 @@ impl Draft {
         Ok(self.beginning.give()?)
     }
 
-    /// Writes the certificate to `out`, with everything that the ledger has by now. `outcome` gives accepted outcomes by their digest,
-    /// where they are kept. Blocks on the disk.
+    /// Writes the certificate to `out`, with all entries that the ledger has now. `outcome` looks up a stored
+    /// outcome by its digest. Blocks on the disk.
     ///
     /// # Errors
-    /// As [`Draft::follow`], and when `out` refuses.
+    /// As [`Draft::follow`], or if writing to `out` fails.
     pub fn write<'s, W: Write>(
         mut self,
         ledger: &Reader,
@@ -154,7 +152,7 @@ impl Draft {
         Ok(self.write_up_to((ledger, &entries), signers.into(), extent, outcome, out)?.0)
     }
 
-    /// As [`Draft::write`], under the head at which [`Draft::follow`] returned `entries`.
+    /// Like [`Draft::write`], but uses the head of `entries`, which [`Draft::follow`] returned.
     ///
     /// # Errors
     /// As [`Draft::write`].
@@ -188,7 +186,7 @@ impl Draft {
         if !builder.end_entries(|leaves| entries.root_of(leaves).map_err(CertificateError::from))? {
             return Err(ledger.astray().into());
         }
-        // Where every task is accepted, nothing has to be planned to know how many there are.
+        // If every task is accepted, the number of tasks is known without planning the job.
         let known = self.is_reconciled.then_some(self.verdicts.accepted.len() as u64);
         let outcomes = outcomes(&submitted, file, known).ok_or(CertificateError::Unreadable(job))?;
         let mut next = 0;
@@ -201,10 +199,10 @@ impl Draft {
         Ok((builder.finish(signers.coordinator)?, self.verdicts))
     }
 
-    /// Writes the certificate to a nameless file, to be sent from its beginning; returns its length as well.
+    /// Writes the certificate to an anonymous temporary file. Returns the rewound file and its length.
     ///
     /// # Errors
-    /// As [`Draft::write`], and when there is no room for a temporary file.
+    /// As [`Draft::write`], or if the temporary file cannot be written.
     pub fn write_to_file<'s>(
         self,
         ledger: &Reader,
@@ -222,7 +220,7 @@ impl Draft {
     }
 }
 
-/// Writes the certificate of a job, as far as it is decided, to `out`, as [`Draft::write`].
+/// Writes the certificate for the decided tasks of a job to `out`. See [`Draft::write`].
 ///
 /// # Errors
 /// As [`Draft::write`].
@@ -236,7 +234,8 @@ pub fn write<'s, W: Write>(
     Draft::of(job).write(ledger, signers, extent, outcome, out)
 }
 
-/// How many outcomes the certificate holds: one for each task, of which so many are known, and none where the value is the outcome.
+/// Returns the number of outcomes in the certificate: zero if the value is the outcome itself, otherwise one
+/// per task. `known` is the number of tasks, if available without planning.
 fn outcomes(submitted: &Submitted, file: Option<Bytes>, known: Option<u64>) -> Option<u64> {
     let spec = JobSpec::parse_recorded(&submitted.text).ok()?;
     if spec.value_is_outcome() {

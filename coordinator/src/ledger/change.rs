@@ -1,7 +1,8 @@
-//! Encodes a batch as an entry of the journal, and fits such an entry to a ledger.
+//! Encodes a batch as a change, the payload of a journal entry, and decodes such a change against a ledger.
 //!
-//! A change names the tree that it builds on. If the ledger has grown beyond that tree, the ledger has the change already, or a
-//! deposed leader proposed it. It is skipped in both cases, so changes can be replayed after a crash.
+//! A change names the tree that it builds on. If the ledger has grown past that tree, either the change is
+//! already applied or a deposed leader proposed it. Both kinds are skipped, so changes can be replayed after
+//! a crash.
 
 use record::ledger::Entry;
 use serde::{Deserialize, Serialize};
@@ -18,22 +19,22 @@ struct Change<B> {
     outcomes: Vec<(JobId, Digest, B)>,
     forget: Vec<JobId>,
     then: TreeRoot,
-    /// A head is signed only for committed entries, so only a single coordinator's changes have one.
+    /// Heads are signed only for committed entries, so only a standalone coordinator's changes carry one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     head: Option<SignedHead>,
 }
 
-/// Why a change does not fit a ledger.
+/// Why a change cannot be applied to a ledger.
 #[derive(Debug, thiserror::Error)]
 pub enum Misfit {
     #[error(
-        "a change follows entry {follows}, and the ledger here ends before entry {ends}: it has lost some"
+        "a change follows entry {follows}, but the local ledger ends before entry {ends}: it has lost entries"
     )]
     Gap { follows: u64, ends: u64 },
-    #[error("the coordinator that leads runs a newer version; install it here as well ({0})")]
+    #[error("the leader runs a newer version; install it here as well ({0})")]
     Newer(#[from] codec::DecodeError),
     #[error(
-        "the first {0} entries here are others than those of the group: this ledger has gone on alone; start with an empty --state-dir to join again"
+        "the first {0} entries here differ from those of the group: this ledger has continued alone; start with an empty --state-dir to join again"
     )]
     Diverged(u64),
     #[error(transparent)]
@@ -60,10 +61,11 @@ pub(super) fn encode(
     )
 }
 
-/// Decodes a change whose base is `tree`, and advances `tree`. Returns none for a change on an earlier base.
+/// Decodes a change whose base is `tree`, and advances `tree`. Returns `None` for a change with an earlier
+/// base.
 ///
 /// # Errors
-/// If the change cannot be one of this ledger.
+/// If the change cannot be decoded or does not belong to this ledger.
 pub fn fit(
     ledger: &Reader,
     change: &[u8],
@@ -81,7 +83,7 @@ pub fn fit(
             Err(error) => Err(Misfit::Ledger(error.into())),
         };
     }
-    // The leader encoded them, and `then` vouches for these very bytes.
+    // Keep the leader's encoding, because the expected root covers exactly these bytes.
     let encoded: Vec<Vec<u8>> = entries.into_iter().map(ByteBuf::into_vec).collect();
     let entries = encoded
         .iter()

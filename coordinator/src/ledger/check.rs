@@ -1,7 +1,8 @@
-//! What is checked at every start: enough to know that the log is ours, whole, and the newest, in a few reads.
+//! Runs the startup checks. A few reads establish that the ledger belongs to this coordinator, is complete
+//! and is up to date.
 //!
-//! Entries are not read here, but for the first; each is checked when somebody reads it, and all of them by
-//! [`super::verify()`].
+//! Only the first entry is read here. Every other entry is checked when it is read, and [`super::verify()`]
+//! checks them all.
 
 use std::{fs::OpenOptions, path::Path};
 
@@ -18,22 +19,22 @@ use super::{
     tables::{LAYOUT, LAYOUT_KEY, META},
 };
 
-/// Checks what can be checked at once: versions, the founder, that the last head is authentic, is that of the stored
-/// tree and of all entries, and that nothing is missing that the mark says was acknowledged.
+/// Checks the versions and the founder, that the last head is authentic and matches the stored tree of all
+/// entries, and that every entry acknowledged in the mark is present.
 pub(super) fn check(
     reader: &Reader,
     ours: Option<NodeId>,
     marked: Option<&SignedHead>,
 ) -> Result<(Frontier, SignedHead), LedgerError> {
     check_layout(&reader.database, &reader.path, marked)?;
-    // That entries are lost says more than that the last head does not fit.
+    // Check the size first: "entries are lost" is a more useful error than "the last head does not match".
     check_size(&reader.snapshot()?, marked)?;
     let checked = check_base(reader, ours, marked)?;
     check_acknowledged(reader, checked.1.head.coordinator, marked)?;
     Ok(checked)
 }
 
-/// As [`check`], whatever was acknowledged.
+/// Like [`check`], but does not compare the ledger with the acknowledged head.
 pub(super) fn check_base(
     reader: &Reader,
     ours: Option<NodeId>,
@@ -55,7 +56,7 @@ pub(super) fn check_base(
     Ok((frontier, head))
 }
 
-/// Checks that the ledger of `founder` has all that the mark says was acknowledged.
+/// Checks that the ledger of `founder` contains everything that the mark records as acknowledged.
 pub(super) fn check_acknowledged(
     reader: &Reader,
     founder: NodeId,
@@ -74,11 +75,11 @@ fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), Le
     Ok(())
 }
 
-/// Writes the file with the last acknowledged head anew, from the ledger's own last head: for whoever has lost that file,
-/// and knows that the ledger is the newest. A file that can be read stays as it is.
+/// Recreates a lost head file from the ledger's own last head. The caller must know that the ledger is the
+/// newest copy. A readable head file is left unchanged.
 ///
 /// # Errors
-/// When the ledger cannot be used without that file either, or the disk refuses.
+/// If the ledger is unusable for another reason, or the file cannot be written.
 pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
     let (reader, acknowledged) = Reader::open(state_dir)?;
     let (_, head) = check_base(&reader, None, acknowledged.as_ref())?;
@@ -131,7 +132,7 @@ fn founder(snapshot: &Snapshot) -> Result<NodeId, LedgerError> {
 fn check_mark(snapshot: &Snapshot, founder: NodeId, marked: Option<&SignedHead>) -> Result<(), LedgerError> {
     let mark_path = snapshot.path().with_file_name(HEAD_FILE);
     let Some(marked) = marked else {
-        // A crash right after the founding leaves the mark unwritten, and nothing was acknowledged yet.
+        // A crash right after the founding leaves no mark, but nothing has been acknowledged at that point.
         return if snapshot.size()? == 1 { Ok(()) } else { Err(LedgerError::MarkLost { path: mark_path }) };
     };
     let tree = marked.head.tree;

@@ -1,8 +1,8 @@
-//! One commit into the database: the entries, the nodes of the tree that they complete, the index, and the new head, in
-//! one transaction.
+//! Writes batches to the database in one transaction: the entries, the tree nodes that they complete, the
+//! index and the new head.
 //!
-//! Of the heads the last 64 stay, and from before that the first of every 1024 entries: enough to show an auditor how the
-//! log grew, without a row for each commit of its life.
+//! The database keeps the last 64 heads, and of older heads the first in each range of 1024 entries. That
+//! shows an auditor how the log grew, without a row for every commit.
 
 use std::{
     borrow::Cow,
@@ -36,32 +36,33 @@ use super::{
     },
 };
 
-/// How many heads of the last commits are kept.
+/// The number of most recent heads that are all kept.
 const HEADS_RECENT: usize = 64;
-/// From before those, the first head of this many entries is kept.
+/// Of older heads, only the first in each range of this many entries is kept.
 const HEADS_STRIDE: u64 = 1024;
-/// The entries of a longer block stay rows, so that reading one of them stays quick.
+/// A larger block is not packed, so that reading one of its entries stays fast.
 const BLOCK_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// The entries of a batch, checked and encoded, and where they take the tree.
+/// The checked and encoded entries of a batch, and the tree that results from appending them.
 pub(super) struct Prepared {
-    /// The position of the first.
+    /// The position of the first entry.
     pub(super) first: u64,
     pub(super) leaves: Vec<(Digest, Vec<u8>)>,
-    /// The nodes above the leaves that they complete.
+    /// The inner nodes that these leaves complete.
     complete: Vec<(u64, Digest)>,
-    /// The tree with them.
+    /// The tree after the batch.
     pub(super) frontier: Frontier,
     /// The time of the last entry.
     pub(super) at_ms: u64,
 }
 
 impl Prepared {
-    /// A batch for a ledger with the tree `frontier`, whose last entry has the time `last_ms`. An entry whose time may not follow
-    /// gets that of the one before.
+    /// Prepares a batch for a ledger whose tree is `frontier` and whose last timestamp is `last_ms`. An entry
+    /// whose timestamp fails `may_follow` gets the previous entry's timestamp.
     ///
     /// # Errors
-    /// When something in it is too long, or is not what it is said to be.
+    /// If an entry or outcome is too long, an outcome does not match its digest, or the batch contains a
+    /// founding entry.
     pub(super) fn new(batch: &mut Batch, frontier: &Frontier, last_ms: u64) -> Result<Self, LedgerError> {
         for ShortOutcome { digest, bytes, .. } in &batch.outcomes {
             if bytes.len() > ROW_OUTCOME_BYTES_MAX {
@@ -77,10 +78,10 @@ impl Prepared {
         Self::encode(&batch.entries, std::mem::take(&mut batch.encoded), frontier, last_ms)
     }
 
-    /// As [`Prepared::new`], also for the entry that founds a ledger.
+    /// Like [`Prepared::new`], but also accepts the founding entry.
     ///
     /// # Errors
-    /// When an entry is too long.
+    /// If an entry is too long.
     pub(super) fn encode(
         entries: &[Entry],
         encoded: Vec<Vec<u8>>,
@@ -115,22 +116,22 @@ impl Prepared {
         Ok(Self { first, leaves, complete, frontier, at_ms })
     }
 
-    /// The signed head of the ledger with them.
+    /// Signs the head of the ledger after this batch.
     pub(super) fn head(&self, key: &SecretKey) -> SignedHead {
         Head { coordinator: key.node_id(), tree: self.frontier.root(), at_ms: self.at_ms }.sign(key)
     }
 }
 
-/// A batch that was committed, and that readers wait for.
+/// A committed batch that is not yet in the database.
 pub(super) struct Pending {
     pub(super) batch: Batch,
     pub(super) prepared: Prepared,
-    /// The head of the ledger with it.
+    /// The ledger's head after this batch.
     pub(super) head: SignedHead,
 }
 
 impl Pending {
-    /// About how long it is, and never nothing.
+    /// Returns the approximate size, which is at least 1.
     pub(super) fn length_bytes(&self) -> usize {
         let entries = self.prepared.leaves.iter().map(|(_, bytes)| bytes.len());
         let outcomes = self.batch.outcomes.iter().map(|outcome| outcome.bytes.len());
@@ -148,10 +149,10 @@ fn too_long(what: &'static str, bytes: usize, limit_bytes: usize) -> LedgerError
     LedgerError::TooLong { what, bytes: bytes as u64, limit_bytes: limit_bytes as u64 }
 }
 
-/// Writes batches in one transaction, in order; the disk has them after the next [`OpenDatabase::persist`].
+/// Writes batches in order, in one transaction. They are durable after the next [`OpenDatabase::persist`].
 ///
 /// # Errors
-/// When the database refuses.
+/// If the database write fails.
 pub(super) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -> Result<(), LedgerError> {
     let mut transaction = database.begin_write()?;
     transaction.set_durability(Durability::None).map_err(LedgerError::database("write", path))?;
@@ -183,7 +184,6 @@ pub(super) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
     commit.transaction.commit().map_err(LedgerError::database("write", path))
 }
 
-/// One transaction of the database.
 struct Commit<'a> {
     transaction: WriteTransaction,
     path: &'a Path,
@@ -223,7 +223,8 @@ impl Commit<'_> {
         Ok(())
     }
 
-    /// Packs a block from its rows and its `new` entries. Returns false if the block is too long, or a row is damaged.
+    /// Packs a block from its stored rows and its `new` entries. Returns `false` if the block is too long or
+    /// a row is damaged.
     fn pack<'e>(&self, block: u64, new: impl Iterator<Item = &'e [u8]>) -> Result<bool, redb::Error> {
         let mut old = Vec::new();
         for row in self.transaction.open_table(ENTRIES)?.range(blocks::positions(block))? {
@@ -287,7 +288,7 @@ impl Commit<'_> {
                 btree_map::Entry::Occupied(sum) => sum.into_mut(),
                 btree_map::Entry::Vacant(place) => {
                     let known = sums.get(&job.0).map_err(self.failed())?.map(|sum| sum.value());
-                    // What an earlier version wrote was not counted.
+                    // Earlier versions stored outcomes without updating the sum.
                     let earlier = || outcome_bytes(outcomes.range(rows_of(job))?);
                     place.insert(known.map_or_else(earlier, Ok).map_err(self.failed())?)
                 }
@@ -315,7 +316,8 @@ impl Commit<'_> {
     }
 }
 
-/// The head that has just become one of long ago, unless it is the first of its stretch of entries.
+/// Returns the size of the head that has just left the recent window, unless it is the first head in its
+/// `HEADS_STRIDE` range.
 fn dispensable_head(heads: &Table<'_, u64, &'static [u8]>) -> Result<Option<u64>, redb::StorageError> {
     let Some(old) = heads.iter()?.rev().nth(HEADS_RECENT).transpose()? else { return Ok(None) };
     let size = old.0.value();
@@ -323,7 +325,7 @@ fn dispensable_head(heads: &Table<'_, u64, &'static [u8]>) -> Result<Option<u64>
     Ok(before.filter(|before| before / HEADS_STRIDE == size / HEADS_STRIDE).map(|_| size))
 }
 
-/// Removes the rows and inner nodes of a block that is packed from now on.
+/// Removes the rows and inner nodes of a block that has been packed.
 pub(super) fn drop_rows(transaction: &WriteTransaction, block: u64) -> Result<(), redb::Error> {
     let positions = blocks::positions(block);
     transaction

@@ -1,4 +1,4 @@
-//! A copy of the ledger as it is at one moment, while it grows.
+//! Makes a consistent copy of the ledger while it keeps accepting commits.
 
 use std::fs::File;
 
@@ -18,11 +18,11 @@ use super::{
 };
 
 impl Reader {
-    /// Writes everything that is acknowledged now to an empty file, as a database like the ledger's own; durable when it returns.
-    /// Blocks on the disk, and nobody else has to wait.
+    /// Writes everything acknowledged so far to an empty file, in the ledger's database format. The copy is
+    /// durable on return. Blocks on the disk, but does not block other readers or the writer.
     ///
     /// # Errors
-    /// When the ledger cannot be read, or the file cannot be written.
+    /// If the ledger cannot be read or the file cannot be written.
     pub fn copy_to(&self, file: File) -> Result<(), LedgerError> {
         self.behind.wait();
         let path = &self.path;
@@ -44,7 +44,7 @@ impl Reader {
                 .and_then(|()| copy_table(&from, &to, OUTCOMES))
                 .and_then(|()| copy_table(&from, &to, OUTCOME_BYTES));
             copied.map_err(LedgerError::database("copy", path))?;
-            // A copy is whole: it takes the archived entries back in.
+            // Include the archived entries, so that the copy is self-contained.
             super::snapshot::Snapshot::new(&from, path)?.search_archives(|archive| {
                 copy_table(archive, &to, BLOCKS)?;
                 copy_table(archive, &to, JOBS)?;
@@ -61,7 +61,7 @@ fn copy_table<K: Key + 'static, V: Value + 'static>(
     table: TableDefinition<'_, K, V>,
 ) -> Result<(), redb::Error> {
     let rows = match from.open_table(table) {
-        // Earlier versions did not write all of them.
+        // Earlier versions did not create every table.
         Err(TableError::TableDoesNotExist(_)) => return Ok(()),
         rows => rows?,
     };

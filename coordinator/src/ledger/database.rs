@@ -1,7 +1,7 @@
-//! The open database, from its opening to its closing.
+//! Wraps the redb database so that a damaged file causes an error instead of a panic.
 //!
-//! Closing writes too: pages that became free are given back. Where a flipped bit has damaged the list of those, the database
-//! panics while it is dropped, and that must not take a coordinator down any more than damage elsewhere.
+//! Closing a database also writes to it, to release free pages. If a flipped bit has damaged the free list,
+//! redb panics on drop. That panic must not crash the coordinator either.
 
 use std::{
     path::{Path, PathBuf},
@@ -13,21 +13,21 @@ use tracing::{error, warn};
 
 use super::{LedgerError, error::guarded};
 
-/// Most bytes of the database that are held in memory.
+/// The size of the database's page cache.
 const CACHE_BYTES: usize = 64 * 1024 * 1024;
 
-/// A database that is closed without a panic, however damaged it is.
+/// A database that closes without panicking, even if it is damaged.
 pub(super) struct OpenDatabase {
-    /// There until this is dropped.
+    /// `Some` until drop.
     database: Option<Database>,
     path: PathBuf,
 }
 
 impl OpenDatabase {
-    /// Opens a database; an empty file becomes one.
+    /// Opens a database, or creates one in an empty file.
     ///
     /// # Errors
-    /// When it is in use, damaged, or cannot be read.
+    /// If the database is in use, damaged or unreadable.
     pub(super) fn open(backend: impl StorageBackend, path: &Path) -> Result<Self, LedgerError> {
         let mut builder = Builder::new();
         builder.set_cache_size(CACHE_BYTES);
@@ -40,26 +40,26 @@ impl OpenDatabase {
         Ok(Self { database: Some(guarded(path, open)?), path: path.to_owned() })
     }
 
-    /// Begins to read the last commit.
+    /// Begins a read transaction on the last commit.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// If the database cannot be read.
     pub(super) fn begin_read(&self) -> Result<ReadTransaction, LedgerError> {
         self.database()?.begin_read().map_err(LedgerError::database("read", &self.path))
     }
 
-    /// Begins to write the next commit; waits for the one that is under way.
+    /// Begins a write transaction, after waiting for any that is in progress.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// If the database cannot be written.
     pub(super) fn begin_write(&self) -> Result<WriteTransaction, LedgerError> {
         self.database()?.begin_write().map_err(LedgerError::database("write", &self.path))
     }
 
-    /// Makes everything durable that was committed for later, in such a way that little is to be read after a crash.
+    /// Makes all earlier commits durable. Enables quick repair, so that recovery after a crash reads little.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// If the database cannot be written.
     pub(super) fn persist(&self) -> Result<(), LedgerError> {
         guarded(&self.path, || {
             let mut transaction = self.begin_write()?;
@@ -68,7 +68,7 @@ impl OpenDatabase {
         })
     }
 
-    /// Moves pages to the front of the file, and shortens it.
+    /// Moves pages to the front of the file and truncates it.
     pub(super) fn compact(&mut self) -> Result<(), LedgerError> {
         let compact = || {
             self.database

@@ -1,4 +1,4 @@
-//! Entries in a line of words, for people.
+//! Formats ledger entries as one-line descriptions for people.
 
 use std::{
     collections::BTreeSet,
@@ -13,14 +13,14 @@ use record::{
 };
 use wire::ballot::CountedBallot;
 
-/// A time in milliseconds since 1970, to the second.
+/// Formats a Unix time in milliseconds as RFC 3339, to the second.
 pub fn time(at_ms: u64) -> String {
-    // The last second that the format can write is in the year 9999.
+    // RFC 3339 cannot represent times after the year 9999.
     let at = UNIX_EPOCH + Duration::from_millis(at_ms.min(253_402_300_799_999));
     humantime::format_rfc3339_seconds(at).to_string()
 }
 
-/// What happened, in one line without a control character.
+/// Describes a record in one line without control characters.
 pub fn describe(record: &Record) -> String {
     let line = match record {
         Record::Founded { coordinator, version } => {

@@ -1,5 +1,6 @@
-//! Keeps the expression files of jobs beside the log. They are too long for an entry, and needed again when a job resumes after a
-//! restart or a client asks for its result. Each job that names a file is one of its holders.
+//! Stores the expression files of jobs next to the ledger. They are too long for an entry, and are needed
+//! again when a job resumes after a restart or a client requests its result. Each job that names a file holds
+//! a reference to it.
 
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
@@ -30,7 +31,7 @@ impl Files {
         &self.0
     }
 
-    /// Keeps these files for good, and removes all others.
+    /// Keeps the `named` files permanently and removes all others.
     pub fn retain(&self, named: &BTreeSet<Digest>) {
         self.0.reset();
         for digest in named {
@@ -39,10 +40,11 @@ impl Files {
         self.0.remove_unheld();
     }
 
-    /// Stores a file durably for one more job, so that an entry may name it. Blocks on the disk.
+    /// Stores a file durably and adds a reference for one job, so that an entry may name it. Blocks on the
+    /// disk.
     ///
     /// # Errors
-    /// If it is too long, does not have the digest, or the disk refuses.
+    /// If the file is too long, does not match the digest, or cannot be written.
     pub fn put(&self, digest: Digest, bytes: Bytes) -> Result<(), LedgerError> {
         if bytes.len() as u64 > EXPRESSION_FILE_BYTES_MAX {
             let (bytes, limit_bytes) = (bytes.len() as u64, EXPRESSION_FILE_BYTES_MAX);
@@ -56,10 +58,10 @@ impl Files {
             .map_err(LedgerError::io("write", &self.0.path(&digest).unwrap_or_default()))
     }
 
-    /// Reads a file if it is here. Blocks on the disk.
+    /// Reads a file, or returns `None` if it is not stored. Blocks on the disk.
     ///
     /// # Errors
-    /// If it cannot be read, or is damaged.
+    /// If the file is unreadable or damaged.
     pub fn get(&self, digest: &Digest) -> Result<Option<Bytes>, LedgerError> {
         let path = self.0.path(digest).unwrap_or_default();
         let file = self.0.get(digest, EXPRESSION_FILE_BYTES_MAX).map_err(LedgerError::io("read", &path))?;

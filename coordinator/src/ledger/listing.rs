@@ -1,5 +1,5 @@
-//! Lists selected entries page by page. Each page has a transaction of its own: the database cannot reuse space while one is
-//! open, and a reader at a pager may take hours.
+//! Lists selected entries page by page. Each page uses its own transaction, because the database cannot reuse
+//! space while one is open, and a user may leave a pager open for hours.
 
 use std::ops::Range;
 
@@ -11,11 +11,12 @@ use super::{LedgerError, Reader};
 /// A page ends with the entry that reaches this size.
 const PAGE_BYTES: usize = 256 * 1024;
 
-/// A cursor over selected entries. It ends where the ledger ended when it was made.
+/// A cursor over selected entries. Entries appended after its creation are not listed.
 pub struct Listing {
     reader: Reader,
     selection: Selection,
-    /// Numbers among the entries of the selected job, or else positions.
+    /// The remaining range: indices into the selected job's entries, or ledger positions if no job is
+    /// selected.
     left: Range<u64>,
 }
 
@@ -31,7 +32,7 @@ impl Listing {
         Ok(Self { reader, selection, left: start..end })
     }
 
-    /// The next entries with their positions; empty at the end.
+    /// Returns the next entries with their positions, or an empty page at the end.
     ///
     /// # Errors
     /// If an entry cannot be read or is damaged.

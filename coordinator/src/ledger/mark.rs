@@ -1,16 +1,17 @@
-//! The mark: what is certain about the ledger, in a small file of its own beside the database.
+//! Maintains the mark, a small file next to the database that records what is known to be durable. It holds
+//! the last acknowledged head and the database's last synced header.
 //!
-//! *The last acknowledged head.* After a crash the database goes back to its last whole commit, and it cannot tell a commit that
-//! a crash cut short from one that was damaged later. The mark can: it is written after a commit is durable and before the next
-//! one begins, so a ledger that holds less than the mark says has lost something. What was acknowledged and not yet marked is
-//! the last commit at most, for the moment that the mark takes. Two slots take turns, each with its checksum. For batches that
-//! only the log has, one slot is written again and again without waiting for the disk; the other one stays what the disk has
-//! for certain.
+//! *The head.* After a crash the database rolls back to its last complete commit, and it cannot distinguish a
+//! torn commit from one that was damaged later. The mark can: it is written after a commit is durable and
+//! before the next one begins, so a ledger that is shorter than the mark has lost data. At most the last
+//! commit is acknowledged but unmarked, and only while the mark is being written. Two checksummed slots are
+//! written alternately. For batches that are only in the journal, one slot is rewritten without a sync, while
+//! the other keeps the last synced head.
 //!
-//! *The database's beginning, as it was synced last*; `synced.rs` tells what for.
+//! *The header.* `synced.rs` explains its purpose.
 //!
-//! Each of the three has a block of its own: many disks write 4,096 bytes whole, so that a write that is cut short may harm all
-//! of them.
+//! The two slots and the header each have their own block, because many disks write 4,096 bytes at a time and
+//! a torn write may damage the whole block.
 
 use std::{
     io,
@@ -23,20 +24,17 @@ use wire::{codec, head::SignedHead, merkle::leaf_digest};
 
 use super::LedgerError;
 
-/// What a disk writes whole or not at all.
+/// The unit in which disks write.
 pub(super) const BLOCK_BYTES: usize = 4096;
-/// How long the file is: two slots, and the beginning of the database.
+/// Two slots and the database header.
 const MARK_BYTES: usize = 3 * BLOCK_BYTES;
-/// Where slots may begin. Earlier versions had the second in the first block.
+/// The possible offsets of a slot. Earlier versions put the second slot in the first block.
 const SLOTS: [usize; 3] = [0, 512, BLOCK_BYTES];
-/// Where the beginning of the database stands.
 const BEGINNING_AT: usize = 2 * BLOCK_BYTES;
-/// Bytes of a block before its body: its checksum and its length.
+/// The checksum and the length that precede a block's body.
 const PREFIX_BYTES: usize = 32 + 2;
-/// Longest body of a block.
 const BODY_BYTES_MAX: usize = 512 - PREFIX_BYTES;
 
-/// The file with the mark.
 #[derive(Debug, Clone)]
 pub(super) struct MarkFile {
     file: Arc<dyn StorageBackend>,
@@ -44,10 +42,10 @@ pub(super) struct MarkFile {
 }
 
 impl MarkFile {
-    /// Takes over a file, and gives it its length.
+    /// Wraps a file and sets its length to `MARK_BYTES`.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// If the length cannot be read or set.
     pub(super) fn open(file: impl StorageBackend, path: &Path) -> Result<Self, LedgerError> {
         if file.len().map_err(LedgerError::io("read", path))? != MARK_BYTES as u64 {
             file.set_len(MARK_BYTES as u64).map_err(LedgerError::io("write", path))?;
@@ -61,7 +59,7 @@ impl MarkFile {
         Ok(bytes)
     }
 
-    /// Writes a block, with nothing in it but this.
+    /// Writes a whole block: checksum, length, `body` and zero padding.
     fn write(&self, at: usize, body: &[u8]) -> io::Result<()> {
         let mut block = vec![0; PREFIX_BYTES];
         block.extend(body);
@@ -73,51 +71,51 @@ impl MarkFile {
         self.file.write(at as u64, &block)
     }
 
-    /// The beginning of the database as it was synced last; none where that is not known.
+    /// Returns the database header as of the last sync, or `None` if none is recorded.
     ///
     /// # Errors
-    /// When the file cannot be read.
+    /// If the file cannot be read.
     pub(super) fn beginning(&self) -> io::Result<Option<Vec<u8>>> {
         let bytes = self.read()?;
         Ok(read_body(&bytes[BEGINNING_AT..]).map(<[u8]>::to_vec))
     }
 
-    /// Writes down how the database begins, which is synced; durable when it returns.
+    /// Durably records the header of the synced database.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// If the write or the sync fails.
     pub(super) fn set_beginning(&self, beginning: &[u8]) -> io::Result<()> {
         self.write(BEGINNING_AT, beginning)?;
         self.file.sync_data()
     }
 }
 
-/// The heads in the file.
+/// Writes heads to the two slots of the mark file.
 #[derive(Debug)]
 pub(super) struct Mark {
     file: MarkFile,
-    /// Where the next head goes.
+    /// The offset of the slot for the next head.
     next: usize,
 }
 
 impl Mark {
-    /// Reads the last acknowledged head; none where nothing readable is there.
+    /// Opens the mark and returns the last acknowledged head, or `None` if no slot is readable.
     ///
     /// # Errors
-    /// When the file cannot be read.
+    /// If the file cannot be read.
     pub(super) fn open(file: MarkFile) -> Result<(Self, Option<SignedHead>), LedgerError> {
         let bytes = file.read().map_err(LedgerError::io("read", &file.path))?;
         let heads = SLOTS.into_iter().filter_map(|at| Some((at, read_head(&bytes[at..])?)));
         let newest = heads.max_by_key(|(_, head)| head.head.tree.size);
-        // The newest stays while the next one is written.
+        // Never overwrite the slot with the newest head.
         let next = if newest.is_none_or(|(at, _)| at < BLOCK_BYTES) { BLOCK_BYTES } else { 0 };
         Ok((Self { file, next }, newest.map(|(_, head)| head)))
     }
 
-    /// Writes down that the ledger holds what `head` names; durable when it returns.
+    /// Durably records `head` as acknowledged.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// If the write or the sync fails.
     pub(super) fn set(&mut self, head: &SignedHead) -> Result<(), LedgerError> {
         let MarkFile { file, path } = &self.file;
         let written = self.file.write(self.next, &codec::encode(head)).and_then(|()| file.sync_data());
@@ -126,10 +124,10 @@ impl Mark {
         Ok(())
     }
 
-    /// As [`Mark::set`], durable some time later. What was set last stays beside it.
+    /// Like [`Mark::set`], but without a sync. The other slot keeps the last synced head.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// If the write fails.
     pub(super) fn note(&mut self, head: &SignedHead) -> Result<(), LedgerError> {
         let written = self.file.write(self.next, &codec::encode(head));
         written.map_err(LedgerError::io("write", &self.file.path))

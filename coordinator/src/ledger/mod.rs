@@ -1,26 +1,30 @@
-//! The ledger on disk: what a coordinator wrote down before it told anybody, and never forgets.
+//! Stores the ledger on disk. A coordinator records every decision here before it reports that decision.
 //!
 //! | in the state directory | holds |
 //! |---|---|
 //! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables.rs`) |
-//! | `ledger.head` | the mark: the last head that was acknowledged, and how the database begins that the disk has for certain (`mark.rs`, `synced.rs`) |
-//! | `ledger.journal` | the [`journal`]: the last commits until the database has them durably, and a member's vote |
+//! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`mark.rs`, `synced.rs`) |
+//! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
 //! | `ledger.files/` | the expression files of jobs, named by their digests (`files.rs`) |
 //!
-//! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical bytes of an entry: MessagePack with structs as
-//! arrays, at most 8 MiB. `coordinator ledger export` writes the same fields as JSON. An entry has a time in
-//! milliseconds, which does not go back: if the clock does, entries keep the last time until it has caught up. Only a clock that is
-//! set back by a day or more was wrong before, and is followed. //!
-//! A commit is durable with one write to the journal, and the database follows. The mark follows before the next commit begins.
-//! So after a crash the ledger holds every acknowledged entry, and at most one commit that nobody was told of; a commit is there
-//! wholly or not at all. A ledger that holds less than its mark says has lost something, and is not opened. One loss escapes
-//! this: that of the last commit before a crash, if the crash came before its mark, and the commit was damaged afterwards.
+//! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical encoding of an entry: MessagePack with
+//! structs as arrays, at most 8 MiB. `coordinator ledger export` writes the same fields as JSON. Entries have
+//! timestamps in milliseconds that do not decrease: if the clock goes back, entries repeat the last timestamp
+//! until the clock catches up. The exception is a clock that is set back by a day or more. The ledger assumes
+//! that it was wrong before, and follows it.
 //!
-//! After a write or a sync that failed nothing more is taken. Whoever opens the ledger then sees to it that the disk holds what
-//! the system shows, before anything rests on it.
+//! One write to the journal makes a commit durable, and the database is updated later. The mark is updated
+//! before the next commit begins. Commits are atomic. After a crash the ledger therefore holds every
+//! acknowledged entry, and at most one unacknowledged commit. A ledger that is shorter than its mark has lost
+//! data and is not opened. One loss goes undetected: the last commit before a crash, if the crash came before
+//! its mark was written and the commit was damaged afterwards.
 //!
-//! A [`Ledger`] appends; a [`Reader`] reads, and checks every entry against its digest; a [`Writer`] has the ledger of
-//! a running coordinator, with a thread that gathers what comes during one commit into the next.
+//! After a failed write or sync, the ledger accepts no more commits. The next open makes sure that the disk
+//! matches the page cache before anything depends on that data.
+//!
+//! A [`Ledger`] appends entries. A [`Reader`] reads them and checks each against its digest. A [`Writer`]
+//! owns the ledger of a running coordinator, with a thread that groups the batches that arrive during one
+//! commit into the next commit.
 
 mod applied;
 mod archive;
@@ -70,7 +74,7 @@ pub use writer::{Committer, Progress, Refused, Writer};
 pub const DATABASE_FILE: &str = "ledger.redb";
 /// Name of the file with the last acknowledged head.
 pub const HEAD_FILE: &str = "ledger.head";
-/// Name of the file with what the database does not hold durably yet.
+/// Name of the journal, which holds commits that are not yet durable in the database.
 pub const JOURNAL_FILE: &str = "ledger.journal";
-/// Name of the folder with expression files.
+/// Name of the directory of expression files.
 pub const FILES_FOLDER: &str = "ledger.files";

@@ -42,7 +42,8 @@ impl Names {
         Ok(names)
     }
 
-    /// Adds these names, which are those of the entries from `first` to before `end`, if the index reaches to `first`.
+    /// Adds these names, which come from the entries `first..end`, to the index. Does nothing unless the
+    /// index covers exactly `first` entries.
     pub(super) fn write(
         self,
         transaction: &WriteTransaction,
@@ -119,7 +120,7 @@ impl Reader {
         })
     }
 
-    /// Rebuilds the index of names if it is behind. No other thread may write meanwhile.
+    /// Rebuilds the name index if it is out of date. No other thread may write meanwhile.
     pub(super) fn update_names(&self) -> Result<(), LedgerError> {
         let failed = LedgerError::database("write", &self.path);
         let snapshot = self.snapshot()?;
@@ -127,7 +128,8 @@ impl Reader {
         if indexed_size(&self.database.begin_read()?).map_err(&failed)? == size {
             return Ok(());
         }
-        // A damaged entry of an old job must not prevent a start. Reading that entry reports it.
+        // A damaged entry of an old job must not prevent startup. The damage is reported when that entry is
+        // read.
         let Ok(names) = Names::scan(&snapshot) else { return Ok(()) };
         let replace = |mut transaction: WriteTransaction| -> Result<(), redb::Error> {
             transaction.set_durability(Durability::None)?;

@@ -1,4 +1,4 @@
-//! Reads the journal that a coordinator of layout 1 or 2 left in a crash.
+//! Reads a journal in layout 1 or 2, which an older coordinator may have left behind in a crash.
 
 use std::path::Path;
 
@@ -10,14 +10,14 @@ use wire::{codec, digest::Digest, head::SignedHead, merkle::leaf_digest, names::
 
 use super::{Batch, LedgerError, ShortOutcome};
 
-/// Where records may begin: earlier versions counted in 512 bytes.
+/// The alignment of records. Earlier versions used 512 bytes.
 const STEP_BYTES: usize = 512;
-/// Bytes of a record before its body: the checksum of what follows, and the body's length.
+/// The prefix of a record: a checksum of the rest, and the length of the body.
 const PREFIX_BYTES: usize = 32 + 4;
 
-/// A batch as it was acknowledged.
+/// An acknowledged batch.
 struct Written {
-    /// Its term and index; layout 1 had none.
+    /// The Raft term and index. Layout 1 has none.
     place: Option<(u64, u64)>,
     /// The position of its first entry.
     first: u64,
@@ -25,7 +25,6 @@ struct Written {
     head: SignedHead,
 }
 
-/// The body of a record.
 #[derive(Serialize, Deserialize)]
 struct Body<Bytes> {
     first: u64,
@@ -33,14 +32,14 @@ struct Body<Bytes> {
     outcomes: Vec<(JobId, Digest, Bytes)>,
     forget: Vec<JobId>,
     head: SignedHead,
-    /// These two are missing in records of earlier versions.
+    /// `place` and `memory` are missing in records of earlier versions.
     #[serde(default)]
     place: Option<(u64, u64)>,
     #[serde(default)]
     memory: Option<Bytes>,
 }
 
-/// The batches that follow the first `size` entries, in order, each with the head after it.
+/// Returns the batches after the first `size` entries, in order, each with its resulting head.
 pub(super) fn read(
     file: &dyn StorageBackend,
     path: &Path,
@@ -57,7 +56,7 @@ pub(super) fn read(
                 found.push(written);
                 length.next_multiple_of(STEP_BYTES)
             }
-            // What is left of an older record, or one that was cut short.
+            // Skip the remains of an older record, or a torn one.
             None => STEP_BYTES,
         };
     }
@@ -66,7 +65,8 @@ pub(super) fn read(
     Ok(found.into_iter().map(|written| (written.batch, written.head)).collect())
 }
 
-/// The record that begins here, and its length; none where there is none, or a part of one.
+/// Parses the record at the start of `bytes` and returns it with its length. Returns `None` if there is no
+/// complete, valid record.
 fn read_record(bytes: &[u8]) -> Option<(Written, usize)> {
     let (checksum, rest) = bytes.split_first_chunk::<32>()?;
     let (length, body) = rest.split_first_chunk::<4>()?;

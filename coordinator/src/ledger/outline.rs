@@ -1,10 +1,11 @@
-//! How a ledger grows with batches that are not written yet: what others are told of a batch before anybody has it.
+//! Computes the ledger's tree ahead of storage. The leader uses this to propose a batch with its resulting
+//! root before any member has written it.
 
 use wire::merkle::{Frontier, TreeRoot};
 
 use super::{Batch, LedgerError, Reader, commit::Prepared};
 
-/// A ledger that grows in thought.
+/// The ledger's tree, including batches that are proposed but not yet written.
 #[derive(Debug, Clone)]
 pub struct Outline {
     frontier: Frontier,
@@ -13,24 +14,23 @@ pub struct Outline {
 }
 
 impl Outline {
-    /// Begins where a ledger ends.
+    /// Starts at the current end of `ledger`.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// If the ledger cannot be read.
     pub fn of(ledger: &Reader) -> Result<Self, LedgerError> {
         let head = ledger.head()?.head;
         Ok(Self { frontier: ledger.frontier(head.tree.size)?, at_ms: head.at_ms })
     }
 
-    /// How many entries it has, and their root.
     pub fn tree(&self) -> TreeRoot {
         self.frontier.root()
     }
 
-    /// Adds a batch; returns it as a change for the journal.
+    /// Adds a batch and returns it encoded as a change for the journal.
     ///
     /// # Errors
-    /// When the ledger would refuse it; then nothing is added.
+    /// If the ledger would reject the batch. The tree is then unchanged.
     pub fn add(&mut self, batch: &mut Batch) -> Result<Vec<u8>, LedgerError> {
         let prepared = Prepared::new(batch, &self.frontier, self.at_ms)?;
         let change = super::change::encode(self.tree(), batch, &prepared, None);

@@ -1,7 +1,7 @@
-//! A database file that is only read: what opening it would write goes into memory instead.
+//! Opens a database file read-only by redirecting all writes to memory.
 //!
-//! After a crash the database puts itself in order when it is opened. Whoever only looks must not do that: the file is
-//! evidence, and may be a copy on a disk that takes no writes. Pages of 4 KiB that would change are held here.
+//! After a crash, redb repairs the file when it is opened. A read-only command must not do that, because the
+//! file is evidence and may be on a read-only disk. The overlay holds the modified 4 KiB pages instead.
 
 use std::{
     collections::BTreeMap,
@@ -18,7 +18,7 @@ use super::LedgerError;
 
 const PAGE_BYTES: usize = 4096;
 
-/// A file, and what would be written to it.
+/// A file with in-memory modifications.
 #[derive(Debug)]
 pub(super) struct Overlay<Backing = FileBackend> {
     file: Backing,
@@ -28,16 +28,17 @@ pub(super) struct Overlay<Backing = FileBackend> {
 #[derive(Debug)]
 struct Changes {
     length: u64,
-    /// How much of the file still shows; it may have been cut shorter, and grown again with zeros.
+    /// The length of the file prefix that is still visible. The overlay may have been truncated and then
+    /// extended with zeros.
     file_length: u64,
     pages: BTreeMap<u64, Box<[u8; PAGE_BYTES]>>,
 }
 
 impl Overlay {
-    /// Opens a file for reading.
+    /// Opens a file read-only.
     ///
     /// # Errors
-    /// When it cannot be opened.
+    /// If the file cannot be opened.
     pub(super) fn open(path: &Path) -> Result<Self, LedgerError> {
         let file = File::open(path).map_err(|error| match error.kind() {
             io::ErrorKind::NotFound => LedgerError::Absent { path: path.to_owned() },
@@ -49,10 +50,10 @@ impl Overlay {
 }
 
 impl<Backing: StorageBackend> Overlay<Backing> {
-    /// Looks at this file.
+    /// Creates an overlay over `file`.
     ///
     /// # Errors
-    /// When its length cannot be read.
+    /// If the file's length cannot be read.
     pub(super) fn over(file: Backing) -> io::Result<Self> {
         let length = file.len()?;
         let changes = Changes { length, file_length: length, pages: BTreeMap::new() };
@@ -65,7 +66,7 @@ impl<Backing: StorageBackend> Overlay<Backing> {
 }
 
 impl Changes {
-    /// The bytes of a page as they are now.
+    /// Returns the current content of a page.
     fn page(&self, number: u64, file: &impl StorageBackend) -> io::Result<Box<[u8; PAGE_BYTES]>> {
         if let Some(page) = self.pages.get(&number) {
             return Ok(page.clone());
@@ -82,7 +83,8 @@ impl Changes {
     }
 }
 
-/// The pages that `length` bytes from `offset` touch: the page, where in it, and where in the bytes.
+/// Splits `length` bytes at `offset` by page. Yields the page number, the offset in the page and the range in
+/// the caller's buffer.
 fn pieces(offset: u64, length: usize) -> impl Iterator<Item = (u64, usize, std::ops::Range<usize>)> {
     let mut done = 0;
     std::iter::from_fn(move || {
@@ -147,7 +149,7 @@ impl<Backing: StorageBackend> StorageBackend for Overlay<Backing> {
         self.file.close()
     }
 
-    // Whoever writes here changes no file: a lock that readers share is enough, and keeps a coordinator out.
+    // Writes never reach the file, so a shared lock is enough. It still keeps a coordinator out.
 
     fn try_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<bool, BackendError> {
         self.file.try_lock_shared_range(start, end)

@@ -1,4 +1,4 @@
-//! The entries about one job as a certificate holds them: as they are written, and with the tree that they stand in.
+//! Reads a job's entries for its certificate: their canonical bytes, and the tree nodes that prove them.
 
 use std::ops::Range;
 
@@ -9,33 +9,32 @@ use super::{
     reader::{JobEntries, Reader, WrittenEntry},
 };
 
-/// The entries about one job, of one commit, in order.
+/// Iterates in order over a job's entries as of one commit.
 pub struct ProvenEntries {
     head: SignedHead,
     entries: JobEntries,
 }
 
 impl ProvenEntries {
-    /// The head of the ledger in which they stand.
+    /// Returns the signed head of that commit.
     pub fn head(&self) -> &SignedHead {
         &self.head
     }
 
-    /// Those behind the first so many, which were read before.
+    /// Skips the job's first `read` entries.
     #[must_use]
     pub fn behind(self, read: u64) -> Self {
         Self { entries: self.entries.behind(read), ..self }
     }
 
-    /// How many entries come.
     pub fn count_left(&self) -> u64 {
         self.entries.count_left()
     }
 
-    /// The root over the leaves below one node of the ledger's tree.
+    /// Returns the root of the subtree over `leaves`.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// If a node cannot be read.
     pub fn root_of(&self, leaves: Range<u64>) -> Result<Digest, LedgerError> {
         subtree_root(leaves, &self.entries.snapshot)
     }
@@ -50,11 +49,11 @@ impl Iterator for ProvenEntries {
 }
 
 impl Reader {
-    /// The entries about one job with the tree below the last signed head, all of one commit, in order; none of a job that the
-    /// ledger does not know.
+    /// Returns a job's entries and the tree as of the last signed head. The iterator is empty for an unknown
+    /// job.
     ///
     /// # Errors
-    /// When the head or the index cannot be read; the iterator says so for each entry.
+    /// If the head or the index cannot be read. The iterator reports errors for individual entries.
     pub fn proven_entries(&self, job: JobId) -> Result<ProvenEntries, LedgerError> {
         let snapshot = self.snapshot()?;
         let head = snapshot.heads_before(u64::MAX, 1)?.pop();

@@ -1,7 +1,7 @@
-//! Reading the ledger: whatever is read back is checked against the digest that the tree has of it.
+//! Reads the ledger, and checks everything that it reads against the digests in the tree.
 //!
-//! A reader is a handle that can be cloned and used from any thread while the ledger grows; each call sees one commit, and
-//! waits for the database where it is behind what was acknowledged.
+//! A reader can be cloned and used from any thread while the ledger grows. Each call sees a single commit,
+//! and first waits until the database contains every acknowledged batch.
 
 use std::{
     fmt,
@@ -33,7 +33,6 @@ use super::{
     writer::Order,
 };
 
-/// Reads a ledger.
 #[derive(Clone)]
 pub struct Reader {
     pub(super) database: Arc<OpenDatabase>,
@@ -43,7 +42,7 @@ pub struct Reader {
     pub(super) state: Arc<SharedState>,
 }
 
-/// How far the database is behind what was acknowledged.
+/// Makes readers wait until the database contains every acknowledged batch.
 #[derive(Debug, Default)]
 pub(super) struct Behind {
     batches: Mutex<Batches>,
@@ -54,10 +53,10 @@ pub(super) struct Behind {
 struct Batches {
     acknowledged: u64,
     followed: u64,
-    /// So many entries the ledger has, and so many it will have soon.
+    /// `entries` is the ledger's current size, and `expected` is its announced size.
     entries: u64,
     expected: u64,
-    /// Where the database is asked to follow, while somebody writes.
+    /// The channel for asking the writer thread to update the database, if there is such a thread.
     orders: Option<SyncSender<Order>>,
 }
 
@@ -66,18 +65,18 @@ impl Behind {
         self.batches.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whoever waits asks here from now on.
+    /// Sets the channel on which waiting readers ask the writer thread to update the database.
     pub(super) fn ask_at(&self, orders: Option<SyncSender<Order>>) {
         self.batches().orders = orders;
     }
 
-    /// The ledger will soon have so many entries, for they are decided: readers wait for them.
+    /// Announces that the ledger will grow to `entries` committed entries. Readers wait until it has.
     pub(super) fn announce(&self, entries: u64) {
         let mut batches = self.batches();
         batches.expected = batches.expected.max(entries);
     }
 
-    /// Another batch is durable, and not in the database. The ledger has so many entries with it.
+    /// Records a batch that is durable but not yet in the database. `entries` is the ledger's new size.
     pub(super) fn acknowledged(&self, entries: u64) {
         let mut batches = self.batches();
         batches.acknowledged += 1;
@@ -85,20 +84,21 @@ impl Behind {
         self.changed.notify_all();
     }
 
-    /// Nothing comes any more.
+    /// Wakes all readers, because no more batches will be written.
     pub(super) fn given_up(&self) {
         self.batches().expected = 0;
         self.followed();
     }
 
-    /// The database has everything, or never will.
+    /// Records that the database contains every acknowledged batch, or never will.
     pub(super) fn followed(&self) {
         let mut batches = self.batches();
         batches.followed = batches.acknowledged;
         self.changed.notify_all();
     }
 
-    /// Waits until the database has what is acknowledged now, which is soon, as it is asked for.
+    /// Asks the writer thread to update the database, and waits until the database contains everything
+    /// acknowledged so far.
     pub(super) fn wait(&self) {
         let is_expecting = |batches: &mut Batches| batches.entries < batches.expected;
         let batches = self.changed.wait_while(self.batches(), is_expecting);
@@ -107,7 +107,7 @@ impl Behind {
         if batches.followed < now
             && let Some(orders) = &batches.orders
         {
-            // Where there is no room for an order, the database follows within a tenth of a second all the same.
+            // If the channel is full, the writer still updates the database within 100 ms.
             let _ = orders.try_send(Order::CatchUp);
         }
         drop(self.changed.wait_while(batches, |batches| batches.followed < now));
@@ -131,11 +131,11 @@ impl Reader {
         }
     }
 
-    /// Opens the ledger in a state directory without changing anything there, while no coordinator runs; also the head
-    /// that was acknowledged last, as the file beside it says. Blocks as [`super::Ledger::open`].
+    /// Opens the ledger of a stopped coordinator without modifying the state directory. Also returns the last
+    /// acknowledged head from the head file. Blocks like [`super::Ledger::open`].
     ///
     /// # Errors
-    /// When there is none, a coordinator has it open, or it cannot be read. Whether it is sound is not checked.
+    /// If the ledger is missing, unreadable or in use by a coordinator. Its integrity is not checked.
     pub fn open(state_dir: &Path) -> Result<(Self, Option<SignedHead>), LedgerError> {
         let path = state_dir.join(DATABASE_FILE);
         let database = open_to_look(&path, &state_dir.join(HEAD_FILE))?;
@@ -147,70 +147,69 @@ impl Reader {
             Err(LedgerError::Absent { .. }) => return Ok((reader, acknowledged)),
             journal => journal?,
         };
-        // An unsound database gets no replay; `Reader::check` and `verify` report its fault.
+        // The journal is not replayed on a damaged database. `Reader::check` and `verify` report the damage.
         if let Ok(mut end) = check_base(&reader, None, acknowledged.as_ref()) {
             recovery::replay(&reader, &mut end, &journal, &journal_path)?;
         }
         Ok((reader, acknowledged))
     }
 
-    /// As [`Reader::open`], and refuses a ledger that a coordinator would refuse.
+    /// Like [`Reader::open`], but fails if a coordinator would refuse the ledger.
     ///
     /// # Errors
-    /// As [`Reader::open`], and when it is damaged, lost entries or is of another version.
+    /// As [`Reader::open`], or if the ledger is damaged, has lost entries or has another version.
     pub fn open_checked(state_dir: &Path) -> Result<Self, LedgerError> {
         let (reader, acknowledged) = Self::open(state_dir)?;
         reader.check(acknowledged.as_ref())?;
         Ok(reader)
     }
 
-    /// Refuses a ledger that a coordinator would refuse, of which this head was acknowledged last.
+    /// Runs a coordinator's startup checks, given the last acknowledged head.
     ///
     /// # Errors
-    /// When it is damaged, lost entries or is of another version.
+    /// If the ledger is damaged, has lost entries or has another version.
     pub fn check(&self, acknowledged: Option<&SignedHead>) -> Result<(), LedgerError> {
         check(self, None, acknowledged).map(drop)
     }
 
-    /// The same, with the expression files that are kept in another state directory: for a copy of its ledger.
+    /// Uses the expression files of another state directory, as needed for a copy of that directory's ledger.
     #[must_use]
     pub fn with_files_of(self, state_dir: &Path) -> Self {
         Self { files: Files::in_folder(state_dir.join(FILES_FOLDER)), ..self }
     }
 
-    /// The database's file, for messages.
+    /// Returns the path of the database, for messages.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The expression files that are kept beside the log.
     pub fn files(&self) -> &Files {
         &self.files
     }
 
-    /// The last signed head.
+    /// Returns the last signed head.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// If the head cannot be read.
     pub fn head(&self) -> Result<SignedHead, LedgerError> {
         let last = self.snapshot()?.heads_before(u64::MAX, 1)?.pop();
         last.ok_or_else(|| LedgerError::damaged(&self.path, "it has no head"))
     }
 
-    /// The signed heads that are kept, from the smallest: the last of each commit of late, and fewer from long ago.
+    /// Returns the stored heads in ascending order: one for each recent commit, and a sample of older ones.
     ///
     /// # Errors
-    /// When they cannot be read.
+    /// If the heads cannot be read.
     pub fn heads(&self) -> Result<Vec<SignedHead>, LedgerError> {
         let mut heads = self.snapshot()?.heads_before(u64::MAX, usize::MAX)?;
         heads.reverse();
         Ok(heads)
     }
 
-    /// The entries at these positions, in order, each checked against its digest.
+    /// Iterates over the entries at these positions, checking each against its digest.
     ///
     /// # Errors
-    /// When the database cannot be read; the iterator says so for each entry.
+    /// If the database cannot be read. The iterator reports errors for individual entries.
     pub fn entries(&self, range: impl RangeBounds<u64>) -> Result<Entries, LedgerError> {
         let end = match range.end_bound() {
             Bound::Included(last) => last.saturating_add(1),
@@ -227,68 +226,69 @@ impl Reader {
         Ok(Entries { snapshot, next, end })
     }
 
-    /// One entry; none where the ledger does not go so far.
+    /// Returns the entry at `position`, or `None` if the ledger is shorter.
     ///
     /// # Errors
-    /// When it cannot be read, or is damaged.
+    /// If the entry is unreadable or damaged.
     pub fn entry(&self, position: u64) -> Result<Option<Entry>, LedgerError> {
         self.entries(position..=position)?.next().transpose().map(|found| found.map(|(_, entry)| entry))
     }
 
-    /// The entries about one job, in order; none of a job that the ledger does not know.
+    /// Iterates over a job's entries in order. The iterator is empty for an unknown job.
     ///
     /// # Errors
-    /// When the index cannot be read; the iterator says so for each entry.
+    /// If the index cannot be read. The iterator reports errors for individual entries.
     pub fn job_entries(&self, job: JobId) -> Result<JobEntries, LedgerError> {
         JobEntries::of(self.snapshot()?, job)
     }
 
-    /// The positions of the entries about one job, in order. Each of the entries is read, to see that it is.
+    /// Returns the positions of a job's entries, in order. Reads each entry to confirm that it belongs to the
+    /// job.
     ///
     /// # Errors
-    /// When the index cannot be read, or is damaged.
+    /// If the index is unreadable or damaged.
     pub fn positions_of(&self, job: JobId) -> Result<Vec<u64>, LedgerError> {
         self.job_entries(job)?.map(|found| found.map(|(position, _)| position)).collect()
     }
 
-    /// Looks at single jobs as they are in the last commit.
+    /// Returns a view of the last commit for looking up individual jobs.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// If the database cannot be read.
     pub fn job_rows(&self) -> Result<JobRows, LedgerError> {
         Ok(JobRows(self.snapshot()?))
     }
 
-    /// The jobs that were taken and are not over, in the order of their ids.
+    /// Returns the jobs that were submitted and are not finished, ordered by id.
     ///
     /// # Errors
-    /// When the index cannot be read, or is damaged.
+    /// If the index is unreadable or damaged.
     pub fn unfinished_jobs(&self) -> Result<Vec<JobId>, LedgerError> {
         let rows = self.snapshot()?.job_rows()?;
         Ok(rows.into_iter().filter(|(_, row)| !row.over).map(|(job, _)| job).collect())
     }
 
-    /// The jobs that the ledger knows, in the order of their ids.
+    /// Returns the jobs in the index, ordered by id.
     ///
     /// # Errors
-    /// When the index cannot be read, or is damaged.
+    /// If the index is unreadable or damaged.
     pub fn jobs(&self) -> Result<Vec<JobId>, LedgerError> {
         Ok(self.snapshot()?.job_rows()?.into_iter().map(|(job, _)| job).collect())
     }
 
-    /// How many bytes the short accepted outcomes of each of these jobs have together.
+    /// Returns the total size of the short accepted outcomes of each of these jobs.
     ///
     /// # Errors
-    /// When that cannot be read.
+    /// If the database cannot be read.
     pub fn short_outcomes_bytes(&self, jobs: &[JobId]) -> Result<Vec<(JobId, u64)>, LedgerError> {
         let snapshot = self.snapshot()?;
         jobs.iter().map(|job| Ok((*job, snapshot.outcome_bytes(*job)?))).collect()
     }
 
-    /// The short accepted outcomes of a job, each checked against its digest.
+    /// Iterates over a job's short accepted outcomes, checking each against its digest.
     ///
     /// # Errors
-    /// When one cannot be read, or is damaged.
+    /// If an outcome is unreadable or damaged.
     pub fn short_outcomes(
         &self,
         job: JobId,
@@ -306,10 +306,11 @@ impl Reader {
         Ok(std::iter::from_fn(move || guarded(&path, &mut next).transpose()))
     }
 
-    /// A short accepted outcome of one of these jobs, checked against its digest; none where no job has such a row.
+    /// Returns the short accepted outcome with this digest, after checking it. Returns `None` if none of
+    /// `jobs` has it.
     ///
     /// # Errors
-    /// When it cannot be read, or is damaged.
+    /// If the outcome is unreadable or damaged.
     pub fn short_outcome(&self, jobs: &[JobId], digest: Digest) -> Result<Option<Vec<u8>>, LedgerError> {
         let snapshot = self.snapshot()?;
         for job in jobs {
@@ -320,10 +321,10 @@ impl Reader {
         Ok(None)
     }
 
-    /// The path of an entry to the root of the first `size` entries, which leads there.
+    /// Returns a checked inclusion proof for an entry in the tree of the first `size` entries.
     ///
     /// # Errors
-    /// When the ledger has not so many entries, or is damaged.
+    /// If the ledger has fewer than `size` entries or is damaged.
     pub fn audit_path(&self, position: u64, size: u64) -> Result<AuditPath, LedgerError> {
         let snapshot = self.snapshot()?;
         snapshot.check_size(size)?;
@@ -333,10 +334,10 @@ impl Reader {
         Ok(path)
     }
 
-    /// The proof that the first `size` entries begin with the first `old_size`, which holds.
+    /// Returns a checked proof that the tree of `size` entries extends the tree of `old_size` entries.
     ///
     /// # Errors
-    /// When the ledger has not so many entries, or is damaged.
+    /// If the ledger has fewer than `size` entries or is damaged.
     pub fn consistency(&self, old_size: u64, size: u64) -> Result<ConsistencyPath, LedgerError> {
         let snapshot = self.snapshot()?;
         snapshot.check_size(size)?;
@@ -346,15 +347,15 @@ impl Reader {
         Ok(path)
     }
 
-    /// What the ledger is where its tree does not fit together.
+    /// Returns the error for a tree whose nodes are inconsistent.
     pub(super) fn astray(&self) -> LedgerError {
         LedgerError::damaged(&self.path, "the nodes of its tree do not fit together")
     }
 
-    /// The root of the first `size` entries, from the stored nodes.
+    /// Computes the root of the first `size` entries from the stored nodes.
     ///
     /// # Errors
-    /// When the ledger has not so many entries, or is damaged.
+    /// If the ledger has fewer than `size` entries or is damaged.
     pub fn root(&self, size: u64) -> Result<TreeRoot, LedgerError> {
         Ok(self.frontier(size)?.root())
     }
@@ -366,12 +367,12 @@ impl Reader {
     }
 
     pub(super) fn snapshot(&self) -> Result<Snapshot, LedgerError> {
-        // What was acknowledged is there to be read.
+        // Every acknowledged batch must be visible to the reader.
         self.behind.wait();
         self.snapshot_now()
     }
 
-    /// The tables as they are, even if the database is behind the log.
+    /// Returns the current tables without waiting for pending batches.
     pub(super) fn snapshot_now(&self) -> Result<Snapshot, LedgerError> {
         guarded(&self.path, || {
             let transaction = self.database.begin_read()?;
@@ -388,43 +389,43 @@ fn checked_outcome(path: &Path, job: JobId, digest: Digest, bytes: Vec<u8>) -> R
     Err(LedgerError::damaged(path, what))
 }
 
-/// Jobs and their entries as they are in one commit.
+/// A view of jobs and their entries as of one commit.
 pub struct JobRows(pub(super) Snapshot);
 
 impl JobRows {
-    /// The entry at a position where there must be one.
+    /// Returns the entry at `position`, which must exist.
     ///
     /// # Errors
-    /// When it is missing, cannot be read or is damaged.
+    /// If the entry is missing, unreadable or damaged.
     pub fn entry(&self, position: u64) -> Result<Entry, LedgerError> {
         self.0.entry(position)
     }
 
-    /// How many bytes the short accepted outcomes of a job have together.
+    /// Returns the total size of a job's short accepted outcomes.
     ///
     /// # Errors
-    /// When that cannot be read.
+    /// If the database cannot be read.
     pub fn short_outcomes_bytes(&self, job: JobId) -> Result<u64, LedgerError> {
         self.0.outcome_bytes(job)
     }
 
-    /// A short accepted outcome of a job, checked against its digest; none where there is no such row.
+    /// Returns a job's short accepted outcome after checking its digest, or `None` if it is not stored.
     ///
     /// # Errors
-    /// When it cannot be read, or is damaged.
+    /// If the outcome is unreadable or damaged.
     pub fn short_outcome(&self, job: JobId, digest: Digest) -> Result<Option<Vec<u8>>, LedgerError> {
         let row = self.0.outcome_row(job, digest)?;
         row.map(|bytes| checked_outcome(self.0.path(), job, digest, bytes)).transpose()
     }
 
-    /// Whether a short accepted outcome of a job is there. One that cannot be read is as good as gone.
+    /// Returns whether a job's short accepted outcome is stored. An unreadable outcome counts as missing.
     #[must_use]
     pub fn has_outcome(&self, job: JobId, digest: Digest) -> bool {
         self.0.outcome_row(job, digest).is_ok_and(|row| row.is_some())
     }
 }
 
-/// Opens a database that stays as it is. Where a power cut has spoiled how it begins, the mark knows.
+/// Opens a database without modifying it. If a power cut has corrupted its header, uses the copy in the mark.
 fn open_to_look(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerError> {
     let opened = OpenDatabase::open(Overlay::open(path)?, path);
     let known = || {
@@ -438,11 +439,11 @@ fn open_to_look(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerErr
     })
 }
 
-/// The head that was acknowledged last, as the file beside the ledger says, also while a coordinator runs; none where that
-/// file is missing or damaged. Who signed it is not checked.
+/// Reads the last acknowledged head from the head file, even while a coordinator runs. Returns `None` if the
+/// file is missing or damaged. The signature is not checked.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// If the file cannot be read.
 pub fn acknowledged_head(state_dir: &Path) -> Result<Option<SignedHead>, LedgerError> {
     let path = state_dir.join(HEAD_FILE);
     match Overlay::open(&path) {
@@ -452,10 +453,10 @@ pub fn acknowledged_head(state_dir: &Path) -> Result<Option<SignedHead>, LedgerE
     }
 }
 
-/// The journal of a stopped coordinator.
+/// Reads the journal of a stopped coordinator.
 ///
 /// # Errors
-/// If it cannot be read, or is damaged.
+/// If the journal is unreadable or damaged.
 pub fn stopped_journal(state_dir: &Path) -> Result<journal::Contents, LedgerError> {
     let path = state_dir.join(JOURNAL_FILE);
     match Overlay::open(&path) {
@@ -464,7 +465,7 @@ pub fn stopped_journal(state_dir: &Path) -> Result<journal::Contents, LedgerErro
     }
 }
 
-/// The entries of a range, in order.
+/// Iterates over a range of entries in order.
 pub struct Entries {
     snapshot: Snapshot,
     next: u64,
@@ -479,19 +480,19 @@ impl Iterator for Entries {
             return None;
         }
         let found = self.snapshot.entry(self.next).map(|entry| (self.next, entry));
-        // What follows damage would be as doubtful as it.
+        // Stop at the first error, because later entries cannot be trusted either.
         self.next = if found.is_ok() { self.next + 1 } else { self.end };
         Some(found)
     }
 }
 
-/// The entries about one job, in order.
+/// Iterates over a job's entries in order.
 pub struct JobEntries {
     pub(super) snapshot: Snapshot,
     job: JobId,
-    /// The number of the next one among those about the job.
+    /// The index of the next entry among the job's entries.
     next: u64,
-    /// The least position that it can have.
+    /// The smallest position that the next entry can have.
     least: u64,
     end: u64,
 }
@@ -502,26 +503,26 @@ impl JobEntries {
         Ok(Self { snapshot, job, next: 0, least: 0, end })
     }
 
-    /// Those behind the first so many, which were read before.
+    /// Skips the job's first `read` entries.
     #[must_use]
     pub fn behind(mut self, read: u64) -> Self {
         self.next = read.min(self.end);
         self
     }
 
-    /// How many come.
     pub fn count_left(&self) -> u64 {
         self.end - self.next
     }
 
-    /// The next one, as it is written.
+    /// Returns the next entry with its canonical bytes.
     pub(super) fn next_written(&mut self) -> Option<Result<WrittenEntry, LedgerError>> {
         if self.next >= self.end {
             return None;
         }
         let found = self.snapshot.job_position(self.job, self.next).and_then(|position| {
             let (entry, bytes) = self.snapshot.entry_with_bytes(position)?;
-            // As many different entries about the job as there are: then they are the right ones.
+            // If the index yields as many distinct entries of this job as the job has, it yields the right
+            // ones.
             if position >= self.least && entry.record.job() == Some(self.job) {
                 self.least = position + 1;
                 return Ok(WrittenEntry { position, entry, bytes });
@@ -542,13 +543,12 @@ impl Iterator for JobEntries {
     }
 }
 
-/// An entry as it stands in the ledger.
+/// An entry with its position and encoding.
 #[derive(Debug)]
 pub struct WrittenEntry {
-    /// Where, counted from 0.
+    /// Counted from 0.
     pub position: u64,
-    /// What it says.
     pub entry: Entry,
-    /// Its canonical bytes.
+    /// The canonical encoding.
     pub bytes: Vec<u8>,
 }

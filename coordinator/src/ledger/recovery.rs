@@ -1,4 +1,4 @@
-//! Writes into the database what only the journal has after a crash.
+//! Recovers from a crash by writing to the database the commits that are only in the journal.
 
 use std::{io, path::Path};
 
@@ -19,8 +19,8 @@ pub(super) fn read_journal(file: &dyn StorageBackend, path: &Path) -> Result<Rec
     })
 }
 
-/// Replays a single coordinator's journal on the ledger that ends in `end`, and advances `end`. Raft replays a member's journal,
-/// because only Raft knows which of its changes are committed.
+/// Replays a standalone coordinator's journal on the ledger that ends at `end`, and advances `end`. A
+/// member's journal is left to Raft, because only Raft knows which of its changes are committed.
 pub(super) fn replay(
     reader: &Reader,
     end: &mut (Frontier, SignedHead),

@@ -1,4 +1,4 @@
-//! One commit of the database as it stays while somebody reads it: the tables, row by row.
+//! Gives row-level read access to the database's tables as of one commit.
 
 use std::{cell::RefCell, collections::VecDeque, ops::RangeInclusive, path::Path, path::PathBuf, sync::Arc};
 
@@ -23,7 +23,7 @@ use super::{
     },
 };
 
-/// Longest encoding of a signed head in bytes.
+/// The maximum size of an encoded signed head.
 const HEAD_BYTES_MAX: usize = 512;
 
 type StoredEntry = (Option<Digest>, Vec<u8>);
@@ -38,25 +38,25 @@ pub(super) struct Snapshot {
     jobs: ReadOnlyTable<Key16, &'static [u8; 17]>,
     job_entries: ReadOnlyTable<(Key16, u64), u64>,
     outcomes: ReadOnlyTable<(Key16, &'static [u8; 32]), &'static [u8]>,
-    /// Missing where only an earlier version has written.
+    /// `None` if only earlier versions have written to the database.
     outcome_bytes: Option<ReadOnlyTable<Key16, u64>>,
     blocks: Option<ReadOnlyTable<PartKey, &'static [u8]>>,
     archives: Option<ReadOnlyTable<u64, &'static str>>,
     meta: ReadOnlyTable<&'static str, u32>,
-    /// The last two blocks that were read. A proof looks back at the block before the entry's.
+    /// The last two blocks that were read. A proof also needs the block before the entry's own.
     unpacked: RefCell<VecDeque<Arc<EntryBlock>>>,
     /// The last archive that was read, with its recorded path.
     archive: RefCell<Option<(PathBuf, Arc<ArchiveFile>)>>,
-    /// Missing where nothing was remembered yet.
+    /// `None` until the first state snapshot is written.
     memory: Option<ReadOnlyTable<&'static str, &'static [u8]>>,
     path: Arc<Path>,
 }
 
 impl Snapshot {
-    /// Opens the tables.
+    /// Opens all tables in `transaction`.
     ///
     /// # Errors
-    /// When one is missing or cannot be read.
+    /// If a required table is missing or unreadable.
     pub(super) fn new(transaction: &ReadTransaction, path: &Arc<Path>) -> Result<Self, LedgerError> {
         let failed = LedgerError::database("read", path);
         Ok(Self {
@@ -77,7 +77,6 @@ impl Snapshot {
         })
     }
 
-    /// The database's file.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -90,12 +89,13 @@ impl Snapshot {
         LedgerError::damaged(&self.path, what)
     }
 
-    /// The last position that has an entry.
+    /// Returns the position of the last entry.
     pub(super) fn last_position(&self) -> Result<Option<u64>, LedgerError> {
         self.read(|| Ok(self.entries.last()?.map(|(key, _)| key.value())))
     }
 
-    /// The stored digest and the bytes of an entry, which need not match. A packed entry has no digest of its own.
+    /// Returns the stored digest and bytes of an entry without comparing them. A packed entry has no digest
+    /// of its own.
     pub(super) fn unchecked_entry(&self, position: u64) -> Result<Option<StoredEntry>, LedgerError> {
         if let Some(row) = self.read(|| self.entries.get(position))? {
             return Ok(split_row(position, row.value()).map(|(digest, bytes)| (Some(digest), bytes.to_vec())));
@@ -107,7 +107,7 @@ impl Snapshot {
         self.unpacked.borrow().iter().find(|block| block.number == number).cloned()
     }
 
-    /// A packed block, from the database or from its archive.
+    /// Loads a packed block from the database or from its archive.
     fn block(&self, number: u64) -> Result<Option<Arc<EntryBlock>>, LedgerError> {
         if let Some(block) = self.unpacked(number) {
             return Ok(Some(block));
@@ -136,7 +136,7 @@ impl Snapshot {
         Ok(Some(block))
     }
 
-    /// The paths of at most `count` archives, from the one with this block on.
+    /// Returns the paths of at most `count` archives, starting with the one that contains `block`.
     fn archive_paths(&self, block: u64, count: usize) -> Result<Vec<PathBuf>, LedgerError> {
         let Some(table) = &self.archives else { return Ok(Vec::new()) };
         self.read(|| table.range(block..)?.take(count).map(|row| Ok(row?.1.value().into())).collect())
@@ -152,7 +152,8 @@ impl Snapshot {
         Ok(file)
     }
 
-    /// Runs `look` on each archive, the open one first and then from the newest, until it finds something.
+    /// Runs `look` on each archive until it returns `Some`. Tries the open archive first, then the others
+    /// from newest to oldest.
     pub(super) fn search_archives<T>(
         &self,
         mut look: impl FnMut(&ReadTransaction) -> Result<Option<T>, redb::Error>,
@@ -182,7 +183,7 @@ impl Snapshot {
         self.read(|| Ok(self.meta.get(PACKED_KEY)?.map_or(0, |count| count.value().into())))
     }
 
-    /// The last snapshot of the state; none if it is damaged.
+    /// Returns the last snapshot of the state, or `None` if it is missing or damaged.
     pub(super) fn state_snapshot(&self) -> Result<Option<Vec<u8>>, LedgerError> {
         let row =
             self.read(|| self.memory.as_ref().map(|memory| memory.get(SNAPSHOT_KEY)).transpose())?.flatten();
@@ -192,7 +193,7 @@ impl Snapshot {
         }))
     }
 
-    /// How many entries there are: one more than the last position, if none is missing.
+    /// Returns the number of entries, after checking that no position is missing.
     pub(super) fn size(&self) -> Result<u64, LedgerError> {
         let (last, count) =
             self.read(|| Ok((self.entries.last()?.map(|(key, _)| key.value()), self.entries.len()?)))?;
@@ -204,7 +205,7 @@ impl Snapshot {
         Ok(size)
     }
 
-    /// The heads before `size`, the largest first, at most `count`.
+    /// Returns at most `count` heads that are smaller than `size`, largest first.
     pub(super) fn heads_before(&self, size: u64, count: usize) -> Result<Vec<SignedHead>, LedgerError> {
         let rows = self.read(|| {
             let rows = self.heads.range(..size)?.rev().take(count);
@@ -223,20 +224,20 @@ impl Snapshot {
         rows.into_iter().map(read).collect()
     }
 
-    /// The entry at a position where there must be one.
+    /// Returns the entry at `position`, which must exist.
     pub(super) fn entry(&self, position: u64) -> Result<Entry, LedgerError> {
         Ok(self.entry_with_bytes(position)?.0)
     }
 
-    /// The same, with its canonical bytes.
+    /// Like `entry`, but also returns the canonical bytes.
     pub(super) fn entry_with_bytes(&self, position: u64) -> Result<(Entry, Vec<u8>), LedgerError> {
         let bytes = self.leaf(position)?;
-        // These are the bytes that were written, so they need not be compared with what would be written now.
+        // These are the bytes that were written, so there is no need to re-encode the entry and compare.
         let entry = codec::decode("ledger entry", &bytes, bytes.len());
         Ok((entry.map_err(|error| self.damaged(format!("entry {position} cannot be read: {error}")))?, bytes))
     }
 
-    /// What the index says of a job.
+    /// Returns a job's index row, searching the archives if necessary.
     pub(super) fn job_row(&self, job: JobId) -> Result<Option<JobRow>, LedgerError> {
         let row = match self.read(|| Ok(self.jobs.get(&job.0)?.map(|row| *row.value())))? {
             None => self.search_archives(|tables| {
@@ -247,7 +248,8 @@ impl Snapshot {
         row.map(|row| self.checked_row(job, &row)).transpose()
     }
 
-    /// As [`Snapshot::job_rows`] with the archived questions, and the number of all rows that lead from jobs to entries.
+    /// Like [`Snapshot::job_rows`], but includes archived questions. Also returns the total number of rows
+    /// that map jobs to entries.
     pub(super) fn whole_index(&self) -> Result<(Vec<(JobId, JobRow)>, u64), LedgerError> {
         let (mut rows, mut runs) = (self.job_rows()?, self.read(|| self.job_entries.len())?);
         self.search_archives(|tables| {
@@ -262,7 +264,7 @@ impl Snapshot {
         Ok((rows, runs))
     }
 
-    /// What the index says of every job but the archived questions.
+    /// Returns the index rows of all jobs except archived questions.
     pub(super) fn job_rows(&self) -> Result<Vec<(JobId, JobRow)>, LedgerError> {
         let (count, rows) = self.read(|| {
             let rows = self.jobs.iter()?.map(|row| row.map(|(key, row)| (JobId(*key.value()), *row.value())));
@@ -279,12 +281,13 @@ impl Snapshot {
             .ok_or_else(|| self.damaged(format!("its index is wrong about job {job}")))
     }
 
-    /// The position of the job's entry with this number, which there must be.
+    /// Returns the ledger position of the job's entry `number`, which must exist.
     pub(super) fn job_position(&self, job: JobId, number: u64) -> Result<u64, LedgerError> {
         self.job_run(job, number).map(|(first, position)| position.wrapping_add(number.wrapping_sub(first)))
     }
 
-    /// The number and position of the first entry of the run of consecutive entries that has the job's entry `number`.
+    /// Finds the run of consecutive entries that contains the job's entry `number`. Returns the number and
+    /// position of the run's first entry.
     pub(super) fn job_run(&self, job: JobId, number: u64) -> Result<(u64, u64), LedgerError> {
         let find = |table: &ReadOnlyTable<(Key16, u64), u64>| {
             let row = table.range((&job.0, 0)..=(&job.0, number))?.next_back().transpose()?;
@@ -297,17 +300,16 @@ impl Snapshot {
         run.ok_or_else(|| self.damaged(format!("its index misses entry {number} of job {job}")))
     }
 
-    /// How many nodes above the leaves are stored, or lie in packed blocks.
+    /// Returns the number of inner nodes, whether stored or implied by packed blocks.
     pub(super) fn nodes_count(&self) -> Result<u64, LedgerError> {
         Ok(self.read(|| self.nodes.len())?.saturating_add(self.packed_blocks()? * (BLOCK_ENTRIES - 2)))
     }
 
-    /// The short outcomes of a job.
     pub(super) fn outcome_rows(&self, job: JobId) -> Result<OutcomeRows<'static>, LedgerError> {
         self.read(|| self.outcomes.range(rows_of(&job)))
     }
 
-    /// How many bytes the short outcomes of a job have together.
+    /// Returns the total size of a job's short outcomes.
     pub(super) fn outcome_bytes(&self, job: JobId) -> Result<u64, LedgerError> {
         self.read(|| {
             let sum = self.outcome_bytes.as_ref().map(|sums| sums.get(&job.0)).transpose()?.flatten();
@@ -315,22 +317,21 @@ impl Snapshot {
         })
     }
 
-    /// A short outcome of a job as it is stored.
+    /// Returns a job's short outcome without checking its digest.
     pub(super) fn outcome_row(&self, job: JobId, digest: Digest) -> Result<Option<Vec<u8>>, LedgerError> {
         self.read(|| Ok(self.outcomes.get((&job.0, &digest.0))?.map(|row| row.value().to_vec())))
     }
 
-    /// All short outcomes.
     pub(super) fn all_outcome_rows(&self) -> Result<OutcomeRows<'static>, LedgerError> {
         self.read(|| self.outcomes.range::<(&[u8; 16], &[u8; 32])>(..))
     }
 
-    /// The root of the first `size` entries.
+    /// Returns the root of the first `size` entries.
     pub(super) fn root(&self, size: u64) -> Result<TreeRoot, LedgerError> {
         Ok(Frontier::load(size, self)?.root())
     }
 
-    /// The leaf at a position where there must be one.
+    /// Returns the checked bytes of the entry at `position`, which must exist.
     pub(super) fn leaf(&self, position: u64) -> Result<Vec<u8>, LedgerError> {
         if self.unpacked(position / BLOCK_ENTRIES).is_none()
             && let Some(checked) = self.read(|| {
@@ -349,14 +350,14 @@ impl Snapshot {
     }
 
     /// # Errors
-    /// [`MerkleError::Size`] where the ledger has fewer entries than `size`.
+    /// [`MerkleError::Size`] if the ledger has fewer than `size` entries.
     pub(super) fn check_size(&self, size: u64) -> Result<(), LedgerError> {
         let held = self.size()?;
         if size <= held { Ok(()) } else { Err(MerkleError::Size { old_size: size, size: held }.into()) }
     }
 }
 
-/// A table that earlier versions did not have.
+/// Maps a missing table to `None`, for tables that earlier versions did not create.
 pub(super) fn if_there<T>(table: Result<T, TableError>) -> Result<Option<T>, TableError> {
     match table {
         Err(TableError::TableDoesNotExist(_)) => Ok(None),
@@ -384,12 +385,12 @@ impl NodeStore for Snapshot {
     }
 }
 
-/// The keys that rows of [`OUTCOMES`] about a job can have.
+/// Returns the key range of a job's rows in [`OUTCOMES`].
 pub(super) fn rows_of(job: &JobId) -> RangeInclusive<(&[u8; 16], &'static [u8; 32])> {
     (&job.0, &[0; 32])..=(&job.0, &[u8::MAX; 32])
 }
 
-/// How many bytes these rows have together.
+/// Returns the total size of the outcomes in `rows`.
 pub(super) fn outcome_bytes(rows: OutcomeRows<'_>) -> Result<u64, redb::StorageError> {
     rows.map(|row| row.map(|(_, bytes)| bytes.value().len() as u64)).sum()
 }

@@ -1,8 +1,8 @@
 //! Appends batches to the ledger.
 //!
-//! A batch is durable once the journal has it. A single coordinator writes it there itself, and in a group Raft has done so already.
-//! The database takes many batches in one transaction, and becomes durable at checkpoints. The mark records how far the ledger has
-//! come, so that a loss shows at the next start.
+//! A batch is durable once it is in the journal. A standalone coordinator writes it there itself; in a group,
+//! Raft has already done so. The database receives many batches per transaction and becomes durable at
+//! checkpoints. The mark records the ledger's size, so that the next startup detects a loss.
 
 use std::{
     fs::OpenOptions,
@@ -38,49 +38,50 @@ use super::{
     synced::SyncedFile,
 };
 
-/// Most batches that the database is behind.
+/// The maximum number of batches by which the database may lag.
 const PENDING_MAX: usize = 256;
-/// Most entries that it is behind, but for those of the last batch.
+/// The maximum number of entries by which the database may lag, not counting the last batch.
 const PENDING_ENTRIES_MAX: usize = 4096;
-/// About how many bytes may wait for the disk that would come again.
+/// The approximate maximum size of replayable batches between two checkpoints.
 const UNWRITTEN_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// A start after a crash applies about this many entries at most.
+/// Startup after a crash applies at most about this many entries.
 const SNAPSHOT_EVERY: u64 = 32 * 1024;
-/// A start after an orderly stop applies fewer than this many.
+/// Startup after a clean shutdown applies fewer entries than this.
 const SNAPSHOT_AT_STOP: u64 = 512;
 
-/// The time for entries, in milliseconds since 1970, by this machine's clock.
+/// Returns the Unix time in milliseconds, for entry timestamps.
 pub fn unix_now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     since.map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// Where a ledger lives.
+/// Where a ledger is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Durability {
-    /// On the disk, which has it when a call returns.
+    /// On disk. Data is durable when a call returns.
     Synced,
-    /// In memory: it ends with the program.
+    /// In memory. Data is lost when the process exits.
     Memory,
 }
 
-/// What goes into one commit, all or nothing.
+/// The content of one atomic commit.
 #[derive(Debug, Clone, Default)]
 pub struct Batch {
-    /// What happened, in order.
     pub entries: Vec<Entry>,
-    /// The canonical bytes of the first entries, if they were decoded from bytes.
+    /// The canonical bytes of a prefix of `entries`, if they were decoded from bytes.
     pub encoded: Vec<Vec<u8>>,
     /// Accepted outcomes that are needed after a restart.
     pub outcomes: Vec<ShortOutcome>,
-    /// Jobs whose outcomes are needed no longer.
+    /// Jobs whose stored outcomes are to be deleted.
     pub forget: Vec<JobId>,
-    /// Whether it is durable elsewhere, and comes again after a crash: then nobody waits for the disk.
+    /// Whether the batch is durable elsewhere and will be replayed after a crash. If so, the commit does not
+    /// wait for the disk.
     pub comes_again: bool,
     /// Whether the database itself must be durable before the batch counts as written.
     pub settles: bool,
-    /// The ledger with it, where that is decided: one that would come out otherwise writes nothing any more.
+    /// The root that the ledger must have after this batch, if Raft has committed one. On a mismatch the
+    /// ledger stops accepting writes.
     pub then: Option<TreeRoot>,
 }
 
@@ -92,7 +93,7 @@ impl Batch {
         Ok(())
     }
 
-    /// Adds one that follows.
+    /// Appends the batch that follows this one.
     pub fn extend(&mut self, next: Self) {
         let Self { entries, encoded, outcomes, forget, comes_again, settles, then } = next;
         self.settles |= settles;
@@ -107,37 +108,35 @@ impl Batch {
     }
 }
 
-/// An accepted outcome of at most [`ROW_OUTCOME_BYTES_MAX`](wire::limits::ROW_OUTCOME_BYTES_MAX) bytes, kept beside the log.
+/// An accepted outcome of at most [`ROW_OUTCOME_BYTES_MAX`](wire::limits::ROW_OUTCOME_BYTES_MAX) bytes,
+/// stored in the database next to the entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShortOutcome {
-    /// The job that holds it.
     pub job: JobId,
-    /// Its digest.
     pub digest: Digest,
-    /// Its canonical bytes.
+    /// The canonical encoding.
     pub bytes: Vec<u8>,
 }
 
-/// What a commit has made of the log.
+/// The result of a commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Appended {
-    /// The position of its first entry; the size where it had none.
+    /// The position of the batch's first entry, or the ledger's size if the batch had no entries.
     pub first: u64,
-    /// The head that now stands for the whole log.
+    /// The ledger's new head.
     pub head: SignedHead,
 }
 
-/// What a ledger is stored on.
+/// The storage backends of a ledger.
 pub struct Storage<S, J = S> {
-    /// The database.
     pub database: S,
-    /// The last acknowledged head.
+    /// Holds the last acknowledged head.
     pub mark: S,
-    /// What the database does not hold durably yet.
+    /// Holds the commits that are not yet durable in the database.
     pub journal: J,
 }
 
-/// The one that appends.
+/// The appending side of a ledger.
 #[derive(Debug)]
 pub struct Ledger {
     reader: Reader,
@@ -146,26 +145,26 @@ pub struct Ledger {
     key: SecretKey,
     frontier: Frontier,
     head: SignedHead,
-    /// Whether the database has everything durably.
+    /// Whether every commit is durable in the database.
     is_settled: bool,
-    /// What is in the journal and not in the database, in order.
+    /// The committed batches that are not yet in the database, in order.
     pending: Vec<Pending>,
-    /// About how many bytes neither the journal nor the disk has, because they would come again.
+    /// The approximate size of the batches that bypassed the journal and are not yet durable in the database.
     unwritten_bytes: usize,
-    /// How many entries the last snapshot covers.
+    /// The number of entries that the last state snapshot covers.
     snapshot_size: u64,
-    /// What the mark says.
+    /// The head in the mark.
     marked: SignedHead,
-    /// A write failed: what the disk holds is known again when it is opened anew.
+    /// Set after a failed write. The content of the disk is unknown until the ledger is reopened.
     stopped: bool,
 }
 
 impl Ledger {
-    /// Opens the ledger in a state directory, or founds it there. Blocks: for milliseconds after a stop in order, and
-    /// after a crash for as long as it takes to read the file once.
+    /// Opens the ledger in a state directory, or creates it. Blocks for milliseconds after a clean shutdown,
+    /// and for one full read of the file after a crash.
     ///
     /// # Errors
-    /// [`LedgerError`]: in use, of another coordinator or version, damaged, or the disk refuses.
+    /// If the ledger is in use, is damaged, belongs to another coordinator or version, or I/O fails.
     pub fn open(state_dir: &Path, key: &SecretKey, durability: Durability) -> Result<Self, LedgerError> {
         let path = state_dir.join(DATABASE_FILE);
         if durability == Durability::Memory {
@@ -194,7 +193,7 @@ impl Ledger {
         Self::open_on(storage, &path, Files::in_folder(state_dir.join(FILES_FOLDER)), key)
     }
 
-    /// As [`Ledger::open`], on storage of any kind; `path` is what messages call the database.
+    /// Like [`Ledger::open`], on any storage backend. `path` names the database in messages.
     ///
     /// # Errors
     /// As [`Ledger::open`].
@@ -225,13 +224,14 @@ impl Ledger {
             let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
             let (frontier, head) = end;
             check_acknowledged(&reader, head.head.coordinator, marked)?;
-            // The layout is durable before the journal has records that older versions cannot read.
+            // The new layout must be durable before the journal gets records that older versions cannot read.
             if is_old || head != stored || recovered.contents.payload_bytes() > 0 {
                 commit::write(&reader.database, path, &[])?;
                 reader.database.persist()?;
             }
             reader.update_names()?;
-            // Also where it says so already: it may have been written, and never have reached the disk.
+            // Write the mark even if it already has this head, because that write may not have reached the
+            // disk.
             mark.set(&head)?;
             let journal = Journal::resume(Box::new(journal), recovered)
                 .map_err(LedgerError::io("write", &journal_path))?;
@@ -260,37 +260,37 @@ impl Ledger {
         })
     }
 
-    /// Reads while this one appends, from any thread.
+    /// Returns a reader that any thread can use while this ledger appends.
     pub fn reader(&self) -> &Reader {
         &self.reader
     }
 
-    /// The journal, for Raft to take over.
+    /// Returns the journal, for Raft to take over.
     pub fn journal(&self) -> &Journal {
         &self.journal
     }
 
-    /// The last signed head.
     pub fn head(&self) -> SignedHead {
         self.head
     }
 
-    /// [`Ledger::commit`], then [`Ledger::catch_up`].
+    /// Calls [`Ledger::commit`], then [`Ledger::catch_up`].
     ///
     /// # Errors
-    /// As either; after the first, nothing of the batch counts as written.
+    /// The errors of either call. If the commit fails, no part of the batch counts as written.
     pub fn append(&mut self, batch: &Batch) -> Result<Appended, LedgerError> {
         let appended = self.commit(batch.clone())?;
         self.catch_up()?;
         Ok(appended)
     }
 
-    /// Writes a batch in one commit. It is durable when this returns, unless it would come again. Readers wait for it until [`Ledger::catch_up`],
-    /// which must follow. An entry whose time may not follow gets that of the one before. A batch that is
-    /// refused for what it holds changes nothing; after the disk has refused, the ledger takes no more. Blocks on the disk.
+    /// Writes a batch in one commit, which is durable on return unless the batch is a replay. The caller must
+    /// then call [`Ledger::catch_up`], because readers wait for it. An entry whose timestamp fails
+    /// `may_follow` gets the previous entry's timestamp. Blocks on the disk.
     ///
     /// # Errors
-    /// [`LedgerError`]; then nothing of the batch counts as written.
+    /// No part of a failed batch counts as written. An invalid batch leaves the ledger unchanged. After an
+    /// I/O error the ledger accepts no more batches.
     pub fn commit(&mut self, mut batch: Batch) -> Result<Appended, LedgerError> {
         if self.stopped {
             return Err(LedgerError::Stopped { path: self.reader.path().to_owned() });
@@ -336,13 +336,13 @@ impl Ledger {
             .map_err(|error| LedgerError::io("write", &self.reader.path.with_file_name(JOURNAL_FILE))(error))
     }
 
-    /// Notes in the mark how far the ledger is, so that a loss shows. Whoever appends does so before the next batch; nobody
-    /// needs to wait for it.
+    /// Records the current head in the mark, so that a loss is detected. The caller must do this before the
+    /// next batch, but may acknowledge the current batch first.
     ///
     /// # Errors
-    /// [`LedgerError`] when the disk refuses; the ledger takes no more then.
+    /// If the write fails. The ledger then accepts no more batches.
     pub fn note(&mut self) -> Result<(), LedgerError> {
-        // A ledger that is shorter than the mark says has lost something.
+        // The mark must not run ahead of the disk, or the next startup would report lost entries.
         if self.stopped || self.marked == self.head || self.unwritten_bytes > 0 {
             return Ok(());
         }
@@ -352,15 +352,15 @@ impl Ledger {
         Ok(())
     }
 
-    /// Whether the database lacks so much that it should follow before the next batch.
+    /// Returns whether the database lags so far that it should be updated before the next batch.
     pub fn is_far_behind(&self) -> bool {
         let entries: usize = self.pending.iter().map(|pending| pending.batch.entries.len()).sum();
         self.pending.len() >= PENDING_MAX || entries >= PENDING_ENTRIES_MAX || !self.has_room()
     }
 
-    /// Whether more batches may come before the disk has the database.
+    /// Returns whether more batches fit before a checkpoint is needed.
     fn has_room(&self) -> bool {
-        // In a group Raft asks for the checkpoints.
+        // In a group, Raft requests the checkpoints.
         if self.unwritten_bytes > 0 {
             self.unwritten_bytes < UNWRITTEN_BYTES_MAX
         } else {
@@ -368,20 +368,21 @@ impl Ledger {
         }
     }
 
-    /// Whether the database lacks something that is durable.
+    /// Returns whether any committed batch is not yet in the database.
     pub fn is_behind(&self) -> bool {
         !self.pending.is_empty()
     }
 
-    /// Whether the database has everything durably by itself.
+    /// Returns whether every commit is durable in the database.
     pub fn is_settled(&self) -> bool {
         self.is_settled
     }
 
-    /// Brings the database and the mark to where the ledger is; nobody but readers needs to wait for it. Blocks on the disk.
+    /// Updates the database and the mark to the ledger's head. Only readers need to wait for this. Blocks on
+    /// the disk.
     ///
     /// # Errors
-    /// [`LedgerError`] when the disk refuses; the ledger takes no more then.
+    /// If a write fails. The ledger then accepts no more batches.
     pub fn catch_up(&mut self) -> Result<(), LedgerError> {
         self.note()?;
         if self.stopped {
@@ -393,12 +394,13 @@ impl Ledger {
         if self.has_room() { Ok(()) } else { self.settle() }
     }
 
-    /// After a failure: what the database lacks it will not get before the ledger is opened anew, so no reader waits for it.
+    /// Wakes waiting readers after a failure. The pending batches will not reach the database until the
+    /// ledger is reopened.
     pub fn let_readers_go(&self) {
         self.reader.behind.given_up();
     }
 
-    /// Writes into the database what it lacks.
+    /// Writes the pending batches to the database and applies them to the state.
     fn follow_up(&mut self) -> Result<(), LedgerError> {
         if self.pending.is_empty() {
             return Ok(());
@@ -411,7 +413,7 @@ impl Ledger {
         written
     }
 
-    /// Writes a snapshot if the last one is this many entries old. Returns whether it did.
+    /// Writes a state snapshot if the last one is at least `entries` entries old. Returns whether it did.
     fn snapshot_after(&mut self, entries: u64) -> Result<bool, LedgerError> {
         let tree = self.head.head.tree;
         let is_due = tree.size >= self.snapshot_size + entries;
@@ -422,10 +424,11 @@ impl Ledger {
         Ok(is_due)
     }
 
-    /// Makes the database durable by itself, so that little is to be read after a crash. Blocks on the disk.
+    /// Makes the database durable without the journal, so that recovery after a crash reads little. Blocks on
+    /// the disk.
     ///
     /// # Errors
-    /// [`LedgerError`] when the disk refuses; the ledger takes no more then.
+    /// If a write fails. The ledger then accepts no more batches.
     pub fn settle(&mut self) -> Result<(), LedgerError> {
         if self.stopped || self.is_settled() {
             return Ok(());
@@ -434,7 +437,7 @@ impl Ledger {
         self.follow_up()?;
         self.snapshot_after(SNAPSHOT_EVERY)?;
         self.reader.database.persist()?;
-        // The disk has everything in the database: the mark says so, and the journal begins anew.
+        // The database is durable, so sync the mark and reset the journal.
         self.mark.set(&self.head)?;
         checkpoint(&self.journal);
         self.is_settled = true;
@@ -443,10 +446,10 @@ impl Ledger {
     }
 }
 
-/// At an orderly end the database has everything, and the journal nothing.
+/// A clean shutdown leaves every commit in the database and none in the journal.
 impl Drop for Ledger {
     fn drop(&mut self) {
-        // What fails here is in the journal still, or comes again.
+        // Errors can be ignored: the batches are still in the journal, or will be replayed.
         if !self.stopped && self.settle().is_ok() && matches!(self.snapshot_after(SNAPSHOT_AT_STOP), Ok(true))
         {
             let _ = self.reader.database.persist();
@@ -457,7 +460,7 @@ impl Drop for Ledger {
 }
 
 impl Reader {
-    /// Appends a batch to a ledger from [`Reader::open`], whose changes stay in memory.
+    /// Appends a batch to a ledger opened by [`Reader::open`]. The change stays in memory.
     pub(crate) fn append_in_memory(&self, mut batch: Batch, key: &SecretKey) -> Result<(), LedgerError> {
         let last = self.head()?.head;
         let prepared = Prepared::new(&mut batch, &self.frontier(last.tree.size)?, last.at_ms)?;
@@ -469,12 +472,12 @@ impl Reader {
     }
 }
 
-/// Drops a single coordinator's changes, which the database has durably.
+/// Drops a standalone coordinator's changes from the journal. They must be durable in the database.
 fn checkpoint(journal: &Journal) {
     journal.stage(|contents| contents.member.is_none().then_some(Operation::Reset { member: None }));
 }
 
-/// Founds a ledger in a file that appears under its name when it is whole.
+/// Creates a ledger in a temporary file, and renames the file when it is complete.
 fn found_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
     let file = tempfile::NamedTempFile::new_in(state_dir).map_err(LedgerError::io("write in", state_dir))?;
     let clone = file.reopen().map_err(LedgerError::io("open", file.path()))?;
@@ -484,7 +487,7 @@ fn found_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), Ledg
     drop(database);
     file.as_file().sync_all().map_err(LedgerError::io("write", path))?;
     match file.persist_noclobber(path) {
-        // Another program was first; what it founded is opened, or found to be in use.
+        // Another process created the ledger first. The caller opens that ledger or finds it in use.
         Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => {}
         Err(error) => return Err(LedgerError::io("write", path)(error.error)),
         Ok(_) => {}

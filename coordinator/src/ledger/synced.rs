@@ -1,15 +1,16 @@
-//! The database's file, of which it is known whether the last sync worked.
+//! Wraps the database file to detect and repair the effects of a failed sync.
 //!
-//! Linux marks pages clean whose sync has failed: whoever reads the file sees what was written, and the disk does not hold it, and
-//! will not, unless it is written again. A program that is started after a failed sync would build on pages that the next power
-//! cut takes away. So after each sync that worked the beginning of the database is written to the mark beside it. It holds the
-//! number of the last commit and its root, and so changes with every commit. A file that begins otherwise when it is opened is
-//! written once more, all of it, before anybody relies on it: after a failed sync, after a crash in the middle of a commit, and
-//! where nothing is written down: of a new file, or one of an earlier version.
+//! When a sync fails, Linux marks the pages clean. Readers of the file then see the written data, but the
+//! disk does not hold it and never will unless it is written again. A process started after a failed sync
+//! would build on pages that the next power cut loses. So after each successful sync, the database header is
+//! copied to the mark. The header holds the number and root of the last commit, so it changes with every
+//! commit. If the header differs from the mark's copy when the file is opened, the whole file is rewritten
+//! before use. That happens after a failed sync, after a crash during a commit, and if the mark has no header
+//! because the file is new or from an earlier version.
 //!
-//! The beginning is also the one block that every commit rewrites in its place. Where a power cut has spoiled it, the one in the
-//! mark takes its place: pages are written to free places only, so everything that it leads to is there, and what came later is in
-//! the log.
+//! The header is also the only block that every commit overwrites in place. If a power cut has corrupted it,
+//! the mark's copy replaces it. This is safe because pages are written only to free space, so everything that
+//! the old header refers to is intact, and later commits are in the journal.
 
 use std::{
     io,
@@ -26,19 +27,18 @@ use tracing::{info, warn};
 
 use super::{database::OpenDatabase, mark::MarkFile, overlay::Overlay};
 
-/// How much of the file changes with every commit: the header and both slots for commits, by the format of redb.
+/// The size of redb's header with its two commit slots, which changes with every commit.
 const BEGINNING_BYTES: usize = 320;
-/// How much is written again at once.
+/// The chunk size for rewriting the file.
 const PIECE_BYTES: usize = 1024 * 1024;
 
-/// The database's file.
 #[derive(Debug)]
 pub(super) struct SyncedFile {
     file: Arc<dyn StorageBackend>,
     path: PathBuf,
     mark: MarkFile,
-    /// Whether the disk has what the file shows. The database locks the file before it reads anything, so that is seen to with
-    /// the first look at it.
+    /// Whether the disk is known to match the page cache. This is established on the first read, because redb
+    /// locks the file before it reads.
     is_settled: AtomicBool,
     settling: Mutex<()>,
 }
@@ -49,8 +49,8 @@ impl SyncedFile {
         Self { file: Arc::new(file), path: path.to_owned(), mark, is_settled, settling }
     }
 
-    /// Sees to it that the disk has all that the file shows. Blocks for as long as it takes to write the file once more, where that
-    /// is in doubt.
+    /// Makes sure that the disk matches the page cache. If that is in doubt, blocks while the whole file is
+    /// rewritten.
     fn settle(&self) -> io::Result<()> {
         if self.is_settled.load(Ordering::Acquire) {
             return Ok(());
@@ -73,7 +73,7 @@ impl SyncedFile {
         if known.is_some() {
             warn!(%path, "the disk may lack a part of the ledger's database; writing all of it once more");
         } else {
-            info!(%path, "nothing says what the disk has of the ledger's database; writing all of it once more");
+            info!(%path, "the ledger's database has no record of its last sync; writing all of it once more");
         }
         if let Some(known) = known.filter(|known| is_spoiled(&self.file, known, &self.path)) {
             self.file.write(0, &known)?;
@@ -82,7 +82,7 @@ impl SyncedFile {
         self.note_beginning()
     }
 
-    /// Notes how the file begins, which the disk has.
+    /// Copies the header of the synced file to the mark.
     fn note_beginning(&self) -> io::Result<()> {
         let beginning = beginning(&*self.file)?;
         if self.mark.beginning()?.as_ref() == Some(&beginning) {
@@ -99,7 +99,8 @@ fn beginning(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
     Ok(beginning)
 }
 
-/// Whether a database can be opened only with the beginning that is known to have been synced. Changes nothing.
+/// Returns whether the database opens with the `known` synced header but not with its own. Does not modify
+/// the file.
 fn is_spoiled(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) -> bool {
     let opens = |beginning: &[u8]| {
         let overlay = Overlay::over(Lent(Arc::clone(file)));
@@ -109,7 +110,7 @@ fn is_spoiled(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) -> bool
     !opens(&[]) && opens(known)
 }
 
-/// Writes all of the file to where it is: it reaches the disk with this sync, whatever became of an earlier one.
+/// Rewrites the whole file in place and syncs it, so that it reaches the disk even if an earlier sync failed.
 fn write_again(file: &dyn StorageBackend) -> io::Result<()> {
     let length = file.len()?;
     let mut piece = vec![0; PIECE_BYTES];
@@ -176,7 +177,7 @@ impl StorageBackend for SyncedFile {
     }
 }
 
-/// A file that is lent for a look: it is neither locked nor closed.
+/// A read-only view of a file that neither locks nor closes it.
 #[derive(Debug)]
 struct Lent(Arc<dyn StorageBackend>);
 

@@ -1,9 +1,10 @@
-//! The ledger of a running coordinator, and its thread: whatever comes while one commit runs goes into the next.
+//! Runs the ledger of a live coordinator on its own thread, with group commit: batches that arrive during one
+//! commit go into the next.
 //!
-//! A batch is taken or refused at once, and how far the disk has come is seen on a watch. Batches become durable in the order
-//! in which they were taken. After the first failure nothing more is taken. The database, which readers look at, follows a
-//! tenth of a second later, or as soon as a reader asks: by then there is more for one transaction, and nobody waits for the
-//! verdict any longer.
+//! A batch is accepted or refused immediately, and a watch channel reports which batches are durable. Batches
+//! become durable in the order of submission. After the first failure no more are accepted. The database,
+//! which serves readers, is updated 100 ms later, or as soon as a reader asks. The delay collects more
+//! batches per transaction and keeps that work off the latency of a verdict.
 
 use std::{
     io,
@@ -20,45 +21,45 @@ use wire::{head::SignedHead, limits::INPUT_QUEUE_MAX};
 
 use super::{Batch, Ledger, LedgerError, Reader};
 
-/// Most entries that are gathered into one commit (the last batch may go beyond).
+/// A commit stops gathering batches once it has this many entries.
 const COMMIT_ENTRIES_MAX: usize = 16 * 1024;
 
-/// The database follows so long after a batch became durable, where no reader asks for it.
+/// The delay between a batch becoming durable and the database update, unless a reader asks sooner.
 const LINGER: Duration = Duration::from_millis(100);
-/// After so long without a batch the database is made durable by itself.
+/// The idle time after which the database is checkpointed.
 const IDLE: Duration = Duration::from_millis(200);
 
-/// How far the disk has come.
+/// Reports which submitted batches are durable.
 #[derive(Debug, Clone)]
 pub struct Progress {
-    /// How many batches are durable, of those that were taken, in their order.
+    /// The first `batches` submitted batches are durable.
     pub batches: u64,
-    /// The head that vouches for them.
+    /// The head after those batches.
     pub head: SignedHead,
-    /// Why nothing more is written.
+    /// The error that stopped the writer.
     pub failed: Option<Arc<LedgerError>>,
 }
 
-/// Why a batch was not taken; it is given back.
+/// Why a batch was refused. Each variant returns the batch to the caller.
 #[derive(Debug, thiserror::Error)]
 pub enum Refused {
-    /// Too many batches wait for the disk.
+    /// Too many batches are waiting for the disk.
     #[error(
         "{INPUT_QUEUE_MAX} batches wait to be written to the ledger; submit again when the disk has caught up"
     )]
     Full(Box<Batch>),
-    /// A write failed, and the watch says why.
+    /// A write failed. The watch channel has the error.
     #[error(
-        "the ledger takes nothing more since a write failed; start the coordinator again once that is repaired"
+        "the ledger accepts no more entries because a write failed; fix the cause and restart the coordinator"
     )]
     Stopped(Box<Batch>),
 }
 
-/// What the thread is told to do.
+/// A message to the writer thread.
 #[derive(Debug)]
 pub(super) enum Order {
     Write(Box<Batch>),
-    /// Somebody waits for the database.
+    /// A reader is waiting for the database.
     CatchUp,
 }
 
@@ -71,22 +72,23 @@ impl Order {
     }
 }
 
-/// Where a coordinator's batches become durable, one after the other.
+/// Makes a coordinator's batches durable, in order.
 pub trait Committer: Send {
-    /// Takes a batch, without waiting; returns its number, counted from 1. It is durable when [`Progress::batches`] is at least that.
+    /// Queues a batch without blocking and returns its number, counted from 1. The batch is durable once
+    /// [`Progress::batches`] reaches that number.
     ///
     /// # Errors
-    /// [`Refused`], with the batch.
+    /// Returns the batch in [`Refused`] if the queue is full or a write has failed.
     fn try_submit(&mut self, batch: Batch) -> Result<u64, Refused>;
 
-    /// How far that is, now and as it goes on.
+    /// Subscribes to the progress of the submitted batches.
     fn progress(&self) -> watch::Receiver<Progress>;
 
-    /// Reads what is durable, from any thread.
+    /// Returns a reader of the durable entries, usable from any thread.
     fn reader(&self) -> &Reader;
 }
 
-/// Hands batches to the thread that writes them. Dropping it writes what was taken, and waits for that.
+/// The handle of the writer thread. Dropping it blocks until all accepted batches are written.
 #[derive(Debug)]
 pub struct Writer {
     queue: Option<SyncSender<Order>>,
@@ -97,10 +99,10 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Starts the thread.
+    /// Starts the writer thread.
     ///
     /// # Errors
-    /// When the system gives none.
+    /// If the thread cannot be spawned.
     pub fn start(ledger: Ledger) -> io::Result<Self> {
         let (queue, orders) = sync_channel(INPUT_QUEUE_MAX);
         let reader = ledger.reader().clone();
@@ -111,11 +113,11 @@ impl Writer {
         Ok(Self { queue: Some(queue), thread: Some(thread), taken: 0, progress, reader })
     }
 
-    /// Takes a batch, without waiting; returns its number, counted from 1. It is durable when [`Progress::batches`] is at
-    /// least that.
+    /// Queues a batch without blocking and returns its number, counted from 1. The batch is durable once
+    /// [`Progress::batches`] reaches that number.
     ///
     /// # Errors
-    /// [`Refused`], with the batch.
+    /// Returns the batch in [`Refused`] if the queue is full or a write has failed.
     pub fn try_submit(&mut self, batch: Batch) -> Result<u64, Refused> {
         let Some(queue) = &self.queue else { return Err(Refused::Stopped(Box::new(batch))) };
         if let Some(then) = &batch.then {
@@ -134,24 +136,24 @@ impl Writer {
         }
     }
 
-    /// How far the disk has come, now and as it goes on.
+    /// Subscribes to the progress of the submitted batches.
     pub fn progress(&self) -> watch::Receiver<Progress> {
         self.progress.clone()
     }
 
-    /// Reads what is durable, from any thread.
+    /// Returns a reader of the durable entries, usable from any thread.
     pub fn reader(&self) -> &Reader {
         &self.reader
     }
 
-    /// Writes what was taken, ends the thread, and gives the ledger back; none if the thread panicked. Blocks for at
-    /// most the commits of the queue.
+    /// Waits for the queued batches to be written, stops the thread and returns the ledger. Returns `None` if
+    /// the thread panicked.
     pub fn close(mut self) -> Option<Ledger> {
         self.finish()
     }
 
     fn finish(&mut self) -> Option<Ledger> {
-        // The thread ends when nobody can send it orders.
+        // The thread exits once all senders are dropped.
         self.reader.behind.ask_at(None);
         self.queue = None;
         self.thread.take()?.join().ok()
@@ -164,21 +166,20 @@ impl Drop for Writer {
     }
 }
 
-/// What is done when no batch comes.
+/// Work that runs after a delay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Chore {
     CatchUp,
     Settle,
 }
 
-/// What the thread has.
 struct Clerk {
     ledger: Ledger,
     told: watch::Sender<Progress>,
 }
 
 impl Clerk {
-    /// What the thread does until nobody can send it orders, or a write has failed.
+    /// Handles requests until all senders are dropped or a write fails.
     fn attend(mut self, orders: Receiver<Order>) -> Ledger {
         let mut due: Option<(Instant, Chore)> = None;
         loop {
@@ -196,7 +197,7 @@ impl Clerk {
                 (Err(RecvTimeoutError::Disconnected), _) => break,
             };
             if let Err(error) = done {
-                // Nothing is taken any more when it is told.
+                // Close the queue first, so that no batch is accepted after the failure is reported.
                 drop(orders);
                 self.ledger.let_readers_go();
                 self.told.send_modify(|progress| progress.failed = Some(Arc::new(error)));
@@ -212,7 +213,7 @@ impl Clerk {
         self.ledger
     }
 
-    /// Writes a batch with those that wait behind it, and tells how far that is.
+    /// Commits a batch together with the batches queued behind it, and publishes the progress.
     fn write_gathered(&mut self, mut gathered: Batch, orders: &Receiver<Order>) -> Result<(), LedgerError> {
         let (mut count, mut is_asked_for) = (1, false);
         while gathered.entries.len() < COMMIT_ENTRIES_MAX

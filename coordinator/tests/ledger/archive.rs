@@ -1,4 +1,5 @@
-//! Packed blocks and archives: entries take little room, and read the same wherever they lie.
+//! Tests packed blocks and archives: entries are stored compactly, and read the same wherever they are
+//! stored.
 
 use std::{fs, path::Path};
 
@@ -17,7 +18,7 @@ fn open(state_dir: &Path) -> Ledger {
 
 fn append(ledger: &mut Ledger, entries: &[Entry]) {
     for entries in entries.chunks(100) {
-        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("room");
+        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("writable");
     }
 }
 
@@ -26,7 +27,8 @@ fn question(number: u32) -> Submitted {
     Submitted { job: JobId::of_submission(&text, None, [0; 16]), text, ..submitted(0) }
 }
 
-/// A job of 200 tasks, then 600 questions. Question `n` is asked `n` seconds after the returned time.
+/// Writes a job of 200 tasks, then 600 questions. Question `n` has a timestamp `n` seconds after the returned
+/// time.
 fn history(state_dir: &Path) -> (Ledger, u64) {
     let mut ledger = open(state_dir);
     let (start_ms, mut entries) = (ledger.head().head.at_ms, [everybody(), whole_job(1, 200)].concat());
@@ -86,7 +88,7 @@ fn archived_entries_are_read_proven_verified_and_copied() {
             .map(|job| proven(&reader, job).expect("a proof"))
     };
     let before = (entries(&reader), proofs());
-    let moved = |before_ms| reader.archive(to, before_ms).expect("room").entries;
+    let moved = |before_ms| reader.archive(to, before_ms).expect("writable").entries;
     // Question 200 begins at entry 812, and the first block stays.
     assert_eq!([moved(start_ms + 200_000), moved(start_ms + 200_000), moved(u64::MAX)], [640, 0, 1152]);
     assert!((entries(&reader), proofs()) == before);
@@ -95,7 +97,7 @@ fn archived_entries_are_read_proven_verified_and_copied() {
         reader.find_job(&id.to_string()[..12]).expect("readable"),
         JobMatch::IdPrefix { count: 1, first: Some(id) }
     );
-    reader.copy_to(fs::File::create_new(copy.path().join(DATABASE_FILE)).expect("a file")).expect("room");
+    reader.copy_to(fs::File::create_new(copy.path().join(DATABASE_FILE)).expect("a file")).expect("writable");
     append(&mut ledger, &whole_job(2, 200)[..200]);
     assert_eq!(moved(u64::MAX), 0, "an open job stays");
     drop((ledger, reader));
@@ -110,7 +112,7 @@ fn archived_entries_are_read_proven_verified_and_copied() {
 fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_damaged() {
     let state = tempfile::tempdir().expect("a folder");
     let [archive, away, found] = ["archive", "away", ARCHIVE_FOLDER].map(|name| state.path().join(name));
-    history(state.path()).0.reader().archive(archive.to_str().expect("UTF-8"), u64::MAX).expect("room");
+    history(state.path()).0.reader().archive(archive.to_str().expect("UTF-8"), u64::MAX).expect("writable");
     fs::rename(&archive, &away).expect("a folder");
     let ledger = open(state.path());
     assert_eq!(

@@ -1,4 +1,4 @@
-//! A certificate that is written from a ledger holds when it is checked, with its file and its outcomes.
+//! Tests that a certificate built from a ledger verifies, including its expression file and outcomes.
 
 use coordinator::ledger::{
     Batch, Durability, Ledger,
@@ -30,7 +30,7 @@ const TEXT: &str =
     "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n";
 const FILE: &str = "1 == 1\n2 == 2\n3 == 3\n";
 
-/// The records of a job whose three tasks are accepted, and the one outcome of all.
+/// Returns the records of a job with three accepted tasks, and the outcome that they share.
 fn job() -> (JobId, Vec<Record>, Vec<u8>) {
     let spec = JobSpec::parse(TEXT).expect("a good job");
     let plan = Plan::new(&spec, Some(FILE.into())).expect("a good file");
@@ -89,13 +89,13 @@ fn a_certificate_from_the_ledger_holds_and_one_of_an_unknown_job_is_refused() {
     let (job, records, outcome) = job();
     let task_outcome = outcome.clone();
     let file = Digest::of(Domain::ExpressionFile, FILE.as_bytes());
-    ledger.reader().files().put(file, FILE.as_bytes().into()).expect("memory takes it");
-    // Another job's entries stand between.
+    ledger.reader().files().put(file, FILE.as_bytes().into()).expect("writable");
+    // Interleave entries of other jobs.
     let others = [7, 8, 9, 10, 11].map(|number| Record::Submitted(submitted(number)));
     let at_ms = ledger.head().head.at_ms;
     let mixed = records.into_iter().zip(others).flat_map(|(mine, other)| [mine, other]);
     let entries = mixed.map(|record| Entry { at_ms, record }).collect();
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("memory takes it");
+    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
     let digest = Outcome::digest_of_bytes(&outcome);
     let kept = |wanted: &Digest| (*wanted == digest).then(|| outcome.clone().into());
     let bytes = certificate::write(ledger.reader(), &key(), (job, Extent::Whole), kept, Vec::new())

@@ -1,4 +1,4 @@
-//! `coordinator ledger`, as an operator types it.
+//! Tests the `coordinator ledger` subcommands by running the executable.
 
 use std::{
     path::Path,
@@ -30,7 +30,7 @@ fn run(folder: &Path, arguments: &[&str]) -> Output {
         .expect("the program is built")
 }
 
-/// What it prints and its exit code.
+/// Returns the combined output and the exit code.
 fn said(folder: &Path, arguments: &[&str]) -> (String, i32) {
     let output = run(folder, arguments);
     let text = [output.stdout, output.stderr].concat();
@@ -39,14 +39,14 @@ fn said(folder: &Path, arguments: &[&str]) -> (String, i32) {
 
 fn append(folder: &Path, number: u8) -> SignedHead {
     let mut ledger = Ledger::open(folder, &key(), Durability::Synced).expect("a ledger");
-    ledger.append(&Batch { entries: whole_job(number, 3), ..Batch::default() }).expect("room").head
+    ledger.append(&Batch { entries: whole_job(number, 3), ..Batch::default() }).expect("writable").head
 }
 
 #[test]
 fn a_sound_ledger_verifies_with_code_0_and_a_damaged_one_with_code_1() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
-    ledger.append(&Batch { entries: everybody(), ..Batch::default() }).expect("room");
+    ledger.append(&Batch { entries: everybody(), ..Batch::default() }).expect("writable");
     drop(ledger);
     append(folder.path(), 1);
     let (text, code) = said(folder.path(), &["verify"]);
@@ -146,7 +146,7 @@ fn a_later_head_is_shown_to_continue_an_earlier_one_and_a_foreign_one_is_not() {
     assert!(code == 1 && text.contains("vouches for 8 entries with another root"), "{text}");
     std::fs::write(folder.path().join("nonsense"), "nonsense").expect("a file");
     let (text, code) = said(folder.path(), &["consistency", "nonsense", "new"]);
-    assert!(code == 2 && text.contains("is no head"), "{text}");
+    assert!(code == 2 && text.contains("is neither a head"), "{text}");
     let changed = std::fs::read_to_string(folder.path().join("old")).expect("a file");
     std::fs::write(folder.path().join("forged"), changed.replace("\"size\":8", "\"size\":7"))
         .expect("a file");
@@ -154,7 +154,7 @@ fn a_later_head_is_shown_to_continue_an_earlier_one_and_a_foreign_one_is_not() {
     assert!(code == 1 && text.contains("is not signed by the coordinator"), "{text}");
 }
 
-/// The beginning of a certificate with this head, which these of three coordinators have signed.
+/// Returns the start of a certificate whose head is cosigned by `signers`, out of three coordinators.
 fn cosigned(head: SignedHead, signers: &[u8]) -> Vec<u8> {
     let (ledger, tree) = (head.head.coordinator, head.head.tree);
     let members = (50..53).map(|number| worker(number).node_id().number()).collect();
@@ -162,7 +162,7 @@ fn cosigned(head: SignedHead, signers: &[u8]) -> Vec<u8> {
     let cosigned =
         Some(Cosigned { signatures: signers.iter().map(sign).collect(), members: members.clone() });
     let mut bytes = Vec::new();
-    Builder::begin(&mut bytes, Heading { head, cosigned }, 1, None).expect("memory takes it");
+    Builder::begin(&mut bytes, Heading { head, cosigned }, 1, None).expect("writable");
     bytes
 }
 
@@ -186,7 +186,7 @@ fn coordinators_that_signed_two_histories_are_named() {
         let named = format!("have signed two histories: {liar}\n");
         assert!(code == 1 && text.ends_with(&named), "{one}, {two}: {text}");
     }
-    // What was signed first may be the beginning of both.
+    // The earlier head may be a prefix of both histories, so nobody is accused.
     let (text, code) = said(folder.path(), &["consistency", "old", "forked-later"]);
     assert!(code == 1 && !text.contains("two histories"), "{text}");
 }

@@ -1,6 +1,6 @@
-//! Crashes and failures: the power goes at any moment, and of what was not synced the disk keeps any part, in any order, with
-//! blocks that it was writing spoiled; or any one write or sync fails. What was acknowledged is there, and what is there is a whole
-//! number of commits.
+//! Tests crashes and I/O failures. In a power cut the disk keeps any subset of the unsynced writes, and may
+//! corrupt a block that it was writing. In a failure, any single write or sync returns an error. Either way
+//! the ledger must keep every acknowledged entry and contain only whole commits.
 
 use coordinator::ledger::{Batch, LedgerError, ShortOutcome};
 use record::ledger::Entry;
@@ -11,17 +11,17 @@ use crate::{
     log::{outcome, whole_job},
 };
 
-/// Bytes that a disk rewrites whole, so that a write that is cut short may spoil all of them.
+/// The unit in which a disk writes. A torn write may corrupt the whole block.
 const BLOCK_BYTES: usize = 4096;
 
-/// A run of small commits, with everything that it did to the disk.
+/// A sequence of small commits, with every disk operation that they caused.
 struct Run {
-    /// The files before.
+    /// The files before the first commit.
     start: Images,
     operations: Vec<Operation>,
-    /// Every entry, the founding included.
+    /// Every entry, including the founding entry.
     entries: Vec<Entry>,
-    /// The sizes that the ledger had after each commit.
+    /// The ledger's size after each commit.
     sizes: Vec<u64>,
 }
 
@@ -34,7 +34,7 @@ fn run(commits: u8) -> Run {
     let mut sizes = vec![1];
     for number in 0..commits {
         let job = whole_job(number, u64::from(number % 4) + 1);
-        // Jobs come in pieces of several commits, as they do in life.
+        // Spread each job over several commits, as a real coordinator does.
         for piece in job.chunks(usize::from(number % 3) + 1) {
             let (digest, bytes) = outcome(u64::from(number));
             let outcomes = piece.iter().filter_map(|entry| entry.record.job()).take(1);
@@ -43,25 +43,25 @@ fn run(commits: u8) -> Run {
                 outcomes: outcomes.map(|job| ShortOutcome { job, digest, bytes: bytes.clone() }).collect(),
                 ..Batch::default()
             };
-            let size = ledger.commit(batch).expect("room").head.head.tree.size;
-            // Others are told before the mark follows, and the database some batches later.
+            let size = ledger.commit(batch).expect("writable").head.head.tree.size;
+            // Acknowledge before the mark is updated. The database is updated a few batches later.
             disk.lock().expect("the disk").operations.push(Operation::Acknowledged(size));
-            ledger.note().expect("room");
+            ledger.note().expect("writable");
             sizes.push(size);
             if sizes.len() % 3 == 0 || ledger.is_far_behind() {
-                ledger.catch_up().expect("room");
+                ledger.catch_up().expect("writable");
             }
         }
     }
-    ledger.catch_up().expect("room");
-    let entries = ledger.reader().entries(..).expect("sound").map(|found| found.expect("sound").1).collect();
+    ledger.catch_up().expect("writable");
+    let entries = ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
     drop(ledger);
     let operations = std::mem::take(&mut disk.lock().expect("the disk").operations);
     Run { start, operations, entries, sizes }
 }
 
-/// The files after the power went: what was synced, and of the rest what chance leaves. Of the last write that was under way a
-/// block may be spoiled.
+/// Returns the files after a power cut: everything synced, plus a random subset of the pending writes. One
+/// block of the last write may be corrupted.
 fn after_the_power_went(synced: &Images, pending: &[Operation], choices: &mut Choices) -> Images {
     let mut files = synced.clone();
     for operation in pending {
@@ -95,7 +95,8 @@ fn after_the_power_went(synced: &Images, pending: &[Operation], choices: &mut Ch
     files
 }
 
-/// Crashes at `points` places of a run; each time once with everything written so far on the disk, and once with a part.
+/// Crashes at `points` points of a run. Each point is tried twice: with all pending writes on the disk, and
+/// with a random subset.
 fn crash(run: &Run, points: usize, seed: usize) -> usize {
     let mut choices = Choices(seed as u64);
     let stride = (run.operations.len() / points).max(1);
@@ -135,14 +136,14 @@ fn check(run: &Run, files: Images, acknowledged: u64, number: usize) {
     assert!(size >= acknowledged, "crash at operation {number}: {size} of {acknowledged} entries");
     assert!(run.sizes.contains(&size), "crash at operation {number}: half a commit, {size} entries");
     let found: Vec<Entry> =
-        ledger.reader().entries(..).expect("sound").map(|found| found.expect("sound").1).collect();
+        ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
     assert!(found == run.entries[..found.len()] && found.len() as u64 == size, "operation {number}");
-    for job in ledger.reader().jobs().expect("sound") {
-        let indexed = ledger.reader().job_entries(job).expect("sound").map(|found| found.expect("sound").1);
+    for job in ledger.reader().jobs().expect("intact") {
+        let indexed = ledger.reader().job_entries(job).expect("intact").map(|found| found.expect("intact").1);
         let expected = found.iter().filter(|entry| entry.record.job() == Some(job)).cloned();
         assert!(indexed.eq(expected), "operation {number}: the index of job {job}");
-        for outcome in ledger.reader().short_outcomes(job).expect("sound") {
-            outcome.expect("sound");
+        for outcome in ledger.reader().short_outcomes(job).expect("intact") {
+            outcome.expect("intact");
         }
     }
 }
@@ -169,10 +170,10 @@ fn a_ledger_goes_on_after_a_crash() {
     let mut ledger = open(&disk).expect("a state that a crash leaves");
     let size = ledger.head().head.tree.size;
     let entries = whole_job(9, 2);
-    ledger.append(&Batch { entries: entries.clone(), ..Batch::default() }).expect("it goes on");
+    ledger.append(&Batch { entries: entries.clone(), ..Batch::default() }).expect("writable");
     drop(ledger);
     let ledger = open(&disk).expect("a sound ledger");
-    let found = ledger.reader().entries(size..).expect("sound").map(|found| found.expect("sound").1.record);
+    let found = ledger.reader().entries(size..).expect("intact").map(|found| found.expect("intact").1.record);
     assert!(found.eq(entries.into_iter().map(|entry| entry.record)));
 }
 
@@ -183,13 +184,13 @@ fn what_only_the_journal_has_is_there_after_a_crash_and_its_loss_is_told() {
     let mut ledger = open(&disk).expect("a sound ledger");
     let before = disk.lock().expect("the disk").files[0].clone();
     let (first, second) = (whole_job(1, 2), whole_job(2, 2));
-    ledger.append(&Batch { entries: first.clone(), ..Batch::default() }).expect("room");
-    ledger.append(&Batch { entries: second.clone(), ..Batch::default() }).expect("room");
+    ledger.append(&Batch { entries: first.clone(), ..Batch::default() }).expect("writable");
+    ledger.append(&Batch { entries: second.clone(), ..Batch::default() }).expect("writable");
     let files = images(&disk);
     assert!(files[0] == before, "the database's file follows later");
 
     let read = open(&Disk::holding(files.clone())).expect("the journal has it");
-    let found = read.reader().entries(1..).expect("sound").map(|found| found.expect("sound").1.record);
+    let found = read.reader().entries(1..).expect("intact").map(|found| found.expect("intact").1.record);
     assert!(found.eq(first.into_iter().chain(second).map(|entry| entry.record)));
 
     let last = files[2].iter().rposition(|byte| *byte != 0).expect("a record");
@@ -227,12 +228,12 @@ fn a_full_disk_is_an_error_and_loses_nothing_that_was_acknowledged() {
         let ledger = open(&disk).expect("there is room again");
         let held = ledger.head().head.tree.size;
         assert!(held >= acknowledged.head.tree.size, "{held} entries");
-        assert_eq!(ledger.reader().root(acknowledged.head.tree.size).expect("sound"), acknowledged.head.tree);
+        assert_eq!(ledger.reader().root(acknowledged.head.tree.size).expect("intact"), acknowledged.head.tree);
     }
     assert_eq!(failures, 9);
 }
 
-/// Appends jobs until one is refused; returns the last head that was acknowledged.
+/// Appends up to four jobs, stopping at the first failure. Returns the last acknowledged head.
 fn append_until_refused(disk: &SharedDisk, first: u8) -> Option<SignedHead> {
     let mut ledger = open(disk).ok()?;
     let mut acknowledged = Some(ledger.head());
@@ -240,7 +241,7 @@ fn append_until_refused(disk: &SharedDisk, first: u8) -> Option<SignedHead> {
         let batch = Batch { entries: whole_job(number, 2), ..Batch::default() };
         let Ok(appended) = ledger.commit(batch) else { break };
         acknowledged = Some(appended.head);
-        // Readers get it, and the database has it durably, now and then.
+        // Alternate between updating the database and checkpointing it.
         let followed =
             ledger.note().and_then(|()| if number % 2 == 0 { ledger.catch_up() } else { ledger.settle() });
         if followed.is_err() {
@@ -261,7 +262,8 @@ fn no_single_failure_of_the_disk_loses_what_was_acknowledged_even_if_the_power_g
         if disk.lock().expect("the disk").fails_after.is_some() {
             break;
         }
-        // Started again as the message says, without a power cut between: the system still shows what was written.
+        // Restart without a power cut, as the error message advises. The page cache still holds the unsynced
+        // writes.
         let second = append_until_refused(&disk, 100).expect("it opens again");
         let size = second.head.tree.size;
         assert!(first.is_none_or(|first| first.head.tree.size < size), "failure of operation {operations}");
@@ -271,7 +273,7 @@ fn no_single_failure_of_the_disk_loses_what_was_acknowledged_even_if_the_power_g
         let root =
             ledger.reader().root(size).unwrap_or_else(|error| panic!("operation {operations}: {error}"));
         assert_eq!(root, second.head.tree, "failure of operation {operations}");
-        let all: Result<Vec<_>, _> = ledger.reader().entries(..).expect("sound").collect();
+        let all: Result<Vec<_>, _> = ledger.reader().entries(..).expect("intact").collect();
         assert!(all.is_ok_and(|all| all.len() as u64 >= size), "failure of operation {operations}");
         (failures, operations) = (failures + 1, operations + 1);
     }
@@ -288,17 +290,17 @@ fn what_would_come_again_may_be_lost_and_nothing_else() {
         let disk = Disk::holding(disk.lock().expect("the disk").durable.clone());
         open(&disk).expect("nothing is missed").head()
     };
-    let kept = ledger.commit(batch(0)).expect("room");
+    let kept = ledger.commit(batch(0)).expect("writable");
     for number in [1, 2] {
-        ledger.commit(again(number)).expect("room");
-        ledger.catch_up().expect("room");
+        ledger.commit(again(number)).expect("writable");
+        ledger.catch_up().expect("writable");
         assert_eq!(crash(), kept.head);
     }
-    // What would not come again takes with it what was before.
-    let last = ledger.commit(batch(3)).expect("room");
+    // A batch that is not a replay also makes the earlier batches durable.
+    let last = ledger.commit(batch(3)).expect("writable");
     assert_eq!(crash(), last.head);
-    assert_eq!(ledger.commit(again(4)).expect("room").first, last.head.head.tree.size);
-    ledger.settle().expect("room");
+    assert_eq!(ledger.commit(again(4)).expect("writable").first, last.head.head.tree.size);
+    ledger.settle().expect("writable");
     assert_eq!(crash(), ledger.head());
 }
 
@@ -307,12 +309,12 @@ fn the_journal_that_layout_2_left_in_a_crash_is_replayed_once() {
     let disk = Disk::holding(Images::default());
     drop(open(&disk).expect("a new ledger"));
     let (mut files, mut ledger) = (images(&disk), open(&disk).expect("a sound ledger"));
-    let head = ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("room").head;
+    let head = ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("writable").head;
     let entries = ledger
         .reader()
         .entries(1..)
-        .expect("sound")
-        .map(|found| serde_bytes::ByteBuf::from(found.expect("sound").1.to_bytes()));
+        .expect("intact")
+        .map(|found| serde_bytes::ByteBuf::from(found.expect("intact").1.to_bytes()));
     let body = wire::codec::encode(&(1, entries.collect::<Vec<_>>(), [0; 0], [0; 0], head, (1, 1), ()));
     let covered = [&u32::try_from(body.len()).expect("short").to_le_bytes()[..], &body].concat();
     files[2] = [&wire::merkle::leaf_digest(&covered).0[..], &covered].concat();

@@ -1,5 +1,6 @@
-//! Damage: a bit that flips, a file that ends early, a file put back from an old copy. Whatever is wrong, the ledger either
-//! reads exactly as it was written, or says what is wrong: never fewer entries, never other ones, never a panic.
+//! Tests damaged files: flipped bits, truncation, and a file restored from an old copy. The ledger must
+//! either read exactly as written or report the damage. It must never return fewer or different entries, and
+//! never panic.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -12,7 +13,7 @@ use crate::{
     log::{key, proven, submitted, whole_job},
 };
 
-/// A small ledger, as its files and as what it holds.
+/// The files and the content of a small, undamaged ledger.
 struct Sound {
     files: Images,
     entries: Vec<Entry>,
@@ -23,27 +24,28 @@ fn sound(closed: bool) -> Sound {
     let disk = Disk::holding(Images::default());
     let mut ledger = open(&disk).expect("a new ledger");
     for number in 0..3 {
-        ledger.append(&Batch { entries: whole_job(number, 3), ..Batch::default() }).expect("room");
+        ledger.append(&Batch { entries: whole_job(number, 3), ..Batch::default() }).expect("writable");
     }
-    let entries = ledger.reader().entries(..).expect("sound").map(|found| found.expect("sound").1).collect();
+    let entries = ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
     let head = ledger.head();
     let crashed = images(&disk);
     drop(ledger);
     Sound { files: if closed { images(&disk) } else { crashed }, entries, head }
 }
 
-/// What became of a damaged ledger.
+/// The result of opening and reading a damaged ledger.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Fate {
-    /// It was not opened.
+    /// Opening failed.
     Refused,
-    /// It was opened, and said what it could not read.
+    /// Opening succeeded, and some reads returned errors.
     Told,
-    /// It reads as if nothing had happened.
+    /// Every read returned the original data.
     Unharmed,
 }
 
-/// Opens a damaged ledger, reads everything, and panics if anything is not as it was written and nobody says so.
+/// Opens a damaged ledger and reads everything. Panics if any data differs from the original without an
+/// error.
 fn fate(sound: &Sound, files: Images, place: &str) -> Fate {
     let disk = Disk::holding(files);
     let ledger = match open(&disk) {
@@ -77,8 +79,8 @@ fn fate(sound: &Sound, files: Images, place: &str) -> Fate {
     for number in 0..3 {
         let job = submitted(number).job;
         let expected = (0..).zip(&sound.entries).filter(|(_, entry)| entry.record.job() == Some(job));
-        // As many entries are told as the index counts; where one is not the next of the job, no other can make up for it, and an
-        // error comes before the end.
+        // The reader returns as many entries as the index counts. If one is not the job's next entry, no
+        // later entry can compensate, so an error occurs before the end.
         match proven(reader, job) {
             Ok(proven) => {
                 let mut expected = expected.clone();
@@ -90,7 +92,7 @@ fn fate(sound: &Sound, files: Images, place: &str) -> Fate {
             Err(_) => told += 1,
         }
         match reader.positions_of(job) {
-            // A job that the index does not find at all is missed by whoever lists the jobs.
+            // A job that the index cannot find must also be missing from the list of jobs.
             Ok(positions) if positions.is_empty() => {
                 assert!(
                     reader.jobs().is_err() || !reader.jobs().is_ok_and(|jobs| jobs.contains(&job)),
@@ -111,7 +113,7 @@ fn fate(sound: &Sound, files: Images, place: &str) -> Fate {
     if told > 0 { Fate::Told } else { Fate::Unharmed }
 }
 
-/// The places in a file that are tried: one in `stride`, and of what holds nothing but zeros one in 4099 at most.
+/// Returns the offsets to damage: one in `stride`, and at most one in 4099 within all-zero regions.
 fn places(file: &[u8], stride: usize) -> impl Iterator<Item = usize> + '_ {
     let is_blank =
         |at: usize| file.chunks(512).nth(at / 512).is_none_or(|block| block.iter().all(|byte| *byte == 0));
@@ -134,7 +136,7 @@ fn flip(sound: &Sound, stride: usize) -> BTreeMap<Fate, usize> {
     fates
 }
 
-/// Cuts a file off at one of every `stride` lengths.
+/// Truncates each file at one of every `stride` lengths.
 fn cut(sound: &Sound, stride: usize) {
     for file in 0..3 {
         for length in places(&sound.files[file], stride) {
@@ -142,7 +144,7 @@ fn cut(sound: &Sound, stride: usize) {
             files[file].truncate(length);
             let place = format!("file {file} cut off at {length}");
             let fate = fate(sound, files, &place);
-            // One of the mark's two slots is enough, and of the journal what it holds.
+            // The mark needs only one of its two slots, and the journal only its used part.
             assert!(fate == Fate::Refused || file > 0, "{place}: {fate:?}");
         }
     }
@@ -152,7 +154,7 @@ fn cut(sound: &Sound, stride: usize) {
 fn a_flipped_bit_is_told_or_harmless_in_a_ledger_that_was_closed() {
     let fates = flip(&sound(true), 211);
     assert!(fates.contains_key(&Fate::Unharmed));
-    // Where the entries are, each flip is noticed.
+    // Every flip inside an entry is detected.
     let sound = sound(true);
     let leaf = sound.entries[1].to_bytes();
     let at =
@@ -206,11 +208,11 @@ fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
     let folder = tempfile::tempdir().expect("a folder");
     let (database, head) = (folder.path().join(DATABASE_FILE), folder.path().join(HEAD_FILE));
     let mut ledger = on_disk(folder.path()).expect("a new ledger");
-    ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("room");
+    ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("writable");
     drop(ledger);
     let (old, old_head) = (fs::read(&database).expect("a file"), fs::read(&head).expect("a file"));
     let mut ledger = on_disk(folder.path()).expect("a sound ledger");
-    ledger.append(&Batch { entries: whole_job(2, 2), ..Batch::default() }).expect("room");
+    ledger.append(&Batch { entries: whole_job(2, 2), ..Batch::default() }).expect("writable");
     drop(ledger);
     let new = fs::read(&database).expect("a file");
 
@@ -223,7 +225,7 @@ fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
     assert_eq!(on_disk(folder.path()).expect("nothing is missing").head().head.tree.size, 13);
 
     fs::remove_file(&head).expect("a file");
-    let error = on_disk(folder.path()).expect_err("nobody can tell");
+    let error = on_disk(folder.path()).expect_err("the mark is missing");
     assert!(matches!(error, LedgerError::MarkLost { .. }), "{error}");
 }
 

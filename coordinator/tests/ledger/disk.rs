@@ -1,4 +1,5 @@
-//! Disks that lose power, fill up and rot: the three files of a ledger as bytes in memory, and everything written to them.
+//! Simulates a disk that can lose power, fill up or fail. It holds the ledger's three files in memory and
+//! records every operation on them.
 
 use std::{
     io,
@@ -11,10 +12,10 @@ use redb::StorageBackend;
 
 use crate::log::key;
 
-/// The bytes of the database, of the mark beside it, and of the journal.
+/// The contents of the database, the mark and the journal.
 pub(crate) type Images = [Vec<u8>; 3];
 
-/// Something that happened to one of the files.
+/// An operation on one of the files, or an acknowledgement.
 #[derive(Debug, Clone)]
 pub(crate) enum Operation {
     Write {
@@ -29,12 +30,11 @@ pub(crate) enum Operation {
     Sync {
         file: usize,
     },
-    /// So many entries were acknowledged.
+    /// The ledger acknowledged this number of entries.
     Acknowledged(u64),
 }
 
 impl Operation {
-    /// The file that it is about.
     pub(crate) fn file(&self) -> Option<usize> {
         match self {
             Self::Write { file, .. } | Self::SetLength { file, .. } | Self::Sync { file } => Some(*file),
@@ -43,25 +43,22 @@ impl Operation {
     }
 }
 
-/// Three files in memory.
 #[derive(Debug, Default)]
 pub(crate) struct Disk {
-    /// As programs see them.
+    /// The files as the page cache shows them.
     pub(crate) files: Images,
-    /// As they are after a power cut, but for what was under way.
+    /// The files without any unsynced writes.
     pub(crate) durable: Images,
-    /// What was written and not synced.
     unsynced: Vec<Operation>,
-    /// After so many operations one fails.
+    /// The number of operations that succeed before one fails.
     pub(crate) fails_after: Option<usize>,
     pub(crate) operations: Vec<Operation>,
-    /// Whether to note the operations.
+    /// Whether to append operations to `operations`.
     pub(crate) recording: bool,
-    /// How many bytes may still be written.
+    /// The number of bytes that may still be written.
     pub(crate) room: Option<usize>,
 }
 
-/// A disk that the files share.
 pub(crate) type SharedDisk = Arc<Mutex<Disk>>;
 
 #[derive(Debug)]
@@ -106,7 +103,6 @@ impl StorageBackend for DiskFile {
 }
 
 impl Disk {
-    /// A disk with these files.
     pub(crate) fn holding(files: Images) -> SharedDisk {
         Arc::new(Mutex::new(Self { durable: files.clone(), files, ..Self::default() }))
     }
@@ -122,11 +118,11 @@ impl Disk {
         }
         let fails = self.fails_after == Some(0);
         self.fails_after = self.fails_after.and_then(|count| count.checked_sub(1));
-        // A database that asks for this much has believed a length that was damaged.
+        // A request this large means that the database trusted a damaged length.
         assert!(needed < 1 << 30, "{needed} bytes for a small ledger");
         if let Operation::Sync { file } = operation {
-            // As Linux does it: after a failed sync the pages count as clean. They show what was written, and reach the disk only
-            // if somebody writes them again.
+            // As on Linux, a failed sync marks the pages clean. They stay readable, but reach the disk only
+            // if they are written again.
             let synced = self.unsynced.extract_if(.., |operation| operation.file() == Some(file));
             synced.filter(|_| !fails).for_each(|operation| replay(&mut self.durable, &operation));
         }
@@ -144,7 +140,7 @@ impl Disk {
     }
 }
 
-/// Does to the files what was done.
+/// Applies a recorded operation to `files`.
 pub(crate) fn replay(files: &mut Images, operation: &Operation) {
     match operation {
         Operation::Write { file, offset, bytes } => {
@@ -159,23 +155,22 @@ pub(crate) fn replay(files: &mut Images, operation: &Operation) {
     }
 }
 
-/// Opens the ledger on a disk.
 pub(crate) fn open(disk: &SharedDisk) -> Result<Ledger, LedgerError> {
     let file = |file| DiskFile { disk: Arc::clone(disk), file };
     let storage = Storage { database: file(0), mark: file(1), journal: file(2) };
     Ledger::open_on(storage, Path::new("ledger.redb"), Files::in_memory(), &key())
 }
 
-/// The files as they are now.
+/// Returns the current contents of the files.
 pub(crate) fn images(disk: &SharedDisk) -> Images {
     disk.lock().expect("no test panics while it holds the disk").files.clone()
 }
 
-/// A small generator of choices: Sebastiano Vigna's splitmix64 (2015).
+/// A small random number generator: Sebastiano Vigna's splitmix64 (2015).
 pub(crate) struct Choices(pub(crate) u64);
 
 impl Choices {
-    /// A number below `bound`.
+    /// Returns a number below `bound`.
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;

@@ -1,4 +1,4 @@
-//! How fast the ledger is, and how large: printed, never asserted.
+//! Measures the ledger's speed and size. The results are printed, not asserted.
 
 use std::{
     net::Ipv4Addr,
@@ -22,7 +22,7 @@ use wire::{digest::Digest, names::JobId, status::JobState};
 
 use crate::log::{decided, entry, everybody, key, submitted};
 
-/// A job that can be planned, so that its certificate can be written.
+/// Returns a job that can be planned, so that its certificate can be written.
 fn planned() -> Submitted {
     let text =
         "name = \"figures\"\nkind = \"digits\"\n\n[digits]\nconstant = \"e\"\ndecimals = 10\n".to_owned();
@@ -36,18 +36,18 @@ fn planned() -> Submitted {
 #[ignore = "prints figures; `cargo test -p quorate-coordinator --test ledger -- --ignored figures --nocapture`"]
 fn figures_of_commits_reading_opening_and_verification() {
     let job = planned().job;
-    // Ballots are signed before the clock runs.
+    // Sign the ballots before timing starts.
     let verdicts: Vec<Entry> =
         (0..20_000).map(|index| entry(Record::Decided(decided(job, index, &[1, 2, 3], &[])))).collect();
     for group in [1, 10, 100, 1000] {
         let folder = tempfile::tempdir().expect("a folder");
         let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a new ledger");
         let first = [everybody(), vec![entry(Record::Submitted(planned()))]].concat();
-        ledger.append(&Batch { entries: first, ..Batch::default() }).expect("room");
+        ledger.append(&Batch { entries: first, ..Batch::default() }).expect("writable");
         let count = (group * 500).min(verdicts.len());
         let start = Instant::now();
         for entries in verdicts[..count].chunks(group) {
-            ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("room");
+            ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("writable");
         }
         let commits = count / group;
         let took = start.elapsed().as_secs_f64();
@@ -115,11 +115,11 @@ async fn figures_of_a_start_after_many_verdicts() {
         if entries.len() >= 10_000 {
             ledger
                 .append(&Batch { entries: std::mem::take(&mut entries), ..Batch::default() })
-                .expect("room");
+                .expect("writable");
         }
     }
     entries.push(entry(Record::Over { job, state: JobState::Reconciled }));
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("room");
+    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
     drop(ledger);
     for what in ["the first time", "again", "once more"] {
         let stop = CancellationToken::new();
@@ -130,7 +130,7 @@ async fn figures_of_a_start_after_many_verdicts() {
         let server = server::start(&key(), listener, folder.path(), Durability::Synced, behaviour, &stop);
         println!("started {what} after {TASKS} verdicts in {:.3} s", start.elapsed().as_secs_f64());
         let server = server.expect("it starts");
-        // Nobody waits for further ballots then: what is remembered is short.
+        // Let the wait for late ballots expire, so that the snapshot is small.
         let _ = tokio::time::timeout(Duration::from_secs(3), server.tasks.wait()).await;
         stop.cancel();
         server.tasks.wait().await;

@@ -1,5 +1,5 @@
-//! What a coordinator keeps of jobs that are over: their results, until somebody removes them or they make room for newer ones,
-//! whatever else it was asked and however often it was started again.
+//! Tests the retention of finished jobs. A result must survive other requests and restarts until it is
+//! forgotten or evicted to free disk space.
 
 use std::{
     collections::BTreeSet,
@@ -46,13 +46,12 @@ use wire::{
 };
 use worker::{checkpoints::CHECKPOINT_EVERY_DEFAULT, config::WorkerConfig, gpus::NoGpus, service};
 
-/// How many questions a coordinator keeps.
+/// The number of questions that a coordinator retains.
 const QUESTIONS_KEPT: usize = 256;
 
-/// How long the test waits for anything before it fails.
 const PATIENCE: Duration = Duration::from_mins(1);
 
-/// A coordinator with its state on the disk, which can be started again, and workers in this process.
+/// A restartable coordinator with its state on disk, and workers in this process.
 struct Cluster {
     folder: TempDir,
     key: SecretKey,
@@ -105,7 +104,7 @@ impl Cluster {
         Token::issue(self.server.address.to_string(), &self.key, grant)
     }
 
-    /// The operator's client.
+    /// Connects with the coordinator's own key.
     async fn client(&self) -> Client {
         self.client_with(self.key.clone(), None).await
     }
@@ -121,7 +120,7 @@ impl Cluster {
         self.server.tasks.wait().await;
     }
 
-    /// Stops the coordinator and starts it again, without its workers: what is asked for next is there already.
+    /// Restarts the coordinator without its workers, so that later requests must be served from storage.
     async fn restart(&mut self) {
         self.stop_coordinator().await;
         self.workers.shutdown().await;
@@ -133,7 +132,7 @@ impl Cluster {
         std::fs::read_dir(folder).map_or(0, Iterator::count)
     }
 
-    /// Stops the coordinator, and looks at all that it wrote down.
+    /// Stops the coordinator and verifies its ledger.
     async fn assert_sound(mut self) {
         self.stop_coordinator().await;
         let (reader, head) = Reader::open(&self.folder.path().join("coordinator")).expect("a ledger");
@@ -146,42 +145,42 @@ fn digits(name: &str, decimals: u32) -> String {
     format!("name = \"{name}\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = {decimals}\n")
 }
 
-/// Runs a job to its end.
+/// Runs a job to completion.
 async fn run(client: &Client, text: &str, file: Option<&'static str>) -> JobId {
     let (job, progress, _) = client.run(text, file.map(Into::into), |_| {}).await.expect("it ends");
     assert_eq!(progress.accepted, progress.tasks);
     job
 }
 
-/// The outcomes of a job that are there, and the report.
+/// Returns a job's available outcomes and its report.
 async fn result(client: &Client, job: JobId) -> (Vec<Vec<u8>>, JobReport) {
     let mut stream = client.result(job, false).await.expect("a result");
     let mut report = Vec::new();
-    while let Some(piece) = stream.next_report_piece().await.expect("it comes") {
+    while let Some(piece) = stream.next_report_piece().await.expect("readable") {
         report.extend(piece);
     }
     let mut outcomes = Vec::new();
     for _ in 0..stream.tasks {
-        outcomes.extend(stream.next_outcome(1 << 20).await.expect("it comes").map(|bytes| bytes.to_vec()));
+        outcomes.extend(stream.next_outcome(1 << 20).await.expect("readable").map(|bytes| bytes.to_vec()));
     }
     (outcomes, serde_json::from_slice(&report).expect("a report"))
 }
 
-/// Why there is no value, as the report says.
+/// Returns the report's reason for the missing value.
 async fn why_absent(client: &Client, job: JobId) -> String {
     let (outcomes, report) = result(client, job).await;
     assert!(outcomes.is_empty(), "the value is still there");
     report.verdicts[0].reason.clone().expect("a reason")
 }
 
-/// Whether a job's certificate comes and holds.
+/// Returns whether the job's certificate verifies with every task accepted.
 async fn is_proven(client: &Client, job: JobId) -> bool {
     let mut stream = client.certificate(job, false).await.expect("a certificate");
     let mut bytes = Vec::new();
-    while let Some(piece) = stream.next_piece().await.expect("it comes") {
+    while let Some(piece) = stream.next_piece().await.expect("readable") {
         bytes.extend(piece);
     }
-    bytes.extend(stream.take(record::certificate::SIGNATURE_BYTES).await.expect("it comes"));
+    bytes.extend(stream.take(record::certificate::SIGNATURE_BYTES).await.expect("readable"));
     record::certificate::verify(&bytes[..], &[]).is_ok_and(|found| found.accepted == found.tasks)
 }
 
@@ -196,7 +195,7 @@ async fn refusal(client: &Client, request: Request) -> String {
 async fn a_result_outlives_more_questions_than_are_kept_and_a_restart() {
     let mut cluster = Cluster::start(u64::MAX);
     let client = cluster.client().await;
-    // One value is short enough for the ledger, the other a file beside it.
+    // The first value fits in the database, and the second is stored as a file.
     let jobs = [
         run(&client, &digits("short", 1_000), None).await,
         run(&client, &digits("long", 300_000), None).await,
@@ -247,8 +246,8 @@ async fn a_value_is_removed_for_its_owner_and_everything_else_about_the_job_stay
         let again = refusal(&operator, Request::Forget(job)).await;
         assert!(again.contains(&why), "{again}");
     }
-    // Nobody is there to compute it.
-    let open = operator.submit(&digits("open", 1_002), None, [1; 16]).await.expect("it is taken");
+    // There are no workers, so this job stays open.
+    let open = operator.submit(&digits("open", 1_002), None, [1; 16]).await.expect("the job is accepted");
     let reason = refusal(&operator, Request::Forget(open)).await;
     assert!(reason.contains("still running") && reason.contains("abandon"), "{reason}");
     cluster.assert_sound().await;
@@ -260,13 +259,13 @@ async fn the_oldest_results_make_room_and_the_newest_stays() {
     let client = cluster.client().await;
     let [old, new] =
         [run(&client, &digits("old", 1_000), None).await, run(&client, &digits("new", 300_000), None).await];
-    // Every answer is one round trip, and the removal is under way.
-    let mut room = client.room().await.expect("it tells");
+    // Poll until the eviction is done. Each poll takes one round trip.
+    let mut room = client.room().await.expect("the disk usage");
     for _ in 0..100_000 {
         if room.removed == 1 && room.held_bytes < 400_000 {
             break;
         }
-        room = client.room().await.expect("it tells");
+        room = client.room().await.expect("the disk usage");
     }
     assert_eq!((room.keep_bytes, room.removed), (1, 1));
     for _ in 0..2 {
@@ -274,13 +273,13 @@ async fn the_oldest_results_make_room_and_the_newest_stays() {
         assert!(why_absent(&client, old).await.contains("to make room for newer results"));
         assert!(is_proven(&client, old).await);
         assert_eq!(result(&client, new).await.0.len(), 1);
-        assert_eq!(client.room().await.expect("it tells"), room);
+        assert_eq!(client.room().await.expect("the disk usage"), room);
         cluster.restart().await;
     }
     cluster.assert_sound().await;
 }
 
-/// Writes down so many jobs that were given up, as a coordinator that has stopped would have.
+/// Appends `jobs` abandoned jobs to the ledger of the stopped coordinator.
 fn write_past_jobs(cluster: &Cluster, jobs: u16) {
     let text = digits("past", 10);
     let policy = JobSpec::parse(&text).expect("a job").policy;
@@ -298,7 +297,7 @@ fn write_past_jobs(cluster: &Cluster, jobs: u16) {
         let over = Record::Over { job, state: JobState::Abandoned };
         entries.extend([Record::Submitted(submitted), over].map(|record| Entry { at_ms, record }));
     }
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("room");
+    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -308,23 +307,23 @@ async fn what_a_coordinator_remembers_of_its_ledger_is_what_the_ledger_says() {
     let client = cluster.client().await;
     let lines = run(&client, TEXT, Some("1 + 1 == 2\n")).await;
     let long = run(&client, &digits("long", 300_000), None).await;
-    let room = client.room().await.expect("it tells");
+    let room = client.room().await.expect("the disk usage");
     cluster.stop_coordinator().await;
-    // More than the vote knows of.
+    // More jobs than the vote's state machine retains.
     write_past_jobs(&cluster, 300);
-    // The first start reads all of it, and at its end the coordinator remembers what follows.
+    // The first start reads all entries, and writes a snapshot at shutdown.
     for _ in 0..3 {
         cluster.restart().await;
         let client = cluster.client().await;
         assert_eq!(client.jobs().await.expect("a list").len(), 302);
         assert_eq!(client.workers().await.expect("a list").len(), 3);
-        assert_eq!(client.room().await.expect("it tells"), room);
+        assert_eq!(client.room().await.expect("the disk usage"), room);
         for job in [lines, long] {
             assert_eq!(result(&client, job).await.0.len(), 1);
             assert!(is_proven(&client, job).await);
         }
     }
-    // What another coordinator remembered does not fit, and the ledger alone counts.
+    // A snapshot from another ledger must be ignored.
     let mut other = Cluster::start(u64::MAX);
     run(&other.client().await, &digits("other", 1_000), None).await;
     other.stop_coordinator().await;
@@ -339,7 +338,7 @@ async fn what_a_coordinator_remembers_of_its_ledger_is_what_the_ledger_says() {
     cluster.restart().await;
     assert_eq!(cluster.expression_files(), 1);
     let outcomes = cluster.folder.path().join("coordinator").join("outcomes");
-    assert_eq!(std::fs::read_dir(outcomes).expect("a folder").count(), 0, "nobody holds the long value");
+    assert_eq!(std::fs::read_dir(outcomes).expect("a folder").count(), 0, "no job holds the long value");
     cluster.assert_sound().await;
 }
 
@@ -378,13 +377,13 @@ async fn report_and_certificate_of_an_expression_file_outlast_the_value() {
     cluster.assert_sound().await;
 }
 
-/// A worker of the test's own, whose outcome comes when the test says so.
+/// A scripted worker that delivers its outcome only when the test chooses.
 struct Slow {
     connection: Connection,
     control: Stream,
 }
 
-/// An outcome that is asked for.
+/// Serves one outcome for any blob request.
 struct Outcome(Vec<u8>);
 
 impl BlobSource for Outcome {
@@ -420,7 +419,7 @@ impl Slow {
         Self { connection, control }
     }
 
-    /// Votes for an outcome in the next lease.
+    /// Waits for the next lease and votes for `outcome`.
     async fn vote(&mut self, outcome: &[u8]) {
         let leases = loop {
             let message = self.control.reader.require_within(PATIENCE).await.expect("a lease");
@@ -448,7 +447,7 @@ impl Slow {
         self.control.writer.send(&cast).await.expect("it is sent");
     }
 
-    /// Waits until the coordinator asks for the outcome.
+    /// Waits until the coordinator requests the outcome.
     async fn asked(&self) -> (Stream, BlobRequest) {
         let stream = tokio::time::timeout(PATIENCE, self.connection.accept_stream()).await;
         let mut stream = stream.expect("in time").expect("a stream");
@@ -469,14 +468,14 @@ async fn a_long_outcome_that_comes_after_the_coordinator_was_stopped_is_there_af
 
     let mut cluster = Cluster::start(u64::MAX);
     cluster.stop_coordinator().await;
-    // So much that the coordinator remembers what follows from it when it is stopped next.
+    // Enough entries to make the coordinator write a snapshot at its next shutdown.
     write_past_jobs(&cluster, 300);
     cluster.restart().await;
     let text = format!("{text}[policy]\nquorum = 1\nreplicas = 1\n");
-    let job = cluster.client().await.submit(&text, None, [1; 16]).await.expect("it is taken");
+    let job = cluster.client().await.submit(&text, None, [1; 16]).await.expect("the job is accepted");
     let mut slow = Slow::join(&cluster).await;
     slow.vote(&outcome).await;
-    // The verdict is written down, and its outcome is on its way.
+    // The verdict is recorded, but the outcome has not been delivered.
     let _unanswered = slow.asked().await;
     cluster.restart().await;
     let slow = Slow::join(&cluster).await;
@@ -500,6 +499,6 @@ fn copy_snapshot(from: &Cluster, to: &Cluster) {
         redb::ReadableDatabase::begin_read(&from).expect("readable").open_table(table).expect("a table");
     let snapshot = snapshots.get("last").expect("readable").expect("a snapshot");
     let transaction = to.begin_write().expect("writable");
-    transaction.open_table(table).expect("a table").insert("last", snapshot.value()).expect("room");
-    transaction.commit().expect("room");
+    transaction.open_table(table).expect("a table").insert("last", snapshot.value()).expect("writable");
+    transaction.commit().expect("writable");
 }

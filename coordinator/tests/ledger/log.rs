@@ -1,4 +1,4 @@
-//! A small log of everything that a ledger holds: jobs, ballots that were really signed, verdicts, corrections.
+//! Builds the records that the ledger tests use: jobs, signed ballots, verdicts and corrections.
 
 use coordinator::ledger::{ProvenEntries, Reader, WrittenEntry, certificate::CertificateError};
 use job::{answers::Version, outcome::Outcome, policy::Policy};
@@ -23,21 +23,19 @@ pub(crate) fn key() -> SecretKey {
     SecretKey::from_seed(&[1; 32])
 }
 
-/// The key of a worker.
 pub(crate) fn worker(number: u8) -> SecretKey {
     SecretKey::from_seed(&[100 + number; 32])
 }
 
-/// An outcome's bytes and digest.
+/// Returns an outcome's digest and bytes.
 pub(crate) fn outcome(number: u64) -> (Digest, Vec<u8>) {
     let bytes = format!("outcome {number}").into_bytes();
     (Outcome::digest_of_bytes(&bytes), bytes)
 }
 
-/// How many workers [`everybody`] are.
+/// The number of workers in [`everybody`].
 pub(crate) const EVERYBODY: u8 = 7;
 
-/// A worker as it is let in.
 pub(crate) fn enrolment(number: u8) -> Enrolment {
     Enrolment {
         worker: worker(number).node_id(),
@@ -48,12 +46,12 @@ pub(crate) fn enrolment(number: u8) -> Enrolment {
     }
 }
 
-/// The enrolments of the first workers.
+/// Returns the enrolment entries of workers 1 to `EVERYBODY`.
 pub(crate) fn everybody() -> Vec<Entry> {
     (1..=EVERYBODY).map(|number| entry(Record::Enrolled(enrolment(number)))).collect()
 }
 
-/// A job's text, which is no job that could be run.
+/// Returns a submission whose text is not a runnable job.
 pub(crate) fn submitted(number: u8) -> Submitted {
     let (text, nonce) = (format!("name = \"job-{number}\"\n"), [number; 16]);
     Submitted {
@@ -67,12 +65,11 @@ pub(crate) fn submitted(number: u8) -> Submitted {
     }
 }
 
-/// A task of the job.
 pub(crate) fn task(index: u64) -> TaskId {
     TaskId(outcome(1_000_000 + index).0)
 }
 
-/// What a worker says of a task.
+/// Returns the unsigned ballot of worker `by`.
 pub(crate) fn ballot(job: JobId, index: u64, by: u8, digest: Digest) -> Ballot {
     let replica = ReplicaId { job, index, task: task(index), number: u32::from(by) };
     let domain = FailureDomain {
@@ -85,7 +82,7 @@ pub(crate) fn ballot(job: JobId, index: u64, by: u8, digest: Digest) -> Ballot {
     Ballot { replica, worker: worker(by).node_id(), digest, domain, audit: None, trace: None }
 }
 
-/// The end of a task on which these workers agreed and those did not.
+/// Returns an accepted verdict with ballots from the `agreeing` workers and the dissenters in `against`.
 pub(crate) fn decided(job: JobId, index: u64, agreeing: &[u8], against: &[u8]) -> Decided {
     let accepted = outcome(index).0;
     let cast = |by: u8, digest| -> SignedBallot { ballot(job, index, by, digest).sign(&worker(by)) };
@@ -111,12 +108,12 @@ pub(crate) fn decided(job: JobId, index: u64, agreeing: &[u8], against: &[u8]) -
     }
 }
 
-/// At no time in particular.
+/// Wraps a record in an entry with timestamp 0.
 pub(crate) fn entry(record: Record) -> Entry {
     Entry { at_ms: 0, record }
 }
 
-/// The records of one job of `tasks` tasks, from its submission to its end; the first task has a dissenter.
+/// Returns all entries of a job with `tasks` tasks, from submission to end. The first task has a dissenter.
 pub(crate) fn whole_job(number: u8, tasks: u64) -> Vec<Entry> {
     let submitted = submitted(number);
     let job = submitted.job;
@@ -131,12 +128,13 @@ pub(crate) fn whole_job(number: u8, tasks: u64) -> Vec<Entry> {
     records.into_iter().map(entry).collect()
 }
 
-/// The positions and bytes of a job's entries, all of which stand in the ledger, as its certificate would show.
+/// Returns the positions and bytes of a job's entries, after checking their inclusion in the ledger as a
+/// certificate would.
 pub(crate) fn proven(reader: &Reader, job: JobId) -> Result<Vec<(u64, Vec<u8>)>, CertificateError> {
     led_to_the_head(reader.proven_entries(job)?, job)
 }
 
-/// The same of entries that are being read.
+/// Like `proven`, for an iterator that is already open.
 pub(crate) fn led_to_the_head(
     mut proven: ProvenEntries,
     job: JobId,

@@ -1,5 +1,5 @@
-//! The ledger on disk: what was appended is there after it is opened again, whatever happened to the disk between, or
-//! somebody is told what is missing.
+//! Tests the ledger on disk. Whatever happens to the disk, reopening the ledger either returns everything
+//! that was appended or reports what is missing.
 
 mod archive;
 mod certificate;

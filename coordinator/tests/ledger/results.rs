@@ -1,4 +1,4 @@
-//! A client writes the results folder from what an embedded cluster recorded.
+//! Tests how a client writes the results directory for a job on an embedded cluster.
 
 use std::fs::{self, File};
 
@@ -32,10 +32,10 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
     let arriving =
         client.result_and_certificate(job, Some(plan.clone()), Wanted::Now).await.expect("a result");
     let renewed = renew(early, (&client, job), arriving, (&plan, None)).await.expect("written");
-    let renewed = renewed.expect("nothing else lies there");
+    let renewed = renewed.expect("the directory holds no other job");
     assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
     let certificate = fs::read(folder.join(CERTIFICATE_FILE)).expect("a certificate");
-    assert_eq!(verify(&certificate[..], &[]).expect("it holds").outcomes, 2);
+    assert_eq!(verify(&certificate[..], &[]).expect("the certificate verifies").outcomes, 2);
     assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
     fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}").expect("writable");
     let arriving =
@@ -50,7 +50,7 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
-    // More tasks than a report holds back for what may follow their verdicts.
+    // Use more tasks than a report buffers while it waits for late entries.
     let lines = (0..9_000).map(|number| format!("{number} + 1 == {}", number + 1));
     let lines = lines.collect::<Vec<_>>().join("\n");
     let text = "name = \"many\"\nkind = \"expressions\"\n[expressions]\nfile = \"many.txt\"\nbatch = 1\n";
@@ -58,7 +58,7 @@ async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
     let composition = Composition { liar: true, ..Composition::of(3) };
     let cluster = EmbeddedCluster::start(composition).await.expect("a cluster");
     let client = Client::connect(&cluster.target()).await.expect("a client");
-    let job = client.submit(text, Some(lines.clone().into()), [1; 16]).await.expect("it is taken");
+    let job = client.submit(text, Some(lines.clone().into()), [1; 16]).await.expect("the job is accepted");
     let root = tempfile::tempdir().expect("a temporary folder");
     let mut reports = Vec::new();
     for wanted in [Wanted::AtItsEnd, Wanted::Now] {
@@ -71,7 +71,7 @@ async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
         let written = collect((&client, job), arrived, (&plan, Some(&lines)), place).await.expect("written");
         assert_eq!(written.report.accepted, 9_000);
         let certificate = File::open(folder.join(CERTIFICATE_FILE)).expect("a certificate");
-        let found = verify(std::io::BufReader::new(certificate), &[]).expect("it holds");
+        let found = verify(std::io::BufReader::new(certificate), &[]).expect("the certificate verifies");
         assert_eq!((found.accepted, found.outcomes), (9_000, 9_000));
         let report = fs::read(folder.join(REPORT_FILE)).expect("a report");
         let report: JobReport = serde_json::from_slice(&report).expect("a report");
@@ -83,10 +83,10 @@ async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
     // An older client gets the same two files from the coordinator.
     let (mut sent, mut report, mut ballots) =
         (client.result(job, false).await.expect("a result"), Vec::new(), Vec::new());
-    while let Some(piece) = sent.next_report_piece().await.expect("it comes") {
+    while let Some(piece) = sent.next_report_piece().await.expect("readable") {
         report.extend(piece);
     }
-    while let Some(piece) = sent.next_ballots_piece().await.expect("it comes") {
+    while let Some(piece) = sent.next_ballots_piece().await.expect("readable") {
         ballots.extend(piece);
     }
     assert!(
@@ -99,7 +99,7 @@ async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
     cluster.stop().await;
 }
 
-/// No ballot comes after the verdict, so that the certificate stays as long as it was.
+/// With two replicas no ballot arrives after the verdict, so the certificate's length does not change.
 const TEXT: &str = "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n\
                         [policy]\nreplicas = 2\n";
 const FILE: &str = "1 + 1 == 2\n2 + 2 == 4\n";
@@ -113,7 +113,7 @@ async fn a_certificate_that_was_completed_wrongly_is_asked_for_as_a_whole() {
     let mut outcomes = Vec::new();
     for index in 0..plan.tasks() {
         let outcome = result.next_outcome(plan.outcome_bytes_max(index)).await;
-        outcomes.push(outcome.expect("it comes").expect("it is accepted"));
+        outcomes.push(outcome.expect("readable").expect("it is accepted"));
     }
     let folder = tempfile::tempdir().expect("a folder");
     let mut lengths = Vec::new();
@@ -121,12 +121,12 @@ async fn a_certificate_that_was_completed_wrongly_is_asked_for_as_a_whole() {
         let path = folder.path().join(is_damaged.to_string());
         let stream = client.certificate(job, true).await.expect("it is decided");
         let file = CertificateFile::begin((&client, job), stream, Some(FILE.as_bytes()), true, path.clone());
-        let mut file = file.await.expect("it comes");
-        file.outcome(Some(&outcomes[0])).expect("room");
-        file.outcome((!is_damaged).then_some(&outcomes[1][..])).expect("room");
+        let mut file = file.await.expect("readable");
+        file.outcome(Some(&outcomes[0])).expect("writable");
+        file.outcome((!is_damaged).then_some(&outcomes[1][..])).expect("writable");
         file.finish().await.expect("it is whole");
         let bytes = std::fs::read(&path).expect("a file");
-        let found = verify(&bytes[..], &[]).expect("it holds");
+        let found = verify(&bytes[..], &[]).expect("the certificate verifies");
         assert_eq!((found.accepted, found.outcomes), (2, 2));
         lengths.push(bytes.len());
     }

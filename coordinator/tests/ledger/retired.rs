@@ -1,4 +1,5 @@
-//! Old ledgers: records of what is retired are sound, and verdicts keep the rule that their job asked for.
+//! Tests old ledgers: records of retired features still verify, and verdicts are judged by the rule that
+//! their job requested.
 
 use job::JobSpec;
 use record::{
@@ -34,7 +35,7 @@ fn broken_seal(job: JobId) -> BrokenSeal {
     BrokenSeal { ballot, salt: Salt([2; 32]), commitment: Digest([1; 32]) }
 }
 
-/// A task with two dissenters, and every record that only old ledgers have.
+/// Returns a task with two dissenters, and every kind of record that only old ledgers have.
 fn old_ledger() -> Vec<Record> {
     let submitted = submitted(1);
     let job = submitted.job;
@@ -95,7 +96,8 @@ fn an_engine_is_put_in_quarantine_and_let_back_in_turn() {
     only_fault(twice(8), "is let back, and was in no quarantine");
 }
 
-/// A job that allows one percent of faulty answers and of wrong values, so that a dispute is led by two.
+/// Returns verdicts for an adaptive job that allows 1% of faulty answers and 1% of wrong values. Its disputes
+/// need a lead of two ballots.
 fn with_verdicts(votes: &[(&[u8], &[u8])]) -> Vec<Entry> {
     let mut submitted = submitted(1);
     let text = "name = \"old\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 == 1\"]\n\

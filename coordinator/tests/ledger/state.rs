@@ -1,4 +1,4 @@
-//! The state stays bounded, and forgets no dissenter that is still to be corrected.
+//! Tests that the state stays bounded but retains every dissenter that is not yet corrected.
 
 use record::{
     ledger::{Decided, Record},

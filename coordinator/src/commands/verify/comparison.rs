@@ -1,42 +1,39 @@
-//! The result of comparing a file with the accepted value.
+//! Defines the result of comparing a file with the accepted value.
 
 use wire::digest::Digest;
 
-/// What became of a comparison.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Compared {
-    /// The accepted value.
+    /// The file holds the accepted value.
     Same {
-        /// Its length.
+        /// The length of the value.
         bytes: u64,
-        /// Whether the file is it byte for byte, and not in another layout.
+        /// `false` if the file holds the value in a different layout.
         is_exact: bool,
     },
-    /// Another one.
     Differs(Difference),
 }
 
-/// Where a file parts from the accepted value.
+/// How a file differs from the accepted value.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Difference {
-    /// At this byte, from 0, in this line, from 1.
+    /// The first difference. Bytes count from 0, lines from 1.
     At { byte: u64, line: u64 },
-    /// It ends there, and the value goes on.
+    /// The file ends before the value does.
     TooShort { bytes: u64 },
-    /// It goes on where the value ends.
+    /// The file continues after the end of the value.
     TooLong { bytes: u64 },
-    /// It has this digit at a decimal, from 1, where this machine computes another.
+    /// The decimal at position `number`, counted from 1, differs from the locally computed one.
     Decimal { number: u64, found: char, computed: char },
-    /// Its decimals end early.
+    /// The file has too few decimals. `before` is the length of the integer part and the point.
     FewDecimals { found: u64, of: u64, before: u64 },
-    /// Behind the accepted decimals there are others.
+    /// More decimals follow the accepted ones.
     MoreDecimals { accepted: u64 },
-    /// So many decimals are what this machine computes, and the difference is behind them.
+    /// The first `decimals` decimals match the local computation, so the difference comes later.
     After { decimals: u64 },
-    /// Its digest is another; of digits no more is known.
+    /// The digests differ, and the position of the difference is unknown.
     Digest { found: Digest, accepted: Digest },
-    /// Nothing is in it.
     Empty,
-    /// It is longer than the value is in any layout.
+    /// The file is too long to hold the value in any layout.
     NoValue { bytes: u64, most: u64 },
 }

@@ -1,6 +1,6 @@
-//! Digits as other programs and pages write them: on many lines, in groups, with a count at the end of each line, without the
-//! integer part, or below a header. They are read again as the value has them, and where they differ from it, the first place
-//! is found by computing the digits up to there.
+//! Compares the accepted value with digits in another layout: on many lines, in groups, with a count at the
+//! end of each line, without the integer part, or below a header. If the digits differ, this module computes
+//! the value locally to find the first wrong decimal.
 
 use std::{
     collections::VecDeque,
@@ -15,17 +15,17 @@ use wire::digest::Digest;
 use super::comparison::{Compared, Difference};
 use crate::embedded::recheck::first_decimals;
 
-/// By so many decimals their beginning is found below a header.
+/// The number of leading decimals used to find where the value starts after a header.
 const BEGINNING_DECIMALS: u64 = 20;
-/// A header has fewer digits.
+/// The maximum number of digits in a header.
 const HEADER_DIGITS_MAX: usize = 1 << 16;
-/// To find a difference, no more decimals are computed than this: they take about a second.
+/// The maximum number of decimals computed to locate a difference. They take about a second.
 const COMPUTED_DECIMALS_MAX: u64 = 1_000_000;
-/// The longest count that stands behind the digits of a line.
+/// The maximum length of the count at the end of a line.
 const COUNT_DIGITS_MAX: usize = 16;
 
-/// Compares the decimals in a file with those that a task asks for; none where it asks for something else, or they cannot be
-/// computed.
+/// Compares the decimals in a file with the accepted value of `task`. Returns `None` if the task does not
+/// compute decimals, or if they cannot be computed here.
 pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Result<Option<Compared>> {
     let Some(decimals) = task.decimals() else { return Ok(None) };
     let Some(beginning) = first_decimals(task, decimals.min(BEGINNING_DECIMALS)) else { return Ok(None) };
@@ -67,8 +67,8 @@ pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Res
     }))
 }
 
-/// The first place at which decimals are not what this machine computes. It computes more of them step by step, so that a
-/// difference near the beginning is found at once.
+/// Finds the first decimal that differs from the local computation. The precision grows in steps, so an early
+/// difference is found quickly.
 fn first_difference(
     digits: impl Iterator<Item = io::Result<u8>>,
     task: &Task,
@@ -94,23 +94,23 @@ fn first_difference(
     Ok(Some(Difference::After { decimals: number }))
 }
 
-/// How many digits stand before the first decimal: those of a header, and of the integer part where there is one.
+/// Returns the number of digits before the first decimal, from the header and the integer part.
 fn start(digits: impl Iterator<Item = io::Result<u8>>, whole: &[u8], first: &[u8]) -> io::Result<usize> {
     let head: Vec<u8> = digits.take(HEADER_DIGITS_MAX).collect::<io::Result<_>>()?;
     let found = head.windows(first.len()).position(|window| window == first);
     Ok(found.unwrap_or(if head.starts_with(whole) { whole.len() } else { 0 }))
 }
 
-/// The digits of a file but for the first `start`.
+/// Iterates over the digits of a file, skipping the first `start`.
 fn digits(file: &mut File, start: usize) -> io::Result<impl Iterator<Item = io::Result<u8>>> {
     file.rewind()?;
     Ok(Digits::of(file).skip(start))
 }
 
-/// The digits of a text, one after the other, without the counts that stand behind a colon at the ends of lines.
+/// Iterates over the digits of a text, skipping any count that follows a colon at the end of a line.
 struct Digits<R> {
     bytes: Bytes<BufReader<R>>,
-    /// Digits behind a colon that turned out to be no count.
+    /// Digits that followed a colon but were not a count.
     held: VecDeque<u8>,
 }
 

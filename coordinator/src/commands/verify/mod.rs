@@ -1,4 +1,5 @@
-//! `coordinator verify`: checks a job's certificate, and says in sentences what it proves and what it does not.
+//! Implements `coordinator verify`, which checks a job's certificate and explains what it does and does not
+//! prove.
 
 mod comparison;
 mod layout;
@@ -25,31 +26,30 @@ use crate::{
     exit::{CommandError, DONE},
 };
 
-/// What was found out.
+/// The result of a successful verification.
 pub(super) struct Verified {
     findings: Findings,
-    /// The value that was compared, where one was.
+    /// The file given with `--value` and the result of comparing it.
     value: Option<(PathBuf, Compared)>,
-    /// What came of computing the tasks again, where that was asked for.
+    /// Present with `--recheck`.
     rechecked: Option<Rechecked>,
-    /// A value that stands beside the certificate and was not compared.
+    /// A value file next to the certificate that was not compared.
     value_beside: Option<PathBuf>,
 }
 
-/// What came of computing tasks again.
+/// The result of recomputing the accepted tasks.
 struct Rechecked {
-    /// How many there are.
     tasks: u64,
-    /// What they are by the newest version of answers, where theirs is an earlier one.
+    /// Present if the tasks use an older version of answers.
     today: Option<Today>,
 }
 
-/// Answers of an earlier version beside those of the newest.
+/// The differences between the certificate's version of answers and the newest one.
 #[derive(Default)]
 struct Today {
-    /// How many tasks have another outcome.
+    /// The number of tasks whose outcome differs.
     changed: u64,
-    /// Where the first of those outcomes differ.
+    /// The location of the first difference.
     first_change: Option<String>,
 }
 
@@ -99,7 +99,7 @@ fn verify(arguments: &Verify) -> Result<Verified, CommandError> {
     } else {
         Vec::new()
     };
-    // Only now it is certain that the coordinator signed all that was read.
+    // Only `finish` proves that the coordinator signed everything that was read.
     let findings = examination.finish().map_err(told)?;
     if let Some((path, Compared::Differs(difference))) = &compared {
         let shown = path.display();
@@ -118,13 +118,14 @@ fn open(path: &Path) -> Result<File, CommandError> {
     })
 }
 
-/// The value in the certificate's folder, where results lie.
+/// Returns the path of `value.txt` in the certificate's directory, if that file exists.
 fn beside(certificate: &Path) -> Option<PathBuf> {
     let value = certificate.with_file_name("value.txt");
     value.is_file().then_some(value)
 }
 
-/// Computes every accepted task here, and compares. Tasks of an earlier version of answers are also answered by the newest.
+/// Recomputes every accepted task locally and compares the digests. A task with an older version of answers
+/// is also computed with the newest version.
 fn recheck(plan: &Plan, tasks: &[(u64, Digest)], quiet: bool) -> Result<Rechecked, CommandError> {
     let mut rechecked = Rechecked { tasks: tasks.len() as u64, today: None };
     let bar = if quiet { ProgressBar::hidden() } else { ProgressBar::new(tasks.len() as u64) };

@@ -1,8 +1,9 @@
-//! Is this file the accepted value? Digits are the outcome itself, so its digest tells; any other value is put together
-//! again from the outcomes in the certificate and compared as it comes. Neither is held in memory.
+//! Checks whether a file holds the accepted value, without loading either into memory. Digits are the outcome
+//! itself, so their digest is compared. Any other value is reassembled from the outcomes in the certificate
+//! and compared as a stream.
 //!
-//! Programs, editors and pages lay out the same value differently. That is told from another value: of digits by
-//! [`layout`](super::layout), of lines here.
+//! Programs, editors and web pages lay out the same value differently. [`layout`](super::layout) recognises
+//! other layouts of digits, and this module recognises other layouts of lines.
 
 use std::{
     fmt,
@@ -20,12 +21,12 @@ use super::{
     layout,
 };
 
-/// How many bytes a layout spends on each digit, at most: two in UTF-16, and as many on blanks and ends of lines.
+/// The maximum number of bytes per digit in any layout: two for UTF-16, and two more for spaces and line
+/// ends.
 const LAYOUT_FACTOR: u64 = 4;
-/// How long a header may be.
 const LAYOUT_BYTES_MAX: u64 = 1 << 20;
 
-/// Why nothing could be compared.
+/// An error that prevented the comparison.
 #[derive(Debug)]
 pub(super) enum CompareError {
     Certificate(CertificateFault),
@@ -42,9 +43,9 @@ impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::At { byte, line } => write!(f, "they part at byte {byte}, in line {line}"),
-            Self::TooShort { bytes } => write!(f, "it ends after {bytes} bytes, and the value goes on"),
+            Self::TooShort { bytes } => write!(f, "it ends after {bytes} bytes, before the end of the value"),
             Self::TooLong { bytes } => {
-                write!(f, "it goes on after the {bytes} bytes of the value")
+                write!(f, "it continues after the {bytes} bytes of the value")
             }
             Self::Decimal { number, found, computed } => {
                 write!(f, "decimal {number} is {found} in it, and {computed} as this machine computes it")
@@ -67,11 +68,11 @@ impl fmt::Display for Difference {
             Self::After { decimals } => {
                 write!(
                     f,
-                    "its first {decimals} decimals are what this machine computes, and some later one is another"
+                    "its first {decimals} decimals are what this machine computes, but a later one is wrong"
                 )
             }
             Self::Digest { found, accepted } => {
-                write!(f, "the digest of what is in it is {found}, and {accepted} was accepted")
+                write!(f, "its digest is {found}, but {accepted} was accepted")
             }
             Self::Empty => write!(f, "it is empty"),
             Self::NoValue { bytes, most } => {
@@ -81,7 +82,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// Opens a file to be read; a folder, which opens as well, is refused with what to do.
+/// Opens a file for reading. Rejects a directory explicitly, because opening one would succeed.
 pub(super) fn open_file(path: &Path) -> io::Result<File> {
     if path.is_dir() {
         let reason = "it is a folder; name the file in it";
@@ -109,7 +110,7 @@ pub(super) fn compare<R: Read>(
             let (Compared::Differs(Difference::Digest { .. }), Some(task)) = (&compared, plan.task(0)) else {
                 return Ok(compared);
             };
-            // What cannot be read twice, such as a pipe, is not looked at more closely.
+            // If the file cannot be read twice, such as a pipe, report only the digest mismatch.
             Ok(layout::compare(&mut file, &task, accepted).ok().flatten().unwrap_or(compared))
         }
         _ => compare_outcomes(examination, BufReader::with_capacity(1 << 16, file), plan),
@@ -120,7 +121,7 @@ fn compare_digits(mut file: impl Read, bytes: u64, accepted: Digest) -> io::Resu
     if bytes == 0 {
         return Ok(Compared::Differs(Difference::Empty));
     }
-    // No value is longer than 32 bits tell, and what is has another digest in any case.
+    // A value's length fits in 32 bits. A longer file has a different digest in any case.
     let mut hasher = DigitsHasher::new(u32::try_from(bytes).unwrap_or(u32::MAX));
     let mut buffer = vec![0; 1 << 16];
     loop {
@@ -155,10 +156,10 @@ fn compare_outcomes<R: Read>(
     Ok(comparison.end()?)
 }
 
-/// A file without the `\r` that editors of other systems put at the ends of lines; no value has any.
+/// Strips the `\r` of Windows line ends from a file. Values never contain that byte.
 struct PlainLines<R> {
     file: R,
-    /// How many bytes were left out.
+    /// The number of bytes stripped.
     dropped: u64,
 }
 
@@ -181,12 +182,12 @@ impl<R: Read> Read for PlainLines<R> {
     }
 }
 
-/// Takes what is written and compares it with what a file holds.
+/// Compares the bytes written to it with the content of a file.
 struct Comparison<R> {
     file: PlainLines<R>,
     bytes: u64,
     lines: u64,
-    /// Whether the file ended where only the end of a line was missing.
+    /// Whether the file ended with only a newline missing.
     lacks_end: bool,
     difference: Option<Difference>,
 }
@@ -220,7 +221,7 @@ impl<R: Read> Write for Comparison<R> {
 }
 
 impl<R: Read> Comparison<R> {
-    /// With a file that may begin with a byte-order mark.
+    /// Skips a byte-order mark at the start of `file`.
     fn of(mut file: R) -> io::Result<Self>
     where
         R: BufRead,
@@ -254,7 +255,7 @@ mod tests {
     fn against(file: &str, value: &[&str]) -> Compared {
         let mut comparison = Comparison::of(file.as_bytes()).expect("memory can be read");
         for piece in value {
-            comparison.write_all(piece.as_bytes()).expect("memory takes it");
+            comparison.write_all(piece.as_bytes()).expect("the write succeeds");
         }
         comparison.end().expect("memory can be read")
     }

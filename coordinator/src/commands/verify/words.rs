@@ -1,4 +1,5 @@
-//! What a certificate proves, in sentences: what, by whom, under which assumption, and what it leaves open.
+//! Formats the output of `coordinator verify` as text or JSON: what the certificate proves, who signed it,
+//! under which assumptions, and what it does not prove.
 
 use std::{fmt::Write as _, path::Path, time::Duration};
 
@@ -9,7 +10,7 @@ use wire::identity::NodeId;
 
 use super::{Compared, Today, Verified};
 
-/// How many workers are listed one by one.
+/// The maximum number of workers listed individually.
 const WORKERS_SHOWN_MAX: usize = 50;
 
 pub(super) fn to_json(verified: &Verified) -> serde_json::Value {
@@ -79,7 +80,7 @@ fn proven(verified: &Verified) -> Vec<String> {
         sentences.push(match together {
             0 | 1 => "one worker's mistake would stand: nobody checked its values".to_owned(),
             _ => format!(
-                "a wrong value would have taken the same mistake, or the same lie, of at least {together} workers"
+                "a wrong value would need the same mistake, or the same lie, from at least {together} workers"
             ),
         });
         sentences.extend(differences(found));
@@ -112,7 +113,7 @@ fn proven(verified: &Verified) -> Vec<String> {
     sentences
 }
 
-/// What the newest version of answers says, where the certificate has an earlier one.
+/// Describes how the newest version of answers differs from the certificate's older version.
 fn versions(today: &Today) -> String {
     let newest = Version::NEWEST.number();
     let changed = match (today.changed, &today.first_change) {
@@ -128,7 +129,7 @@ fn versions_to_json(today: &Today) -> serde_json::Value {
     json!({ "version": Version::NEWEST.number(), "changed_tasks": changed, "first_change": first_change })
 }
 
-/// What the audits show, where there were any.
+/// Describes what the audits show. Returns `None` if there were no audits.
 fn audits(found: &Findings) -> Option<String> {
     let passed = found.audits_min?;
     let count = if passed == 1 { "1 audit".to_owned() } else { format!("{passed} audits") };
@@ -172,11 +173,11 @@ fn differences(found: &Findings) -> Vec<String> {
     let (different, alike) = (named(false), named(true));
     let mut sentences = Vec::new();
     if !different.is_empty() {
-        sentences.push(format!("those who agreed on a value differ in {different}, as they say themselves"));
+        sentences.push(format!("the workers that agreed on a value differ in {different}, by their own report"));
     }
     if !alike.is_empty() {
         sentences.push(format!(
-            "those who agreed on some value have the same {alike}: a fault in that could have misled all of them"
+            "the workers that agreed on some value have the same {alike}: a fault there could have misled all of them"
         ));
     }
     sentences
@@ -198,14 +199,14 @@ fn by_whom(found: &Findings) -> Vec<String> {
     sentences
 }
 
-/// Who stands behind the ledger, and what that is worth.
+/// Describes which coordinators signed the ledger, and how many would have to lie to fork it.
 fn cosigners(found: &Cosigners) -> String {
     let Cosigners { coordinators, signed, liars_needed } = found;
     let keys: Vec<String> = signed.iter().map(ToString::to_string).collect();
     let worth = match liars_needed {
         0 => "another history may have as many signatures".to_owned(),
-        1 => "another history with as many signatures takes one of them that signs both".to_owned(),
-        liars => format!("another history with as many signatures takes {liars} of them that sign both"),
+        1 => "another history with as many signatures needs one of them to sign both".to_owned(),
+        liars => format!("another history with as many signatures needs {liars} of them to sign both"),
     };
     format!(
         "{} of the {coordinators} coordinators that share this ledger signed that it has these entries: {}; {worth}",
@@ -241,7 +242,7 @@ fn worker(found: &WorkerFindings) -> String {
     sentence
 }
 
-/// What is left to the file's own word, and how to change that.
+/// Lists the claims that rest on the certificate alone, and how the user can confirm them.
 fn assumptions(found: &Findings) -> Vec<String> {
     let mut sentences = Vec::new();
     if found.trusted.workers {
@@ -276,11 +277,10 @@ fn assumptions(found: &Findings) -> Vec<String> {
     sentences
 }
 
-/// What no certificate proves.
+/// The claims that no certificate proves.
 const LIMITS: [&str; 4] = [
-    "that the value is true: it is what so many workers signed, and whoever has the same fault agrees",
-    "what operators, engines, devices and builds are: operators are called as the coordinator enrolled them, and the \
-     rest is what the workers say of themselves",
+    "that the value is true: it is what these workers signed, and workers with the same fault agree",
+    "what operators, engines, devices and builds are: the coordinator assigned the operator names, and the workers reported the rest themselves",
     "when it happened: all times are by the coordinator's clock",
     "that nothing was left out: a coordinator can withhold ballots, but it cannot make them up",
 ];

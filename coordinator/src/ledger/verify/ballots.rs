@@ -1,4 +1,4 @@
-//! The signatures of ballots, many at once on all processors, and one for each bundle.
+//! Verifies the signatures of ballots in parallel on all CPUs, and only once per bundle.
 
 use std::{collections::HashSet, num::NonZero, thread};
 
@@ -10,20 +10,20 @@ use wire::{
     merkle::TreeRoot,
 };
 
-/// Most bundles that are remembered; the next begin a new list.
+/// The cache of verified bundles is cleared when it reaches this size.
 const BUNDLES_MAX: usize = 1 << 16;
 
-/// What was checked so far.
+/// The cache of verified bundles, and counts of the work done.
 #[derive(Debug, Default)]
 pub(super) struct Signatures {
-    /// Bundles whose signature holds, as a ballot of each has shown.
+    /// The bundles whose signature has been verified through one of their ballots.
     bundles: HashSet<Bundle>,
     pub(super) ballots: u64,
     pub(super) verified: u64,
 }
 
 impl Signatures {
-    /// Checks the ballots in these entries; returns the positions of entries with a forged one.
+    /// Checks the ballots in these entries. Returns the positions of the entries with a forged ballot.
     pub(super) fn check(&mut self, entries: &[(u64, Entry)]) -> Vec<u64> {
         let (mut first, mut rest): (Vec<Work<'_>>, Vec<Work<'_>>) = (Vec::new(), Vec::new());
         let mut begun = HashSet::new();
@@ -43,8 +43,8 @@ impl Signatures {
                 self.bundles.insert(bundle);
             }
         }
-        // A signature that stands under many ballots is looked at once, if it holds; where it did not, it may be the first
-        // ballot that is not of the bundle.
+        // If a bundle's signature is valid, its other ballots need only an inclusion check. Otherwise each is
+        // checked in full, because the first ballot may have failed only by not being in the bundle.
         let bundles = &self.bundles;
         let holds = |ballot: &SignedBallot| match bundle_of(ballot) {
             Some(bundle) if bundles.contains(&bundle) => is_inside(ballot),
@@ -61,10 +61,10 @@ impl Signatures {
     }
 }
 
-/// A ballot, and the position of its entry.
+/// The position of an entry, and one of its ballots.
 type Work<'a> = (u64, &'a SignedBallot);
 
-/// Who signed a bundle, what, and how.
+/// Identifies a bundle by its signer, tree size, root and signature.
 type Bundle = (NodeId, u64, [u8; 32], [u8; 64]);
 
 fn bundle_of(ballot: &SignedBallot) -> Option<Bundle> {
@@ -73,7 +73,7 @@ fn bundle_of(ballot: &SignedBallot) -> Option<Bundle> {
     Some((ballot.ballot.worker, size, root.0, signature))
 }
 
-/// The places of those that do not hold, in their order; looked at on all processors.
+/// Returns the indices of the invalid ballots in ascending order. Checks them on all CPUs.
 fn failing(work: &[Work<'_>], holds: impl Fn(&SignedBallot) -> bool + Sync) -> Vec<usize> {
     let threads = thread::available_parallelism().map_or(1, NonZero::get);
     let share = work.len().div_ceil(threads).max(1);
@@ -85,7 +85,7 @@ fn failing(work: &[Work<'_>], holds: impl Fn(&SignedBallot) -> bool + Sync) -> V
                 scope.spawn(move || share.iter().map(|(_, ballot)| holds(ballot)).collect::<Vec<_>>())
             })
             .collect();
-        // A thread that panicked has checked nothing: all of its share counts as forged then.
+        // If a thread panicked, all ballots of its chunk count as forged.
         let held = shares.into_iter().zip(work.chunks(share));
         let held =
             held.flat_map(|(checked, part)| checked.join().unwrap_or_else(|_| vec![false; part.len()]));
@@ -93,7 +93,7 @@ fn failing(work: &[Work<'_>], holds: impl Fn(&SignedBallot) -> bool + Sync) -> V
     })
 }
 
-/// Whether a ballot stands in its bundle, whose signature holds.
+/// Checks a ballot's inclusion proof in its bundle. The caller has verified the bundle's signature.
 fn is_inside(ballot: &SignedBallot) -> bool {
     ballot.bundle.as_ref().is_some_and(|bundled| {
         let digest = ballot.ballot.signing_digest();

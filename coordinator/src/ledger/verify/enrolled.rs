@@ -1,19 +1,20 @@
-//! Checks that every ballot is of an enrolled worker, with an operator and an engine that this worker once had.
+//! Checks that every ballot comes from an enrolled worker, and names an operator and an engine that this
+//! worker was enrolled with.
 
 use std::collections::BTreeMap;
 
 use record::ledger::{Enrolment, Record};
 use wire::{domain::FailureDomain, identity::NodeId, message::EngineIntroduction};
 
-/// What the entries so far say of workers.
+/// The enrolments in the entries read so far.
 #[derive(Debug, Default)]
 pub(super) struct Enrolled {
-    /// As what each of them ever came.
+    /// Every combination of operator and engines that each worker has enrolled with.
     workers: BTreeMap<NodeId, Vec<(String, Vec<EngineIntroduction>)>>,
 }
 
 impl Enrolled {
-    /// Takes the next record; says what is wrong with it.
+    /// Checks the next record and appends any faults.
     pub(super) fn take(&mut self, record: &Record, faults: &mut Vec<String>) {
         match record {
             Record::Enrolled(enrolment) => self.enrol(enrolment, faults),
@@ -40,7 +41,7 @@ impl Enrolled {
         }
     }
 
-    /// Whether this key could be enrolled.
+    /// Checks that the key is valid for enrolment.
     fn check_key(role: &str, key: &NodeId, faults: &mut Vec<String>) {
         let who = key.short();
         if !key.is_sound() {
@@ -50,7 +51,8 @@ impl Enrolled {
         }
     }
 
-    /// Whether `what` is of a worker with this operator and engine.
+    /// Checks that `worker` was enrolled with the operator and engine in `domain`. `what` names the record in
+    /// messages.
     fn check(&self, what: &str, worker: NodeId, domain: &FailureDomain, faults: &mut Vec<String>) {
         let who = worker.short();
         let Some(known) = self.workers.get(&worker) else {

@@ -1,8 +1,8 @@
-//! Works out again everything that the ledger claims: each digest, the tree, the heads, every signature, and the rules
-//! between entries.
+//! Verifies a whole ledger: every digest, the tree, the heads, every signature, and the rules between
+//! entries.
 //!
-//! Nothing that is stored is believed: digests are taken of the bytes, the tree is built from them, and only then compared.
-//! The walk goes on after a fault, so that one reading tells all of them.
+//! Stored values are not trusted. The verifier hashes the entries, rebuilds the tree, and only then compares
+//! with what is stored. It continues after a fault, so that one pass reports all faults.
 
 mod ballots;
 mod enrolled;
@@ -23,56 +23,51 @@ use wire::{
 use self::{ballots::Signatures, rules::Rules};
 use super::{LedgerError, Reader, error::guarded, snapshot::Snapshot, tables::JobRow};
 
-/// How many entries' ballots are checked together.
+/// The number of entries whose ballots are checked together.
 const ENTRIES_AT_ONCE: usize = 1024;
-/// Most faults that are told; the rest are counted.
+/// The maximum number of faults that are listed. Further faults are only counted.
 pub const FAULTS_SHOWN_MAX: usize = 100;
 
-/// What a verification has found.
+/// The result of verifying a ledger, with counts of what was checked.
 #[derive(Debug, Clone, serde::Serialize)]
 pub struct Verified {
-    /// Whose ledger it is; none where that cannot be read.
+    /// The founder, or `None` if the founding entry is unreadable.
     pub coordinator: Option<NodeId>,
-    /// The last signed head; none where it cannot be read.
+    /// The last signed head, or `None` if it is unreadable.
     pub head: Option<SignedHead>,
-    /// Entries that were read.
     pub entries: u64,
-    /// The times of the first and the last of them, in milliseconds since 1970.
+    /// The timestamps of the first and the last entry, in Unix milliseconds.
     pub from_to_ms: (u64, u64),
-    /// Nodes of the tree that were compared, the leaves included.
+    /// The number of tree nodes compared, including leaves.
     pub nodes: u64,
-    /// Signed heads that were compared.
     pub heads: u64,
-    /// Ballots whose signatures were checked.
     pub ballots: u64,
-    /// Signatures that this took: one for each bundle.
+    /// The number of signatures verified: one per bundle.
     pub signatures: u64,
-    /// Jobs that were submitted.
     pub jobs: u64,
-    /// Verdicts: accepted, undecided, failed.
+    /// The numbers of accepted, undecided and failed verdicts.
     pub verdicts: [u64; 3],
-    /// Corrections.
     pub corrections: u64,
-    /// Short outcomes beside the log.
+    /// The number of short outcomes in the database.
     pub outcomes: u64,
-    /// Expression files beside the log.
+    /// The number of expression files.
     pub files: u64,
-    /// What is wrong, at most [`FAULTS_SHOWN_MAX`].
+    /// The first [`FAULTS_SHOWN_MAX`] faults.
     pub faults: Vec<Fault>,
-    /// How many faults there are.
+    /// The total number of faults.
     pub faults_count: u64,
 }
 
-/// Something that is wrong.
+/// An inconsistency in a ledger.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct Fault {
-    /// With which entry; none where it is not one of them.
+    /// The entry at fault, or `None` if the fault is not in an entry.
     pub position: Option<u64>,
     pub what: String,
 }
 
 impl Verified {
-    /// Whether everything is as it was written.
+    /// Returns whether no fault was found.
     pub fn is_sound(&self) -> bool {
         self.faults_count == 0
     }
@@ -85,11 +80,11 @@ impl Verified {
     }
 }
 
-/// Verifies all of a ledger; `acknowledged` is what the file beside it says, and `told` hears how many entries of how many
-/// are done.
+/// Verifies a whole ledger. `acknowledged` is the head from the head file. The callback receives the number
+/// of entries done and the total.
 ///
 /// # Errors
-/// Only when nothing can be read at all; what is wrong otherwise is in [`Verified::faults`].
+/// Only if the ledger cannot be read at all. Other problems are listed in [`Verified::faults`].
 pub fn verify(
     reader: &Reader,
     acknowledged: Option<&SignedHead>,
@@ -133,15 +128,15 @@ struct Walk<'a> {
     snapshot: &'a Snapshot,
     found: Verified,
     frontier: Frontier,
-    /// The heads that are still to come, the smallest first.
+    /// The heads not yet compared, smallest first.
     heads: VecDeque<SignedHead>,
     rules: Rules,
     signatures: Signatures,
-    /// How many rows of the index led to an entry.
+    /// The number of index rows that pointed to an entry.
     runs: u64,
     /// Entries whose ballots are still to be checked.
     unchecked: Vec<(u64, Entry)>,
-    /// Expression files that are not there, with the positions and the ids of their jobs.
+    /// The missing expression files, each with the position and id of the job that names it.
     missing_files: Vec<(u64, JobId, Digest)>,
 }
 
@@ -181,7 +176,7 @@ impl Walk<'_> {
         Ok(self.summary())
     }
 
-    /// Takes one entry; false where there is none.
+    /// Verifies one entry. Returns `false` if it is missing or unreadable.
     fn entry(&mut self, position: u64) -> bool {
         let (stored, bytes) = match self.snapshot.unchecked_entry(position) {
             Ok(Some(row)) => row,
@@ -197,7 +192,7 @@ impl Walk<'_> {
         if stored != digest {
             self.found.fault(position, "it does not have its digest");
         }
-        // The stored digest keeps the tree whole, so that one damaged entry is one fault.
+        // Grow the tree with the stored digest, so that one damaged entry causes only one fault.
         self.grow(stored, is_packed);
         self.found.entries += 1;
         match Entry::from_bytes(&bytes) {
@@ -272,7 +267,7 @@ impl Walk<'_> {
         self.unchecked.clear();
     }
 
-    /// Compares the heads of the size that the tree has now.
+    /// Compares the tree with the heads that have its current size.
     fn compare_heads(&mut self) {
         while let Some(signed) =
             self.heads.pop_front_if(|signed| signed.head.tree.size <= self.frontier.size())
@@ -288,7 +283,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks what can be checked only when all entries were read.
+    /// Runs the checks that need all entries to have been read.
     fn check_ends(&mut self) {
         while let Some(signed) = self.heads.pop_front() {
             let size = signed.head.tree.size;
@@ -317,7 +312,7 @@ impl Walk<'_> {
         if index.as_ref().is_ok_and(|(rows, _)| *rows != expected) {
             self.found.fault(None, "the index of jobs is not that of the entries");
         }
-        // Leaves are compared above; a tree of n leaves has as many nodes above them as subtrees that are full.
+        // The leaves were compared earlier. The remaining nodes are the roots of the tree's full subtrees.
         let above = self.found.nodes.saturating_sub(self.found.entries);
         for (what, held, expected) in [
             ("nodes", self.snapshot.nodes_count(), above),

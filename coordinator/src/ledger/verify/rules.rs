@@ -1,5 +1,6 @@
-//! Applies the entries to a [`State`], which checks their order, and adds the checks that a coordinator skips for its own entries:
-//! that ids and policies match the job's text, and that the ballots of each verdict suffice.
+//! Checks the rules between entries. Applying the entries to a [`State`] checks their order. This module adds
+//! the checks that a coordinator skips for its own entries: ids and policies must match the job's text, and
+//! each verdict must have enough ballots.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -52,7 +53,7 @@ impl Rules {
         }
     }
 
-    /// Takes the next entry, and says what is wrong with it.
+    /// Applies the next entry and returns its faults.
     pub(super) fn take(&mut self, entry: &Entry) -> Vec<String> {
         let mut faults = Vec::new();
         if matches!(entry.record, Record::Founded { .. }) != (self.state.size() == 0) {
@@ -94,7 +95,7 @@ impl Rules {
         self.jobs.entry(submitted.job).or_insert(job);
     }
 
-    /// Plans a submitted job with its expression `file`, if the rule of its vote depends on the plan.
+    /// Plans a submitted job with its expression `file`, if its voting rule depends on the plan.
     pub(super) fn plan(&mut self, submitted: &Submitted, file: Option<&[u8]>) {
         if let Some(job) = self.jobs.get_mut(&submitted.job).filter(|_| submitted.policy.rests_on_ways()) {
             let file = file.and_then(|bytes| str::from_utf8(bytes).ok()).map(Arc::from);
@@ -135,7 +136,7 @@ impl JobRules {
                 faults.push("ballots differ, and the verdict does not call that a dispute".to_owned());
             }
             (false, true) if decided.equivocations.is_empty() => {
-                faults.push("nobody contradicts anybody, and the verdict calls that a dispute".to_owned());
+                faults.push("no ballots differ, and the verdict calls that a dispute".to_owned());
             }
             _ => {}
         }
@@ -145,7 +146,8 @@ impl JobRules {
         check_accusations(decided, faults);
     }
 
-    /// The rule of the vote. Where nobody can tell any more how a task could be computed, its winners need not differ in that.
+    /// Checks that the ballots satisfy the voting rule. If the job cannot be planned, the winners need not
+    /// differ in how they computed.
     fn suffices(&self, decided: &Decided, accepted: Digest, faults: &mut Vec<String>) {
         if decided.quorum < self.policy.quorum {
             let (quorum, asked) = (decided.quorum, self.policy.quorum);
@@ -163,7 +165,7 @@ impl JobRules {
     }
 }
 
-/// Whoever contradicts itself is accused once, and has no vote.
+/// Checks that each equivocating worker is accused only once and has no counted ballot.
 fn check_accusations(decided: &Decided, faults: &mut Vec<String>) {
     let mut voters: BTreeSet<NodeId> =
         decided.ballots.iter().map(|counted| counted.ballot.ballot.worker).collect();
