@@ -1,4 +1,5 @@
-//! The routes. Answers have the words of the commands' `--json`; `openapi.json` beside this file describes them.
+//! Defines the HTTP routes. Responses use the same fields as the commands' `--json` output, and
+//! `openapi.json` next to this file describes them.
 
 use std::{
     collections::BTreeMap,
@@ -50,14 +51,14 @@ use crate::{
     votes::{Vote, Votes},
 };
 
-/// How long the cluster may take to say that it is there.
+/// The maximum time that the coordinator may take to respond to a readiness check.
 const READY_WITHIN: Duration = Duration::from_secs(5);
-/// How often a job that somebody follows is looked at.
+/// How often a followed job is polled.
 const LOOK_EVERY: Duration = Duration::from_millis(300);
-/// JSON writes some characters with six.
+/// Twice the size of the files, to allow for JSON escapes, which take up to six bytes per character.
 const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 
-/// What answers are made of.
+/// The state that all handlers share.
 #[derive(Clone)]
 pub(crate) struct Shared {
     pub(crate) cluster: Arc<Cluster>,
@@ -70,7 +71,6 @@ pub(crate) struct Shared {
 
 type Answer<T> = Result<T, Fault>;
 
-/// All of them.
 pub(crate) fn routes(shared: Shared) -> Router {
     let gate = shared.gate.clone();
     let with_key = Router::new()
@@ -103,9 +103,9 @@ pub(crate) fn routes(shared: Shared) -> Router {
         .with_state(shared)
 }
 
-/// Gives a browser the cookie for the key that it has shown.
+/// Gives a browser a session cookie in exchange for the key.
 async fn session(State(shared): State<Shared>) -> Answer<impl IntoResponse> {
-    // It exists only if `coordinator open` sent the browser.
+    // The file exists only if `coordinator open` launched the browser.
     let _ = std::fs::remove_file(program::folders::sign_in_file());
     Ok(([(header::SET_COOKIE, shared.gate.cookie()?)], StatusCode::NO_CONTENT))
 }
@@ -138,13 +138,13 @@ async fn all_metrics(shared: &Shared) -> Answer<String> {
     Ok(metrics::text(&seen, &rest) + &health.unwrap_or_default())
 }
 
-/// Which jobs are listed.
+/// The query parameters of the job list.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Filter {
     name: Option<String>,
     state: Option<String>,
-    /// So many of them, the newest.
+    /// The maximum number of jobs to list, newest first.
     limit: Option<usize>,
 }
 
@@ -163,8 +163,8 @@ async fn jobs(State(shared): State<Shared>, Query(filter): Query<Filter>) -> Ans
     Ok(Json(jobs.into_iter().cloned().collect()))
 }
 
-/// A job as JSON: the text of its file, with that of its expression file or other files that it names, in base64 by their paths; or
-/// the name of a ready-made one.
+/// The JSON body of a submission. It holds either the name of a ready-made job, or the text of a job file
+/// with the files that it references: the expression file as text, and other files in base64, keyed by path.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, untagged)]
 enum Submitted {
@@ -195,7 +195,7 @@ async fn submit(
         serde_json::from_slice(&body).map_err(|error| wrong(format!("{expected}: {error}")))?
     } else {
         let job = String::from_utf8(body.into())
-            .map_err(|_| wrong("the job file is no text in UTF-8".to_owned()))?;
+            .map_err(|_| wrong("the job file is not valid UTF-8".to_owned()))?;
         Submitted::Own { job, expressions: None, files: BTreeMap::new() }
     };
     let checked = match submitted {
@@ -216,23 +216,23 @@ async fn submit(
     Ok((StatusCode::CREATED, Json(json!({ "job": id }))).into_response())
 }
 
-/// What a job names, of the files that came with it.
+/// Looks up a file or directory that the job references among the uploaded `files`.
 fn came_along(files: &BTreeMap<String, String>, wanted: Beside<'_>) -> Result<Contents, UnusableJob> {
     let wrong = UnusableJob::Wrong;
     let decode = |(name, text): (&String, &String)| {
         BASE64
             .decode(text.as_bytes())
-            .map_err(|error| wrong(format!("the file {name} is no base64: {error}")))
+            .map_err(|error| wrong(format!("the file {name} is not valid base64: {error}")))
     };
     let file = |name: &str| {
         let missing =
-            || wrong(format!("the job names the file {name}, and it did not come along in `files`"));
+            || wrong(format!("the job names the file {name}, which is missing from `files`"));
         files.get_key_value(name).ok_or_else(missing).and_then(decode)
     };
     Ok(match wanted {
         Beside::Text(name) => {
             let text = String::from_utf8(file(name)?);
-            Contents::Text(text.map_err(|_| wrong(format!("the file {name} is no text in UTF-8")))?)
+            Contents::Text(text.map_err(|_| wrong(format!("the file {name} is not valid UTF-8")))?)
         }
         Beside::Bytes(name) => Contents::Bytes(file(name)?),
         Beside::Folder(name) => {
@@ -247,20 +247,20 @@ async fn job(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<Js
     Ok(Json(shared.cluster.job(&job).await?))
 }
 
-/// A job's progress as it changes, until the job is over. However many follow, the coordinator is asked once a moment.
+/// Streams a job's progress until the job is finished. All subscribers share the same cached status requests.
 async fn events(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<impl IntoResponse> {
     let status = shared.cluster.job(&job).await?;
     let followed = Followed { cluster: shared.cluster, status, is_told: false };
     let events = Sse::new(stream::unfold(followed, next_news)).keep_alive(KeepAlive::default());
-    // Without this header nginx holds events back until its buffer is full.
+    // Without this header, nginx holds events back until its buffer is full.
     Ok(([("x-accel-buffering", "no")], events))
 }
 
-/// A job that somebody follows.
+/// The state of one progress stream.
 struct Followed {
     cluster: Arc<Cluster>,
     status: JobStatus,
-    /// Whether that was told.
+    /// Whether `status` has been sent.
     is_told: bool,
 }
 
@@ -270,7 +270,7 @@ async fn next_news(mut followed: Followed) -> Option<(Result<Event, axum::Error>
             return None;
         }
         tokio::time::sleep(LOOK_EVERY).await;
-        // While no coordinator answers there is no news.
+        // Send nothing while no coordinator responds.
         let Ok(seen) = followed.cluster.seen().await else { continue };
         let now = seen.jobs.iter().find(|status| status.job == followed.status.job);
         if let Some(now) = now.filter(|now| now.progress != followed.status.progress) {
@@ -288,7 +288,7 @@ async fn stop(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<S
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// A file of a job that is over, or a part of it.
+/// Serves a result file of a finished job, or a byte range of it.
 async fn file(
     State(shared): State<Shared>,
     Path((job, file)): Path<(String, String)>,
@@ -300,7 +300,7 @@ async fn file(
     }
     let status = shared.cluster.job(&job).await?;
     if !status.progress.state.is_over() {
-        return Err(Fault::new(StatusCode::CONFLICT, format!("the job `{job}` is not over")));
+        return Err(Fault::new(StatusCode::CONFLICT, format!("the job `{job}` is not finished")));
     }
     let client = shared.cluster.client().await?;
     let path = shared.results.of(&client, status.job).await?.join(&file);
@@ -315,7 +315,7 @@ async fn ready_made_jobs() -> Json<Vec<&'static str>> {
     Json(ready_made::names().collect())
 }
 
-/// An expression.
+/// The body of a request to `/api/v1/ask`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Question {
@@ -338,7 +338,7 @@ async fn ask(
     let _place = shared.questions.admit(user)?;
     let (client, began) = (shared.cluster.client_for_questions().await?, Instant::now());
     let answered = match question::ask(&client, user.0, &expression, |_| {}).await {
-        // The connection may date from before a restart of the coordinator.
+        // The connection may predate a restart of the coordinator, so retry once.
         Err(_) if client.has_broken() => {
             question::ask(&*shared.cluster.client_for_questions().await?, user.0, &expression, |_| {}).await?
         }
@@ -349,13 +349,13 @@ async fn ask(
     Ok(Json(answer))
 }
 
-/// An entry of the ledger by its position, or the `last` one, with the proof that it stands there.
+/// Returns the ledger entry at a position, or the `last` one, with its inclusion proof.
 async fn ledger_entry(State(shared): State<Shared>, Path(position): Path<String>) -> Answer<Json<Value>> {
     let position = match &*position {
         "last" => None,
         number => {
             let unknown = |_| {
-                let error = format!("`{number}` is no position: a number from 0, or `last`");
+                let error = format!("`{number}` is not a position; give a number from 0, or `last`");
                 Fault::new(StatusCode::BAD_REQUEST, error)
             };
             Some(number.parse().map_err(unknown)?)

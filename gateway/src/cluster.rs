@@ -1,4 +1,4 @@
-//! The connection to the coordinator, and what was seen of the cluster last.
+//! Holds the connections to the coordinator, and caches the most recent view of the cluster.
 
 use std::{
     sync::{Arc, PoisonError, RwLock},
@@ -15,13 +15,13 @@ use wire::{
 
 use crate::fault::Fault;
 
-/// For so long what was seen is shown again: however many watch, the coordinator is asked once.
+/// A cached view is fresh for this long, so any number of viewers cause one request to the coordinator.
 const SEEN_FOR: Duration = Duration::from_millis(400);
-/// For so long it is shown while somebody looks again: with many jobs and workers that takes a tenth of a second, for which the page
-/// need not wait.
+/// A stale view is served up to this age while it is refreshed in the background. With many jobs and workers
+/// a refresh takes about 100 ms, which the page need not wait for.
 const SHOWN_FOR: Duration = Duration::from_millis(1500);
 
-/// The cluster at one moment.
+/// The cluster's status at one moment.
 #[derive(Debug)]
 pub(crate) struct Seen {
     pub(crate) jobs: Vec<JobStatus>,
@@ -29,24 +29,24 @@ pub(crate) struct Seen {
     pub(crate) members: Vec<MemberStatus>,
 }
 
-/// A cluster, whether it can be reached now or not.
+/// A handle to the cluster that connects on demand.
 pub(crate) struct Cluster {
     target: Target,
     client: Mutex<Option<Arc<Client>>>,
     questions: Mutex<Option<Arc<Client>>>,
     last: RwLock<Last>,
-    /// One looks at a time.
+    /// Allows only one refresh at a time.
     looks: Mutex<()>,
 }
 
-/// The last look, if it saw what was changed from here.
+/// The cached view, and when it was last invalidated. A refresh that began before that is not cached.
 #[derive(Default)]
 struct Last {
     look: Option<Look>,
     changed: Option<Instant>,
 }
 
-/// What was seen at a moment, or why nothing was: that is shown again as well.
+/// The result of one refresh. Errors are cached too.
 #[derive(Clone)]
 struct Look {
     at: Instant,
@@ -64,7 +64,7 @@ impl Cluster {
         }
     }
 
-    /// A connection that holds, or a new one.
+    /// Returns the current connection, or a new one if it has broken.
     pub(crate) async fn client(&self) -> Result<Arc<Client>, CommandError> {
         self.connected(&self.client).await
     }
@@ -79,12 +79,14 @@ impl Cluster {
         Ok(client)
     }
 
-    /// The connection for questions. They may wait long, and must not use up the streams of the other requests.
+    /// Returns the connection for questions. Questions may wait a long time, and must not use up the streams
+    /// of other requests.
     pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, CommandError> {
         self.connected(&self.questions).await
     }
 
-    /// The health of a coordinator that has lost its majority. The leader gets a second to answer before others are asked.
+    /// Returns the health of a coordinator that has lost its majority. The leader gets one second to respond
+    /// before any coordinator is asked.
     pub(crate) async fn health_without_majority(&self) -> Option<Health> {
         tokio::time::sleep(Duration::from_secs(1)).await;
         let client = Client::connect_to_any(&self.target).await?;
@@ -93,7 +95,7 @@ impl Cluster {
         health.filter(|health| health.majority_lost)
     }
 
-    /// How things stand now, or stood a moment ago.
+    /// Returns a recent view of the cluster.
     pub(crate) async fn seen(self: &Arc<Self>) -> Result<Arc<Seen>, Fault> {
         match self.last(SHOWN_FOR) {
             Some(look) if look.seen.is_ok() => {
@@ -107,7 +109,7 @@ impl Cluster {
         }
     }
 
-    /// Something was changed from here: nobody is to see what was before.
+    /// Invalidates the cache after the gateway has changed something in the cluster.
     pub(crate) fn has_changed(&self) {
         *self.last.write().unwrap_or_else(PoisonError::into_inner) =
             Last { look: None, changed: Some(Instant::now()) };
@@ -119,7 +121,7 @@ impl Cluster {
     }
 
     async fn look_again(&self) -> Result<Arc<Seen>, Fault> {
-        // Whoever comes meanwhile waits for the same answer.
+        // Concurrent callers wait here and then share the result.
         let _one_at_a_time = self.looks.lock().await;
         if let Some(look) = self.last(SEEN_FOR) {
             return look.seen;
@@ -140,9 +142,10 @@ impl Cluster {
         Ok(Seen { jobs, workers, members })
     }
 
-    /// The job that is meant by its id, the beginning of that, or its name: the newest of these.
+    /// Finds a job by its name, its id or a prefix of its id. Of several jobs with the same name, returns the
+    /// newest.
     pub(crate) async fn job(&self, text: &str) -> Result<JobStatus, Fault> {
-        // One that was submitted a moment ago is not among those that were seen before.
+        // Bypass the cache, which may lack a job that was just submitted.
         let jobs = self.client().await?.jobs().await?;
         let named = jobs.iter().filter(|job| job.name == text).min_by_key(|job| job.age_ms);
         match named {
@@ -151,7 +154,7 @@ impl Cluster {
         }
     }
 
-    /// The job that is to be stopped: of several that are meant none is guessed.
+    /// Finds the job to stop. Unlike `job`, it fails if the name matches several running jobs.
     pub(crate) async fn job_to_stop(&self, text: &str) -> Result<JobStatus, Fault> {
         let jobs = self.client().await?.jobs().await?;
         let is_meant = |job: &&JobStatus| {
@@ -167,7 +170,7 @@ fn the_only<'j>(text: &str, mut jobs: impl Iterator<Item = &'j JobStatus>) -> Re
         (None, _) => Err(Fault::new(StatusCode::NOT_FOUND, format!("there is no job `{text}`"))),
         (Some(job), None) => Ok(job.clone()),
         (Some(_), Some(_)) => {
-            let error = format!("several jobs are meant by `{text}`; say which by its id");
+            let error = format!("several jobs match `{text}`; name one by its id");
             Err(Fault::new(StatusCode::CONFLICT, error))
         }
     }

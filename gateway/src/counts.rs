@@ -1,4 +1,4 @@
-//! How many votes and verdicts there were at moments of the last hour, from which rates follow.
+//! Samples the numbers of votes and verdicts over the last hour, so that the page can show rates.
 
 use std::{
     collections::VecDeque,
@@ -10,17 +10,15 @@ use serde::Serialize;
 
 use crate::cluster::{Cluster, Seen};
 
-/// How often it is counted.
 const COUNT_EVERY: Duration = Duration::from_secs(10);
-/// An hour of it.
+/// One hour of samples.
 const COUNTS: usize = 361;
 
-/// What was counted at a moment. The sums fall where a job or a worker is forgotten.
+/// The totals at one moment. They decrease when the coordinator drops a job or a worker.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Count {
-    /// How long ago.
     age_ms: u64,
-    /// Jobs that were not over.
+    /// The number of unfinished jobs.
     running: usize,
     votes: u64,
     verdicts: u64,
@@ -38,12 +36,12 @@ impl Count {
     }
 }
 
-/// The counts of the last hour, the oldest first.
+/// The samples of the last hour, oldest first.
 #[derive(Debug, Default)]
 pub(crate) struct Counts(Mutex<VecDeque<(Instant, Count)>>);
 
 impl Counts {
-    /// Counts from now on; does not end.
+    /// Takes samples forever.
     pub(crate) async fn keep(&self, cluster: &Arc<Cluster>) {
         loop {
             if let Ok(seen) = cluster.seen().await {
@@ -57,7 +55,7 @@ impl Counts {
         }
     }
 
-    /// All of them, and how things stand now.
+    /// Returns all samples, followed by one for `now`.
     pub(crate) fn until(&self, now: &Seen) -> Vec<Count> {
         let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let aged = counts.iter().map(|(at, count)| {

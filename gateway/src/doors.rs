@@ -1,5 +1,5 @@
-//! Connections from browsers and scripts: each has a place of its own and may not dawdle. Where the organisation has certificates
-//! they are encrypted.
+//! Accepts HTTP connections, with a limit on their number and timeouts for slow clients. Uses TLS if the
+//! organisation has certificates.
 
 use std::{
     convert::Infallible,
@@ -34,33 +34,33 @@ use transport::CertificateFiles;
 
 use crate::fault::Fault;
 
-/// So many connections are served at a time.
+/// The maximum number of connections that are served at once.
 const PLACES: usize = 1024;
-/// So many beyond them are told so; any more are dropped.
+/// Up to this many further connections get a 503 response. Any more are dropped.
 const REFUSALS: usize = 16 * 1024;
-/// How long a peer may take to encrypt, and to say what it wants.
+/// The timeout for the TLS handshake, and for reading a request's headers.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// After so long a silent peer is asked whether it is there.
+/// The idle time before TCP keepalive probes start.
 const SILENCE: Duration = Duration::from_mins(1);
-/// How long to wait where the system gives no further connection.
+/// The backoff after a failed `accept` or `bind`.
 fn backoff() -> transport::Backoff {
     transport::Backoff::between_ms(25, 200)
 }
 
-/// Lets this program have as many connections as the system allows: often only a thousand files may be open at first.
+/// Raises the limit on open files to the hard limit, because the default is often only about a thousand.
 pub(crate) fn open_wide() {
     #[cfg(unix)]
     {
         use nix::sys::resource::{Resource, getrlimit, setrlimit};
         if let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) {
-            // Then there are fewer.
+            // On failure, the lower limit stays.
             let _ = setrlimit(Resource::RLIMIT_NOFILE, most, most);
         }
     }
 }
 
-/// Listens on `address`. If the port is taken it tries again for `patience`: the gateway of a coordinator that was just killed
-/// holds it for a moment.
+/// Listens on `address`. If the port is in use, retries for up to `patience`, because the gateway of a
+/// coordinator that was just killed holds it for a moment.
 pub(crate) async fn listen(address: SocketAddr, patience: Duration) -> io::Result<TcpListener> {
     let (began, mut backoff) = (std::time::Instant::now(), backoff());
     loop {
@@ -73,14 +73,13 @@ pub(crate) async fn listen(address: SocketAddr, patience: Duration) -> io::Resul
     }
 }
 
-/// What a connection holds until it ends.
+/// A permit that a connection holds until it closes.
 struct Place {
-    /// Or only told that there is no place.
+    /// If `false`, the connection only gets a 503 response.
     is_served: bool,
     _held: OwnedSemaphorePermit,
 }
 
-/// What serves a connection.
 struct Doors {
     routes: Router,
     certificates: Option<CertificateFiles>,
@@ -88,7 +87,7 @@ struct Doors {
     refusals: Arc<Semaphore>,
 }
 
-/// Serves until `ended`, and then what is on its way.
+/// Serves connections until `ended` completes, then finishes the requests in flight.
 pub(crate) async fn serve(
     listener: TcpListener,
     certificates: Option<CertificateFiles>,
@@ -123,18 +122,18 @@ pub(crate) async fn serve(
 }
 
 impl Doors {
-    /// Serves a connection that has a place, and tells another one that there is none.
+    /// Configures the socket, performs the TLS handshake if required, and serves or refuses the connection.
     async fn admit(&self, stream: TcpStream, watcher: Watcher, place: Place) {
-        // Short answers are not to wait for each other.
+        // Nagle's algorithm would delay short responses.
         let _ = stream.set_nodelay(true);
-        // A peer that vanished gives its place back.
+        // Keepalive frees the slot of a peer that has vanished.
         let _ = SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENCE));
         let is_served = place.is_served;
         let Ok(peer) = stream.peer_addr() else { return };
         match &self.certificates {
             None => self.speak(stream, peer.ip(), watcher, is_served).await,
             Some(files) => {
-                // They may have been renewed.
+                // The certificates are reloaded for each connection, because they may have been renewed.
                 let encrypted = async {
                     let config = files.web_config().map_err(io::Error::other)?;
                     TlsAcceptor::from(Arc::new(config)).accept(stream).await
@@ -156,7 +155,7 @@ impl Doors {
     ) {
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new()).header_read_timeout(PATIENCE);
-        // However it ends, nobody is there any more to be told.
+        // Errors are ignored, because the connection that they could be reported on is gone.
         if is_served {
             let with_peer = move |mut request: Request<Incoming>| {
                 request.extensions_mut().insert(peer);
@@ -171,7 +170,7 @@ impl Doors {
 }
 
 async fn refuse(_: Request<Incoming>) -> Result<Response<Body>, Infallible> {
-    let error = format!("all {PLACES} places for connections are taken; try again later");
+    let error = format!("all {PLACES} connection slots are in use; try again later");
     let mut response = Fault::new(StatusCode::SERVICE_UNAVAILABLE, error).into_response();
     let headers = response.headers_mut();
     headers.insert(header::CONNECTION, HeaderValue::from_static("close"));

@@ -1,4 +1,5 @@
-//! What goes wrong, as an answer: the sentence that a command would print, and a status that scripts can tell apart.
+//! Turns errors into HTTP responses, with the message that a command would print and a status code that
+//! scripts can act on.
 
 use std::fmt;
 
@@ -10,7 +11,6 @@ use axum::{
 use client::exit::CommandError;
 use serde_json::json;
 
-/// Why there is no answer.
 #[derive(Debug, Clone)]
 pub(crate) struct Fault {
     status: StatusCode,

@@ -1,9 +1,11 @@
-//! Admits requests with the key in a header, or with a cookie that a browser got for it. Browsers send cookies to every server on a
-//! host, so a cookie does not hold the key, and it expires. It is signed instead of stored, so it outlives a restart.
+//! Authenticates requests by the key in a header, or by a session cookie that a browser obtained with the
+//! key. Browsers send cookies to every server on a host, so the cookie does not contain the key, and it
+//! expires. Sessions are signed rather than stored, so they survive a restart.
 //!
-//! Any page that is open in a browser can send requests to this machine. So the key is asked for on loopback, too; a request must
-//! name a host that is an address, `localhost` or allowed, as one under a stranger's name may have been led here; and what changes
-//! anything must not come from another page.
+//! Any page that is open in a browser can send requests to this machine. Therefore:
+//! - The key is required even on loopback.
+//! - The `Host` header must be an IP address, `localhost` or an allowed name, to prevent DNS rebinding.
+//! - A request that changes anything must not come from another origin.
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
@@ -24,30 +26,30 @@ use transport::identity;
 
 use crate::fault::Fault;
 
-/// The header by which scripts on one machine tell themselves apart.
+/// The header by which scripts on the same machine identify themselves as different users.
 const USER: &str = "quorate-user";
-/// What the key is derived for.
+/// The key derivation context.
 const PURPOSE: &str = "quorate 2026-12 key of the gateway";
 
-/// How long a cookie is good for.
+/// The lifetime of a session cookie.
 const SESSION: Duration = Duration::from_hours(12);
 
-/// A browser or a script, as a hash of its cookie, its header `Quorate-User` or its address.
+/// Identifies a browser or script by a hash of its cookie, its `Quorate-User` header and its address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct User(pub(crate) u64);
 
-/// The key, and the names under which the gateway may be reached.
+/// The access key, and the host names by which the gateway may be reached.
 #[derive(Debug, Clone)]
 pub(crate) struct Gate {
     key: String,
     hosts: Vec<String>,
-    /// Differs between the gateways on one host: browsers ignore the port when they store a cookie.
+    /// Unique among the gateways on one host, because browsers ignore the port when they store a cookie.
     cookie_name: String,
     cookie_key: [u8; 32],
 }
 
 impl Gate {
-    /// The gateway whose secret is in this folder, or a new one.
+    /// Derives the keys from the secret in `folder`, creating the secret if there is none.
     pub(crate) fn open(folder: &Path, hosts: Vec<String>, port: u16) -> Result<Self, CommandError> {
         let secret = identity::load_or_create(folder)?;
         let key = blake3::derive_key(PURPOSE, &secret.seed());
@@ -71,7 +73,7 @@ impl Gate {
         are_equal(&self.signature(session), signature) && expiry_s > Some(now_s())
     }
 
-    /// Who sent a request; none without the key or a valid cookie.
+    /// Identifies the sender of a request. Returns `None` if it has neither the key nor a valid cookie.
     fn user(&self, headers: &HeaderMap, peer: Option<&IpAddr>) -> Option<User> {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let cookies = text("cookie").into_iter().flat_map(|text| text.split("; "));
@@ -105,12 +107,12 @@ fn now_s() -> u64 {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
 }
 
-/// Compares what somebody must not find out by the time that it takes: hashes are compared in constant time.
+/// Compares a secret in constant time, by comparing BLAKE3 hashes.
 fn are_equal(secret: &str, shown: &str) -> bool {
     blake3::hash(shown.as_bytes()) == blake3::hash(secret.as_bytes())
 }
 
-/// A host without its port.
+/// Strips the port from a host.
 fn name_of(host: &str) -> &str {
     match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
@@ -118,12 +120,13 @@ fn name_of(host: &str) -> &str {
     }
 }
 
-/// Looks at where a request comes from, before anything else.
+/// The outermost middleware: checks the `Host` and `Origin` headers, and adds security headers to the
+/// response.
 pub(crate) async fn guard_names(State(gate): State<Gate>, request: Request, next: Next) -> Response {
     let headers = request.headers();
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     if !gate.is_own_name(host) {
-        let error = format!("`{host}` is no name of this gateway; start it with --host {}", name_of(host));
+        let error = format!("`{host}` is not a name of this gateway; start it with --host {}", name_of(host));
         return Fault::new(StatusCode::FORBIDDEN, error).into_response();
     }
     let origin = headers.get(header::ORIGIN).and_then(|origin| origin.to_str().ok());
@@ -143,14 +146,14 @@ pub(crate) async fn guard_names(State(gate): State<Gate>, request: Request, next
     response
 }
 
-/// Asks for the key.
+/// Middleware that requires the key or a session cookie.
 pub(crate) async fn guard_key(State(gate): State<Gate>, mut request: Request, next: Next) -> Response {
     if let Some(user) = gate.user(request.headers(), request.extensions().get()) {
         request.extensions_mut().insert(user);
         return next.run(request).await;
     }
     let error = "the key is missing or wrong: open the address that quorate-gateway printed, or send the header \
-                 `Authorization: Bearer KEY` with what stands behind its #";
+                 `Authorization: Bearer KEY` with the part of that address after the #";
     Fault::new(StatusCode::UNAUTHORIZED, error).into_response()
 }
 

@@ -1,7 +1,8 @@
-//! The program `quorate-gateway`: a client of the cluster that speaks HTTP.
+//! The `quorate-gateway` binary: a client of the cluster that serves HTTP.
 //!
-//! It has no state of the cluster's, and can be stopped and started at any time. [`gate`] lets in whoever has the key, [`api`] has the
-//! routes, [`cluster`] the connection to the coordinator, and [`results`] the files of jobs that are over.
+//! The gateway holds no cluster state, so it can be restarted at any time. [`gate`] checks the access key,
+//! [`api`] defines the routes, [`cluster`] holds the connection to the coordinator, and [`results`] caches
+//! the files of finished jobs.
 #![forbid(unsafe_code)]
 
 #[macro_use]
@@ -42,39 +43,41 @@ use notices::Listeners;
 use results::Results;
 use traces::Traces;
 
-/// How long answers on their way may take when it ends.
+/// How long in-flight responses may take at shutdown.
 const FAREWELL: Duration = Duration::from_secs(2);
 
-/// The cluster over HTTP: a page to watch it, an API for scripts, and metrics
+/// Serve the cluster over HTTP: a dashboard, an API for scripts, and metrics
 #[derive(Debug, Parser)]
 #[command(name = "quorate-gateway", version, args_conflicts_with_subcommands = true)]
 struct Arguments {
-    /// What to do instead.
+    /// Without a subcommand, the gateway serves HTTP.
     #[command(subcommand)]
     what: Option<What>,
     /// The address to listen on
     #[arg(long, default_value = "127.0.0.1:7680", value_name = "IP:PORT")]
     listen: SocketAddr,
-    /// A name under which browsers may reach it, beside addresses and `localhost`. May be given several times
+    /// A host name by which browsers may reach the gateway, in addition to IP addresses and `localhost`. May
+    /// be given several times
     #[arg(long, value_name = "HOST")]
     host: Vec<String>,
-    /// A program that is run when a job ends, or is disputed for the first time. The variables `QUORATE_EVENT` (`ended`, `disputed`),
-    /// `QUORATE_JOB`, `QUORATE_JOB_NAME`, `QUORATE_JOB_STATE` and `QUORATE_JOB_DISPUTES` say what happened
+    /// A program to run when a job ends or is first disputed. The variables `QUORATE_EVENT` (`ended`,
+    /// `disputed`), `QUORATE_JOB`, `QUORATE_JOB_NAME`, `QUORATE_JOB_STATE` and `QUORATE_JOB_DISPUTES`
+    /// describe the event
     #[arg(long, env = "QUORATE_NOTIFY", value_name = "PROGRAM")]
     notify: Option<PathBuf>,
-    /// End when standard input does: whoever started it is gone then
+    /// Exit when standard input closes, which means that the parent process is gone
     #[arg(long, hide = true)]
     attached: bool,
-    /// Which coordinator it asks.
+    /// How to reach the coordinator.
     #[command(flatten)]
     reach: Reach,
 }
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// Show the cluster in this terminal, as it changes
+    /// Show a live view of the cluster in this terminal
     Top {
-        /// Which coordinator it asks.
+        /// How to reach the coordinator.
         #[command(flatten)]
         reach: Reach,
     },
@@ -111,7 +114,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
         listener.map_err(|error| CommandError::Input(format!("cannot listen on {listen}: {error}")))?;
     let address = listener.local_addr().map_err(CommandError::Runtime)?;
     let folder = folders::state("gateway");
-    // A certificate names a host.
+    // A certificate is valid for a host name, so the URL uses one if it can.
     let (scheme, shown) = match (&certificates, host.first()) {
         (Some(_), Some(name)) if !address.ip().is_loopback() => {
             ("https", format!("{name}:{}", address.port()))
@@ -121,13 +124,13 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     };
     let gate = Gate::open(&folder, host, address.port())?;
     let page = format!("{scheme}://{shown}/#{}", gate.key());
-    // `coordinator open` finds it there; the folder is its owner's alone.
+    // `coordinator open` reads the URL from this file. Only the owner can access the directory.
     let path = folder.join(GATEWAY_ADDRESS_FILE);
     if let Err(source) = fs::write(&path, &page) {
         return Err(CommandError::File { action: "write", path, source });
     }
     println!("the cluster at {page}");
-    // Its client for HTTP blocks, and may not be made or dropped by a task.
+    // The exporter's HTTP client is blocking, and must not be created or dropped in an async context.
     let traces = tokio::task::block_in_place(Traces::from_environment)?.map(Arc::new);
     if notify.is_some() || traces.is_some() {
         let (cluster, listeners) =
@@ -148,7 +151,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     let ended = ended(attached).boxed().shared();
     tokio::select! {
         () = doors::serve(listener, certificates, routes, ended.clone()) => {}
-        // Whoever follows a job would keep it up for as long.
+        // Without this limit, a client that follows a job would delay the shutdown until the job ends.
         () = async { ended.await; tokio::time::sleep(FAREWELL).await } => {}
     }
     if let Some(traces) = traces {
@@ -157,13 +160,14 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Waits until it is to end.
+/// Waits for a signal or, if `attached`, for standard input to close.
 async fn ended(attached: bool) {
     let (gone, is_gone) = oneshot::channel::<()>();
     if attached {
-        // It may be read until the program ends, which waits for none of its tasks.
+        // A plain thread, because the read may block until the process exits and must not delay the runtime's
+        // shutdown.
         thread::spawn(move || {
-            // Nobody writes anything there.
+            // No input is expected; only the end of the stream matters.
             let _ = io::copy(&mut io::stdin(), &mut io::sink());
             drop(gone);
         });

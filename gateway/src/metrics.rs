@@ -1,4 +1,4 @@
-//! The cluster in the words of Prometheus.
+//! Renders the cluster's status as Prometheus metrics.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -9,21 +9,22 @@ use wire::{
 
 use crate::cluster::Seen;
 
-/// What is asked for beside jobs, workers and coordinators; a coordinator of an earlier version does not tell all of it.
+/// Figures that are not part of the cluster view. An older coordinator does not report all of them.
 pub(crate) struct Rest {
-    /// How many entries the ledger has.
+    /// The number of ledger entries.
     pub(crate) entries: Option<u64>,
     pub(crate) room: Option<ResultsRoom>,
-    /// How long the coordinator took to answer.
+    /// The coordinator's response time.
     pub(crate) answered_after: Duration,
 }
 
-/// All metrics as text.
+/// Renders the metrics in Prometheus's text format.
 pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     let mut text = String::new();
     let mut metric = |name: &str, kind: &str, help: &str, values: Vec<(String, u64)>| {
         if kind == "counter" {
-            // Prometheus wants `_total` on counters. Dashboards may use the name without it.
+            // Prometheus expects `_total` on counters. The plain name is also emitted, because dashboards may
+            // use it.
             write_metric(&mut text, &format!("{name}_total"), kind, help, &values);
             write_metric(&mut text, name, "untyped", help, &values);
         } else {
@@ -39,7 +40,7 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
         JobState::Abandoned,
     ];
     let in_state = |state: JobState| jobs.iter().filter(|job| job.progress.state == state).count() as u64;
-    // As the API calls them.
+    // The labels use the same state names as the API.
     let name = |state: JobState| serde_json::to_string(&state).unwrap_or_default();
     let by_state = states.map(|state| (format!("{{state={}}}", name(state)), in_state(state)));
     metric("jobs", "gauge", "Jobs that the coordinator knows.", by_state.to_vec());
@@ -84,15 +85,15 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     metric(
         "worker_dissents",
         "counter",
-        "Ballots against what was accepted.",
+        "Ballots against the accepted outcome.",
         of_workers(|worker| worker.dissents),
     );
     metric("worker_leases", "gauge", "Replicas under lease.", of_workers(|worker| worker.leases));
-    metric("worker_sent_bytes", "counter", "Bytes sent to it.", of_workers(|worker| worker.sent_bytes));
+    metric("worker_sent_bytes", "counter", "Bytes sent to the worker.", of_workers(|worker| worker.sent_bytes));
     metric(
         "worker_received_bytes",
         "counter",
-        "Bytes that came from it.",
+        "Bytes received from the worker.",
         of_workers(|worker| worker.received_bytes),
     );
     let of_members = |value: fn(&wire::status::MemberStatus) -> u64| {
@@ -106,7 +107,7 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     metric(
         "results_bytes_max",
         "gauge",
-        "From how many on the oldest make room.",
+        "Size above which the oldest results are evicted.",
         alone(room.map(|room| room.keep_bytes)),
     );
     let answered_us = u64::try_from(rest.answered_after.as_micros()).ok();
@@ -115,15 +116,15 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     metric(
         "member_reached",
         "gauge",
-        "Whether the leader reaches it.",
+        "Whether the leader reaches a coordinator.",
         of_members(|member| member.reached.into()),
     );
-    metric("member_behind", "gauge", "Changes that it lacks.", of_members(|member| member.behind));
-    metric("member_term", "gauge", "The last election that it knows.", of_members(|member| member.term));
+    metric("member_behind", "gauge", "Log entries that a coordinator lacks.", of_members(|member| member.behind));
+    metric("member_term", "gauge", "The latest term that a coordinator knows.", of_members(|member| member.term));
     text
 }
 
-/// The health of the coordinator that answered, as text.
+/// Renders the health metrics of the coordinator that responded.
 pub(crate) fn health_text(health: &Health) -> String {
     let mut text = String::new();
     for (name, help, value) in [
@@ -173,7 +174,7 @@ fn write_metric(text: &mut String, name: &str, kind: &str, help: &str, values: &
     }
 }
 
-/// The value of a label: a name may have quotes in it.
+/// Escapes a label value, because a worker's name may contain quotes.
 fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

@@ -1,6 +1,7 @@
-//! What happens to jobs, told to a program of the operator's and to a collector of traces.
+//! Reports job events to the operator's notification program and to a trace collector.
 //!
-//! The program hears in variables that a job has ended, or is disputed for the first time, and nothing of it is read as a command.
+//! The program runs when a job ends or is first disputed. It receives the details in environment variables,
+//! so none of them is interpreted as a command.
 
 use std::{collections::BTreeMap, path::PathBuf, process::Stdio, sync::Arc, time::Duration};
 
@@ -16,35 +17,33 @@ use crate::{
     traces::Traces,
 };
 
-/// How often the jobs are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How long the program may take; then it is killed, and the next notice comes.
+/// The program is killed after this long, and the next notification is delivered.
 const PROGRAM_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// So many notices wait for the program.
+/// The maximum number of queued notifications.
 const NOTICES: usize = 1024;
 
-/// What was told of a job.
+/// The events that have been reported for a job.
 #[derive(Debug, Clone, Copy, Default)]
 struct Told {
     is_over: bool,
     is_disputed: bool,
 }
 
-/// Something that happened to a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Event {
     Disputed,
     Ended,
 }
 
-/// Who is told.
+/// The recipients of job events.
 pub(crate) struct Listeners {
     pub(crate) program: Option<PathBuf>,
     pub(crate) traces: Option<Arc<Traces>>,
 }
 
-/// Tells whatever happens from now on; does not end.
+/// Polls the cluster forever and reports new events.
 pub(crate) async fn tell(cluster: &Arc<Cluster>, Listeners { program, traces }: Listeners) {
     let (began, mut told) = (Instant::now(), None);
     let (queue, mut notices) = mpsc::channel::<(Event, JobStatus)>(NOTICES);
@@ -61,7 +60,7 @@ pub(crate) async fn tell(cluster: &Arc<Cluster>, Listeners { program, traces }: 
                 if let Some(traces) = traces.as_ref().filter(|_| event == Event::Ended) {
                     traces.tell(job);
                 }
-                // Where the program is slower than the jobs, it hears no more of them than this.
+                // If the program cannot keep up, further notifications are dropped.
                 let _ = queue.try_send((event, job.clone()));
             }
         }
@@ -69,14 +68,14 @@ pub(crate) async fn tell(cluster: &Arc<Cluster>, Listeners { program, traces }: 
     }
 }
 
-/// What has happened since the last look. At the first, jobs that were there before are taken as they are.
+/// Returns the events since the previous poll. On the first poll, jobs older than `since` yield no events.
 fn news<'s>(
     told: &mut Option<BTreeMap<JobId, Told>>,
     seen: &'s Seen,
     since: Duration,
 ) -> Vec<(Event, &'s JobStatus)> {
     let mut events = Vec::new();
-    // A question is answered to whoever asked.
+    // Questions are skipped, because their answers go directly to the client.
     let now = seen.jobs.iter().filter(|job| job.name != "ask").map(|job| {
         let now = Told { is_over: job.progress.state.is_over(), is_disputed: job.progress.disputes > 0 };
         let before = match &*told {
@@ -114,5 +113,5 @@ async fn run(program: &PathBuf, event: Event, job: &JobStatus) {
         Ok(Err(error)) => error.to_string(),
         Err(_) => format!("it took longer than {} s", PROGRAM_TIMEOUT.as_secs()),
     };
-    eprintln!("{} was to hear that job {} {event}: {failed}", program.display(), job.job);
+    eprintln!("{} failed on the notification that job {} {event}: {failed}", program.display(), job.job);
 }

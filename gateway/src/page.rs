@@ -1,4 +1,4 @@
-//! The page: three files that need nothing from anywhere else.
+//! Serves the dashboard: three embedded files with no external dependencies.
 
 use axum::{http::header, response::IntoResponse};
 

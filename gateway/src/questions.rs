@@ -1,4 +1,4 @@
-//! Bounds the questions that wait for their answers, so that one user cannot lock the others out.
+//! Limits the number of pending questions, so that one user cannot lock the others out.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -6,16 +6,17 @@ use axum::http::StatusCode;
 
 use crate::{fault::Fault, gate::User};
 
-/// Places that any user may take.
+/// The number of slots that any user may take.
 const SHARED: usize = 32;
-/// Further places, for users that have no question waiting. Both together fit the streams of one connection.
+/// Additional slots for users without a pending question. The total fits within one connection's stream
+/// limit.
 const RESERVED: usize = 12;
 
-/// The user of each question that waits.
+/// The user of each pending question.
 #[derive(Default)]
 pub(crate) struct Questions(Mutex<Vec<User>>);
 
-/// A question's place, which is freed when it is dropped.
+/// A question's slot, which is freed on drop.
 pub(crate) struct Place<'q>(&'q Questions, User);
 
 impl Questions {

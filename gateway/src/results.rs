@@ -1,4 +1,5 @@
-//! The files of jobs that are over, kept here as they were fetched: parts of them can be asked for as often as one likes.
+//! Caches the result files of finished jobs on disk, so that repeated and partial downloads need only one
+//! fetch from the coordinator.
 
 use std::{
     collections::BTreeMap,
@@ -17,27 +18,28 @@ use wire::names::JobId;
 
 use crate::fault::Fault;
 
-/// So many jobs' files are kept.
+/// The maximum number of cached jobs.
 const KEPT: usize = 256;
-/// And of those only as many as take so much room together, but for the newest.
+/// The maximum total size of the cache. The most recently used job is retained even if it is larger.
 const KEPT_BYTES: u64 = 4 << 30;
-/// What may be asked for.
+/// The files that clients may request.
 pub(crate) const FILES: [&str; 4] = ["value.txt", "report.json", "ballots.json", "certificate.quorate"];
 
-/// Files on their way, or there. Whoever asks for them waits for the same ones, and they come though nobody waits any more.
+/// A fetch, in progress or complete, that all requests for the job share. It continues even if they all
+/// disconnect.
 type Fetched = Shared<BoxFuture<'static, Result<PathBuf, Fault>>>;
 
-/// The files of the jobs that were asked for last.
+/// An LRU cache of result files.
 pub(crate) struct Results {
     folder: TempDir,
     kept: Mutex<Kept>,
 }
 
-/// The files of jobs, and how often any were asked for.
+/// The cached jobs, and a request counter that serves as the LRU clock.
 #[derive(Default)]
 struct Kept {
     questions: u64,
-    /// With the number of the last question for each.
+    /// Each entry holds the number of the job's most recent request.
     jobs: BTreeMap<JobId, (u64, Fetched)>,
 }
 
@@ -49,7 +51,7 @@ impl Results {
         Ok(Arc::new(Self { folder, kept: Mutex::default() }))
     }
 
-    /// Where the files of a job that is over are, fetched now if they were not before.
+    /// Returns the directory with a finished job's files, fetching them if they are not cached.
     pub(crate) async fn of(&self, client: &Arc<Client>, job: JobId) -> Result<PathBuf, Fault> {
         let fetched = {
             let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
@@ -60,7 +62,7 @@ impl Results {
             entry.1.clone()
         };
         let found = fetched.await.and_then(|folder| {
-            // Whoever tidies temporary files may have taken them.
+            // A cleaner of temporary files may have removed the directory.
             let gone = || Fault::new(StatusCode::SERVICE_UNAVAILABLE, "the files are gone; ask again");
             if folder.exists() { Ok(folder) } else { Err(gone()) }
         });
@@ -84,7 +86,7 @@ impl Results {
         fetched.boxed().shared()
     }
 
-    /// Removes what was asked for longest ago, where there is too much.
+    /// Evicts the least recently used jobs beyond the limits.
     fn tidy(&self) {
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let is_there = |(_, fetched): &(u64, Fetched)| fetched.peek().is_some();
@@ -101,7 +103,7 @@ impl Results {
             bytes += length_bytes(&folder);
             if place > 0 && (place >= KEPT || bytes > KEPT_BYTES) {
                 kept.jobs.remove(&job);
-                // Whoever reads a file of it keeps that until the end.
+                // A download in progress has its file open, and is not affected.
                 let _ = std::fs::remove_dir_all(folder);
             }
         }

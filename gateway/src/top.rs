@@ -1,4 +1,4 @@
-//! `coordinator top`: the cluster in a terminal, as it changes.
+//! `coordinator top`: shows a live view of the cluster in a terminal.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -23,23 +23,21 @@ use crate::{
     fault::Fault,
 };
 
-/// How often the cluster is looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often it is drawn.
 const DRAW_EVERY: Duration = Duration::from_millis(200);
-/// How far a page leads.
+/// The number of rows that Page Up and Page Down scroll.
 const PAGE_ROWS: u16 = 10;
 
 /// Shows the cluster until `q` is pressed.
 pub(crate) fn run(cluster: Arc<Cluster>) -> Result<(), CommandError> {
     let reason = |error: io::Error| {
         CommandError::Input(format!(
-            "this needs a terminal ({error}); `coordinator status` prints how things stand"
+            "this needs a terminal ({error}); `coordinator status` prints the current status"
         ))
     };
     let mut terminal = ratatui::try_init().map_err(reason)?;
     let mut jobs = TableState::default().with_selected(0);
-    // Keys are heard also while the coordinator does not answer.
+    // Poll in a separate task, so that keys still work while the coordinator does not respond.
     let (told, latest) =
         watch::channel(Err(Fault::new(StatusCode::SERVICE_UNAVAILABLE, "asking the coordinator")));
     tokio::spawn(async move {
@@ -63,7 +61,7 @@ pub(crate) fn run(cluster: Arc<Cluster>) -> Result<(), CommandError> {
     ended
 }
 
-/// Waits for a key until it is time to look again; whether it was one that leaves.
+/// Handles input for up to one frame. Returns whether the user asked to quit.
 fn is_left(jobs: &mut TableState) -> io::Result<bool> {
     if !event::poll(DRAW_EVERY)? {
         return Ok(false);
@@ -103,7 +101,7 @@ fn draw(frame: &mut Frame<'_>, seen: Result<&Seen, &Fault>, selected: &mut Table
     if !members.is_empty() {
         frame.render_widget(members_table(members), below);
     }
-    frame.render_widget(Line::from("q leaves, arrows scroll").dim(), keys);
+    frame.render_widget(Line::from("q quits, arrows scroll").dim(), keys);
 }
 
 fn table<'t>(title: String, names: &[&'static str], widths: &[u16], rows: Vec<Row<'t>>) -> Table<'t> {
@@ -113,7 +111,8 @@ fn table<'t>(title: String, names: &[&'static str], widths: &[u16], rows: Vec<Ro
     Table::new(rows, widths).header(names).block(Block::bordered().title(title))
 }
 
-/// The columns of the job table that fit beside the names. The id goes first, then age, accepted tasks and disputes.
+/// Returns the columns of the job table that fit in the terminal. The id is dropped first, then age, accepted
+/// tasks and disputes.
 fn fitting_columns(widths: &[u16], terminal_width: u16) -> Vec<usize> {
     let mut shown: Vec<usize> = (0..widths.len()).filter(|column| widths[*column] > 0).collect();
     for dropped in [0, 7, 5, 6, 4] {
@@ -167,7 +166,7 @@ fn workers_table(workers: &[WorkerStatus]) -> Table<'_> {
         }
     });
     let names = ["worker", "operator", "state", "leases", "ballots", "dissents", "engines"];
-    let title = format!("workers: {alive} of {} are heard", workers.len());
+    let title = format!("workers: {alive} of {} are alive", workers.len());
     table(title, &names, &[20, 16, 10, 8, 10, 9, 0], rows.collect())
 }
 
@@ -178,7 +177,7 @@ fn members_table(members: &[MemberStatus]) -> Table<'_> {
     });
     let term = members.iter().map(|member| member.term).max().unwrap_or(0);
     table(
-        format!("coordinators: election {term}"),
+        format!("coordinators: term {term}"),
         &["coordinator", "state", "behind"],
         &[32, 12, 0],
         rows.collect(),

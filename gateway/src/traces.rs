@@ -1,4 +1,4 @@
-//! Jobs as traces of OpenTelemetry: each a span from its submission to its end.
+//! Exports jobs as OpenTelemetry traces, with one span per job from its submission to its end.
 
 use std::{
     env,
@@ -18,23 +18,23 @@ use opentelemetry_sdk::{
 };
 use wire::status::{JobState, JobStatus};
 
-/// The usual variables that name a collector; further ones set headers, the service's name and the like.
+/// The standard variables that name a collector. Other standard variables set headers, the service name and
+/// so on.
 const COLLECTORS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
 
-/// The way to a collector of traces.
 pub(crate) struct Traces {
     provider: SdkTracerProvider,
     tracer: SdkTracer,
 }
 
 impl Traces {
-    /// None where no collector is named.
+    /// Returns `None` if no collector is configured.
     pub(crate) fn from_environment() -> Result<Option<Self>, CommandError> {
         let named = COLLECTORS.iter().find_map(|name| env::var(name).ok().filter(|value| !value.is_empty()));
         let Some(collector) = named else { return Ok(None) };
         if !collector.starts_with("http://") {
             let reason = format!(
-                "traces go to an address that begins with http://, as that of a collector on this machine, and not to {collector}"
+                "cannot send traces to {collector}; use an address that begins with http://, such as that of a local collector"
             );
             return Err(CommandError::Input(reason));
         }
@@ -55,7 +55,7 @@ impl Traces {
         Ok(Some(Self { provider, tracer }))
     }
 
-    /// Tells of a job that has ended just now.
+    /// Exports a span for a job that has just ended.
     pub(crate) fn tell(&self, job: &JobStatus) {
         let (now, progress) = (SystemTime::now(), &job.progress);
         let count =
@@ -78,9 +78,9 @@ impl Traces {
         span.end_with_timestamp(now);
     }
 
-    /// Sends what is yet to be sent.
+    /// Flushes the pending spans.
     pub(crate) fn finish(&self) {
-        // A collector that is gone misses it.
+        // If the collector is unreachable, the spans are lost.
         let _ = self.provider.shutdown();
     }
 }

@@ -1,4 +1,5 @@
-//! The last votes, as the ledger has them: of very many verdicts only the newest are looked at.
+//! Reads the most recent votes from the ledger, for the page. If there are many new verdicts, only the newest
+//! are read.
 
 use std::{
     collections::VecDeque,
@@ -16,34 +17,34 @@ use wire::{ballot::CountedBallot, digest::Digest, names::JobId};
 
 use crate::cluster::Seen;
 
-/// The ledger is read backwards until this many verdicts are found. After a dissent it is read further.
+/// The ledger is read backwards until this many verdicts are found. After a new dissent, it is read further.
 const ENTRIES: usize = 24;
-/// The most entries that are read at a time.
+/// The maximum number of entries in one refresh.
 const ENTRIES_MAX: u64 = 512;
-/// This many votes are kept.
+/// The maximum number of retained votes.
 const VOTES: usize = 60;
-/// Among them, this many dissents outlast newer votes that agree.
+/// Up to this many dissents are retained in preference to newer agreeing votes.
 const DISSENTS: usize = 20;
-/// For so long the same ones are shown: however many watch, the ledger is read once.
+/// The votes are cached for this long, so any number of viewers cause one read of the ledger.
 const SEEN_FOR: Duration = Duration::from_millis(900);
 
-/// What a worker said of a task.
+/// One worker's ballot on a task.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Vote {
     job: JobId,
-    /// The number of the task in the job, from 0.
+    /// The task's index in the job, from 0.
     task: u64,
     worker: String,
     operator: String,
     engine: String,
     formula: String,
-    /// Whether that was accepted; none where nothing was.
+    /// Whether the ballot matches the accepted outcome. `None` if no outcome was accepted.
     agrees: Option<bool>,
-    /// When it was written down, in milliseconds since 1970.
+    /// When the ballot was recorded, in milliseconds since the Unix epoch.
     at_ms: u64,
 }
 
-/// The last votes, and how far the ledger was read.
+/// The most recent votes, and the ledger position up to which they were read.
 #[derive(Default)]
 pub(crate) struct Votes(Mutex<Read>);
 
@@ -51,25 +52,26 @@ pub(crate) struct Votes(Mutex<Read>);
 struct Read {
     at: Option<Instant>,
     next: u64,
-    /// The dissents of all workers at the last reading.
+    /// The total dissents of all workers at the last refresh.
     dissents: u64,
     votes: VecDeque<Vote>,
-    /// What was accepted for the last tasks: a vote may come after the verdict.
+    /// The accepted digests of recent tasks, needed for ballots that arrive after the verdict.
     accepted: VecDeque<((JobId, u64), Digest)>,
 }
 
 impl Votes {
-    /// The last ones, the newest first.
+    /// Returns the recent votes, newest first.
     pub(crate) async fn now(&self, client: &Client, seen: &Seen) -> Result<Vec<Vote>, CommandError> {
         let mut read = self.0.lock().await;
         if read.at.is_none_or(|at| at.elapsed() >= SEEN_FOR) {
             let (_, last) = client.ledger_entry(None).await?;
             let end = last.path.position + 1;
-            // Another ledger may be shorter.
+            // The ledger may have been replaced by a shorter one.
             let next = if read.next > end { 0 } else { read.next };
             let dissents = seen.workers.iter().map(|worker| worker.dissents).sum();
             let has_new_dissent = std::mem::replace(&mut read.dissents, dissents) < dissents;
-            // The list of workers may be older than the last reading, which may then have skipped the dissent.
+            // The worker list may lag behind the ledger, so the previous refresh may have skipped the
+            // dissent.
             let next = if has_new_dissent { 0 } else { next };
             let mut entries = Vec::new();
             for position in (next.max(end.saturating_sub(ENTRIES_MAX))..end).rev() {

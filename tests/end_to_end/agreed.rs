@@ -1,4 +1,4 @@
-//! Small values that a cluster agrees on: with versions and proofs, followed as they change, and there after a crash.
+//! Tests agreed values: their versions and proofs, watching them change, and their survival of a crash.
 
 use std::process::Output;
 

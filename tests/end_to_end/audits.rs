@@ -1,5 +1,5 @@
-//! Audits with real programs: one computes and others test it, three that are wrong together are overturned, and the
-//! certificate shows who tested what.
+//! Tests audits end to end: one worker computes and others audit, a wrong majority of three is overturned,
+//! and the certificate shows who audited what.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::gpu::{gpu_worker, no_adapter};
 
-/// 400 decimals of e; the policy's lines follow.
+/// Returns a job for 400 decimals of e, with `policy` as the lines of its policy table.
 fn job_text(policy: &str) -> String {
     format!(
         "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 400\n[policy]\n{policy}lease = \"20s\"\n"
@@ -31,13 +31,13 @@ fn assert_verified(folder: &Path, sentence: &str) {
     assert!(told.contains(sentence), "{told}");
 }
 
-/// The standing of each ballot on the only task, by the name of its worker.
+/// Returns the worker name and standing of each ballot on the job's only task.
 fn standings(report: &Value) -> Vec<(&str, &str)> {
     let ballots = report["verdicts"][0]["ballots"].as_array().into_iter().flatten();
     ballots.filter_map(|ballot| Some((ballot["name"].as_str()?, ballot["standing"].as_str()?))).collect()
 }
 
-/// By the formula that no audited worker uses, without any cluster.
+/// Computes the expected value without a cluster, by a formula that no audited worker uses.
 fn value_of_e() -> String {
     let folder = tempfile::tempdir().expect("a folder");
     let (job, out) = (folder.path().join("e.toml"), folder.path().join("value.txt"));
@@ -65,7 +65,7 @@ fn one_worker_computes_two_audit_it_and_the_certificate_says_so() {
     assert_eq!(results.report["audits"]["passes"], 2);
     let seeds = results.report["verdicts"][0]["ballots"].as_array().into_iter().flatten();
     let seeds: Vec<&str> = seeds.filter_map(|ballot| ballot["audit"]["seed"].as_str()).collect();
-    assert_eq!(seeds.len(), 2, "each challenge is told");
+    assert_eq!(seeds.len(), 2, "each challenge is reported");
     assert_ne!(seeds[0], seeds[1], "each auditor drew its own");
     assert_verified(&cluster.folder().join("out"), "passed at least 2 audits");
 }
@@ -97,7 +97,7 @@ fn three_workers_with_one_wrong_engine_are_overturned_by_audits_and_a_fourth_is_
         ["ada", "bea", "cai"].map(|name| misbehaving(&mut cluster, name, "wrong-formula=factorial-series"));
     let job = cluster.job_file("e", &job_text("audit = 1\n"));
     let submitted = cluster.submit(&job);
-    // They have agreed, and what they agreed on is tested.
+    // The three have agreed, and their outcome is being audited.
     cluster.coordinator().wait_for("an outcome is audited");
     let _right = cluster.honest_workers(&["dan"]);
     let (code, printed) = submitted.wait();

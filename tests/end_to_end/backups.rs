@@ -1,4 +1,5 @@
-//! The ledger of a coordinator that runs is read and copied, and the copy takes its place.
+//! Tests reading and copying the ledger of a running coordinator, and replacing the coordinator with the
+//! copy.
 
 use std::{process::Output, time::Instant};
 
@@ -7,7 +8,7 @@ use quorate_tests::{
     process::{PATIENCE, Process, command, run, succeeds},
 };
 
-/// A command that works on the coordinator's state directory.
+/// Runs a command on the coordinator's state directory.
 fn on_state(cluster: &Cluster, arguments: &[&str]) -> Output {
     let mut command = command("coordinator");
     run(command.args(arguments).arg("--state-dir").arg(STATE).current_dir(cluster.folder()))
@@ -31,13 +32,13 @@ fn a_copy_that_was_made_while_a_coordinator_ran_takes_its_place() {
     let written = succeeds(&on_state(&cluster, &["backup", "copy"]));
     assert!(written.starts_with("written to copy: "), "{written}");
     let again = on_state(&cluster, &["backup", "copy"]);
-    assert!(again.status.code() == Some(2), "what is there stays: {again:?}");
+    assert!(again.status.code() == Some(2), "an existing backup is not overwritten: {again:?}");
     let verified = run(command("coordinator")
         .args(["ledger", "verify", "--state-dir", "copy"])
         .current_dir(cluster.folder()));
     succeeds(&verified);
 
-    // The same key on the same address: workers come back by themselves.
+    // The key and the address are the same, so the workers reconnect on their own.
     cluster.replace_coordinator("copy");
     for name in ["ada", "bea"] {
         cluster.wait_for_worker(name, |worker| worker["connected"] == true);
@@ -48,7 +49,7 @@ fn a_copy_that_was_made_while_a_coordinator_ran_takes_its_place() {
     assert_eq!(value("again"), value("first"));
 }
 
-/// How many entries the ledger in a state folder has, as its last head says.
+/// Returns the number of ledger entries in a state directory, according to its last head.
 fn entries(cluster: &Cluster, state: &str) -> u64 {
     let mut head = command("coordinator");
     let output = run(head.args(["ledger", "head", "--state-dir", state]).current_dir(cluster.folder()));
@@ -56,7 +57,7 @@ fn entries(cluster: &Cluster, state: &str) -> u64 {
     head["head"]["tree"]["size"].as_u64().expect("a size")
 }
 
-/// Waits until a standing backup has as many entries as the coordinator.
+/// Waits until the standby has as many entries as the coordinator.
 fn wait_until_current(cluster: &Cluster) {
     let (deadline, wanted) = (Instant::now() + PATIENCE, entries(cluster, STATE));
     while entries(cluster, "copy") < wanted {
@@ -64,7 +65,7 @@ fn wait_until_current(cluster: &Cluster) {
     }
 }
 
-/// Starts to keep the folder `copy` as current as the coordinator.
+/// Starts a standby that keeps the directory `copy` up to date.
 fn stand_by(cluster: &Cluster) -> Process {
     let mut serve = command("coordinator");
     serve.args(["serve", "--state-dir", "copy", "--standby-of", cluster.address()]);
@@ -86,14 +87,15 @@ fn a_standing_backup_has_whatever_came_and_takes_the_place_of_a_coordinator_that
     submit(&cluster, "before", &digits(300_000));
     succeeds(&on_state(&cluster, &["backup", "copy"]));
 
-    // Outcomes of each length: a file, a row that was fetched, and short ones that came with their ballots.
+    // Cover every size of outcome: one stored as a file, one fetched and stored as a row, and short ones sent
+    // with their ballots.
     let standby = stand_by(&cluster);
     submit(&cluster, "long", &digits(500_000));
     submit(&cluster, "middle", &digits(20_000));
     wait_until_current(&cluster);
     standby.interrupt();
     assert_eq!(standby.wait().0, Some(0));
-    // What happens while nobody stands by is made up for.
+    // The standby catches up on changes made while it was stopped.
     std::fs::write(cluster.folder().join("list.txt"), "2 + 2 == 4\n10^20 + 1 == 7\n").expect("writable");
     submit(&cluster, "listed", "kind = \"expressions\"\n[expressions]\nfile = \"list.txt\"\n");
     succeeds(&cluster.ask(&["forget", "before"]));
@@ -136,7 +138,7 @@ fn only_a_copy_of_the_coordinators_own_ledger_stands_by() {
     let said = String::from_utf8_lossy(&refused.stderr);
     assert!(refused.status.code() == Some(2) && said.contains("coordinator backup"), "{said}");
 
-    // Two that went on from the same copy have nothing to tell each other.
+    // Two ledgers that diverged from the same copy cannot be synchronised.
     succeeds(&on_state(&cluster, &["backup", "copy"]));
     succeeds(&cluster.ask(&["propose", "team/leader", "ada"]));
     cluster.replace_coordinator("copy");

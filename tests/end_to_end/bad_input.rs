@@ -1,4 +1,5 @@
-//! What users and strangers get wrong: each mistake has its own sentence, and costs nobody else anything.
+//! Tests bad input from users and unknown nodes: each mistake gets its own error message and affects no other
+//! user.
 
 use std::time::Instant;
 
@@ -94,7 +95,8 @@ fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_
     let (code, said) = join(&foreign, "foreign").wait();
     assert_eq!(code, Some(5), "{said}");
     assert!(said.contains("shows the key"), "{said}");
-    // The second of its expiry is still within it: who comes so early joins, is told so, and may come back.
+    // A token is still valid during its last second, so a worker may join. Retry with new workers until one
+    // is refused.
     let deadline = Instant::now() + PATIENCE;
     let mut names = (0..).map(|number| format!("late-{number}"));
     let (code, said) = loop {
@@ -115,7 +117,7 @@ fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_
     assert!(!printed(&workers).contains("foreign"), "{}", printed(&workers));
 }
 
-/// The same token with an expiry in the past, which its secret does not cover.
+/// Returns the token with an expiry in the past, which its secret does not authenticate.
 fn forge_expiry(token: &str) -> String {
     let mut token = wire::token::Token::from_text(token).expect("a token");
     token.grant.expires_unix_s = 1;

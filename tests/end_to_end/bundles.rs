@@ -1,5 +1,5 @@
-//! Many small tasks at once: their ballots share signatures, each proves itself all the same, and nobody who is slow or deaf
-//! holds up the others.
+//! Tests jobs with many small tasks: ballots share signatures but are each provable, and a slow or
+//! unresponsive worker does not delay the others.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use wire::{
 
 const TASKS: usize = 2000;
 
-/// A job of checks that are each a task of its own.
+/// Returns a job with one check per task.
 fn job_text(tasks: usize) -> String {
     let checks: Vec<String> = (0..tasks).map(|number| format!("\"{number} + 1 > {number}\"")).collect();
     format!(
@@ -79,7 +79,7 @@ fn workers_that_are_too_many_for_one_frame_are_all_listed() {
     let printed = run(&mut cluster.client(&["workers", "--json"])).stdout;
     let listed: Vec<Value> = serde_json::from_slice(&printed).expect("a list");
     assert_eq!(listed.len(), usize::from(WORKERS));
-    assert!(usize::from(WORKERS) * ENGINES * device.len() > FRAME_BYTES_MAX, "they are too many");
+    assert!(usize::from(WORKERS) * ENGINES * device.len() > FRAME_BYTES_MAX, "the list exceeds one frame");
     drop(joined);
 }
 
@@ -87,7 +87,7 @@ fn cpu(device: &str) -> EngineIntroduction {
     EngineIntroduction { engine: Engine::Cpu, device: device.to_owned() }
 }
 
-/// A worker that takes leases and never reads one.
+/// Joins as a worker that is sent leases but never reads them.
 async fn join_and_read_nothing(
     token: &Token,
     seed: u8,

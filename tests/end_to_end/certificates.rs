@@ -1,4 +1,5 @@
-//! Certificates as people meet them: every job leaves one, it is checked without a cluster, and no change goes unnoticed.
+//! Tests certificates from the user's side: every job produces one, it can be verified without a cluster, and
+//! any modification is detected.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +13,7 @@ fn vector(name: &str) -> PathBuf {
     root.join("crates").join("record").join("tests").join("vectors").join(name)
 }
 
-/// The exit code and everything that was printed.
+/// Runs `coordinator verify`, and returns its exit code and all of its output.
 fn verify(arguments: &[&str]) -> (Option<i32>, String) {
     let output = run(command("coordinator").arg("verify").args(arguments));
     let printed =
@@ -21,7 +22,7 @@ fn verify(arguments: &[&str]) -> (Option<i32>, String) {
 }
 
 fn text(path: &Path) -> &str {
-    path.to_str().expect("a path that is text")
+    path.to_str().expect("a UTF-8 path")
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! A worker that is killed in the middle of a long computation goes on where it was; a damaged checkpoint is told of and
-//! computed again.
+//! Tests that a worker that is killed during a long computation resumes from its checkpoint, and that a
+//! damaged checkpoint is reported and recomputed.
 
 use std::{
     fs,
@@ -11,7 +11,8 @@ use quorate_tests::{
     process::{Process, command, run},
 };
 
-/// As long as it takes to be killed in the middle: each of some hundreds of pieces is synced to the disk.
+/// A job that is slow enough to be killed midway, because each of its several hundred pieces is synced to
+/// disk.
 const PI: &str = "name = \"pi\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 400_000\n\
                   [policy]\ntolerate = 0\nlease = \"1m\"\n";
 
@@ -26,7 +27,8 @@ const ADA: WorkerSpec<'static> = WorkerSpec {
     through: None,
 };
 
-/// A cluster whose only worker was killed after it had kept the first piece, and the job that waits for it.
+/// Returns a cluster whose only worker was killed after writing its first checkpoint, and the waiting
+/// `submit` process.
 fn killed_in_the_middle() -> (Cluster, Process) {
     let mut cluster = Cluster::start();
     let mut worker = cluster.worker(&ADA);
@@ -37,7 +39,7 @@ fn killed_in_the_middle() -> (Cluster, Process) {
     (cluster, submitted)
 }
 
-/// The pieces under a folder of checkpoints.
+/// Lists the pieces in a checkpoint directory.
 fn pieces(folder: &Path) -> Vec<PathBuf> {
     let tasks =
         fs::read_dir(folder).expect("a folder of checkpoints").map(|task| task.expect("readable").path());
@@ -68,7 +70,7 @@ fn a_worker_killed_in_the_middle_of_a_computation_goes_on_from_its_checkpoint() 
     worker.wait_for("resumed from a checkpoint");
     assert_pi(&cluster, submitted);
     let left = pieces(&cluster.worker_dir("ada").join("checkpoints"));
-    assert!(left.is_empty(), "what is finished needs no checkpoint: {left:?}");
+    assert!(left.is_empty(), "a finished task leaves no checkpoints: {left:?}");
 }
 
 #[test]
@@ -113,7 +115,7 @@ fn a_folder_that_takes_no_checkpoints_is_refused_before_anything_is_computed() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let (job, out) = (folder.path().join("pi.toml"), folder.path().join("pi.txt"));
     fs::write(&job, PI).expect("writable");
-    // A file is no folder.
+    // A directory cannot be created inside a file.
     let impossible = job.join("kept");
     let mut command = command("worker");
     command.arg("compute").arg(&job).arg("--checkpoints").arg(&impossible).arg("--out").arg(&out);

@@ -1,4 +1,4 @@
-//! Workers and questions that lose their coordinator come back by themselves, as soon as that can be.
+//! Tests that workers and questions that lose their coordinator reconnect on their own, as soon as possible.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -53,7 +53,7 @@ fn after_a_crash_of_the_coordinator_workers_are_told_at_once_and_a_question_gets
     }
     cluster.crash_coordinator();
     for worker in &mut workers {
-        // By the coordinator's own word, and not because nothing was heard from it for long.
+        // The coordinator announces its restart, so the worker need not wait for an idle timeout.
         let gone = worker.wait_for("the connection to the coordinator is gone");
         assert!(gone.contains("restarted"), "{gone}");
         worker.wait_for("joined");
@@ -75,7 +75,7 @@ async fn a_node_of_another_version_is_told_what_to_install_and_that_it_may_come_
     }
 }
 
-/// A client of the test's own, and how it was answered.
+/// Connects as a mock client, and returns the coordinator's response to its hello.
 async fn enter(token: &Token, protocol_version: u32) -> (Connection, Welcome) {
     let key = SecretKey::from_seed(&[2; 32]);
     let connection = transport::connect(&key, token.coordinator, &token.address, PATIENCE).await;
@@ -90,7 +90,8 @@ async fn enter(token: &Token, protocol_version: u32) -> (Connection, Welcome) {
     (connection, welcome)
 }
 
-/// Sends a submission and reads the answers until the job is over, or only the first.
+/// Submits a job. Returns all responses until the job is finished if `follow` is set, and otherwise only the
+/// first.
 async fn submitted(connection: &Connection, text: &str, nonce: [u8; 16], follow: bool) -> Vec<Response> {
     let submit = Request::Submit { user: 0, job_bytes: text.len() as u64, file_bytes: None, follow, nonce };
     let mut stream = connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
@@ -115,14 +116,15 @@ async fn a_submission_that_is_sent_again_is_the_same_job_also_after_a_crash() {
         jobs.extend(submitted(&connection, text, nonce, false).await);
     }
     assert!(jobs[0] == jobs[1] && jobs[0] != jobs[2], "{jobs:?}");
-    // Questions are forgotten after a while: none can be recorded twice under one name.
+    // Questions are not deduplicated. They are dropped after a while, so a repeated one could otherwise be
+    // recorded twice under one id.
     let (connection, _) = enter(&token, PROTOCOL_VERSION).await;
     let question = job::ask_job_text("2 + 2 == 4");
     let first = submitted(&connection, &question, [1; 16], false).await;
     assert_ne!(first, submitted(&connection, &question, [1; 16], false).await);
     cluster.crash_coordinator();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    // The second time it is over.
+    // In the second round, the job is already finished.
     for _ in 0..2 {
         let (connection, _) = enter(&token, PROTOCOL_VERSION).await;
         let answers = submitted(&connection, text, [1; 16], true).await;
@@ -145,11 +147,11 @@ fn what_has_begun_goes_on_when_the_coordinator_was_started_again() {
     for _ in 0..2 {
         cluster.crash_coordinator();
         worker.wait_for("joined");
-        worker.wait_for("what has begun goes on");
+        worker.wait_for("the running computation continues");
     }
 }
 
-/// The next worker that says hello to a coordinator of the test's own, with the stream for the answer.
+/// Accepts the next worker's hello on a mock coordinator, and returns the stream for the response.
 async fn next_hello(listener: &mut Listener) -> (Connection, Stream) {
     let hello = async {
         let connection = listener.accept().await.expect("the listener is open");
@@ -204,12 +206,12 @@ fn what_nobody_wants_any_more_is_stopped_when_its_worker_comes_back() {
     });
     let job = submit_detached(&cluster);
     far.wait_for("leased");
-    // Until both sides have given the connection up.
+    // Long enough for both sides to time the connection out.
     relay.cut_for(Duration::from_secs(13));
     assert!(cluster.ask(&["abandon", &job]).status.success());
     far.wait_for("the connection to the coordinator is gone");
     far.wait_for("joined");
-    far.wait_for("nobody wants it any more");
+    far.wait_for("the replica was cancelled");
 }
 
 #[test]

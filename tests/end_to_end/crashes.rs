@@ -1,4 +1,4 @@
-//! A coordinator that is killed: what it accepted stays accepted, and it goes on where it was.
+//! Tests killing the coordinator: accepted tasks stay accepted, and the job resumes where it was.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// Workers that take a moment for each task, so that there is a middle to be killed in.
+/// Starts workers that delay each task, so that the coordinator can be killed in the middle of the job.
 fn slow_workers(cluster: &mut Cluster, delay: &str) -> Vec<Process> {
     ["ada", "bea", "cai"]
         .map(|name| {
@@ -28,16 +28,17 @@ fn detach(cluster: &Cluster, job: &Path) -> String {
     printed["job_id"].as_str().expect("an id").to_owned()
 }
 
-/// How many tasks of the only job are accepted, as a client is told.
+/// Returns the number of accepted tasks of the only job, as reported to a client.
 fn accepted(cluster: &Cluster) -> u64 {
     let status = cluster.ask(&["status", "--json"]);
     let status: Value = serde_json::from_slice(&status.stdout).expect("JSON");
     status[0]["progress"]["accepted"].as_u64().expect("a number")
 }
 
-/// Asks until so many tasks are accepted; every answer is one round trip, and the job cannot run for ever.
+/// Polls until at least `least` tasks are accepted. Each poll takes a round trip, and the number of polls is
+/// bounded.
 fn wait_until_accepted(cluster: &Cluster, least: u64) -> u64 {
-    (0..100_000).map(|_| accepted(cluster)).find(|accepted| *accepted >= least).expect("the job goes on")
+    (0..100_000).map(|_| accepted(cluster)).find(|accepted| *accepted >= least).expect("the job makes progress")
 }
 
 fn fetch(cluster: &Cluster, id: &str) {
@@ -49,8 +50,8 @@ fn fetch(cluster: &Cluster, id: &str) {
     assert!(fetched.status.success(), "{}", String::from_utf8_lossy(&fetched.stderr));
 }
 
-/// Kills the coordinator again and again while it works through `tasks` checks. What a client was told stays so, and what was
-/// decided is not run again.
+/// Kills the coordinator `kills` times during a job of `tasks` checks. Verifies that reported progress is
+/// never lost and that no decided task runs again.
 fn kill_again_and_again(tasks: u64, kills: u64) {
     let mut cluster = Cluster::start();
     let workers = slow_workers(&mut cluster, "slow=50ms");
@@ -65,8 +66,8 @@ fn kill_again_and_again(tasks: u64, kills: u64) {
         let told = wait_until_accepted(&cluster, kill * tasks * 4 / 5 / kills);
         cluster.crash_coordinator();
         let remembered = accepted(&cluster);
-        assert!(remembered >= told, "{told} tasks were said to be accepted, and {remembered} are remembered");
-        // Whatever is open may be leased once more.
+        assert!(remembered >= told, "{told} tasks were reported accepted, but {remembered} survived");
+        // Every undecided task may be leased again.
         leases_allowed += 3 * (tasks - told);
     }
     fetch(&cluster, &id);
@@ -83,7 +84,7 @@ fn kill_again_and_again(tasks: u64, kills: u64) {
         let (_, printed) = worker.wait();
         leases += printed.lines().filter(|line| line.contains("leased")).count() as u64;
     }
-    assert!(leases <= leases_allowed, "{leases} replicas were leased, and {leases_allowed} are explained");
+    assert!(leases <= leases_allowed, "{leases} replicas were leased, at most {leases_allowed} expected");
 }
 
 #[test]
@@ -109,9 +110,9 @@ fn a_coordinator_killed_in_the_middle_of_a_million_digits_of_pi_ends_with_the_sa
     let value = cluster.results().value;
     assert_eq!(value.len(), 1_000_002);
     assert!(value.starts_with("3.14159265358979323846"));
-    // The last of the first million decimals, as published.
+    // The published last digits of the first million decimals.
     assert!(value.ends_with("5779458151"));
-    // Asked again after another crash, a job that is over gives the same.
+    // A finished job returns the same value after another crash.
     cluster.crash_coordinator();
     std::fs::remove_dir_all(cluster.folder().join("out")).expect("our own folder");
     fetch(&cluster, &id);

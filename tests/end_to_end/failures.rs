@@ -1,4 +1,4 @@
-//! Processes that die and wires that are cut: the job is delayed, and nothing else changes.
+//! Tests killed processes and cut connections, which must delay a job without changing its result.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use quorate_tests::{
 const E: &str =
     "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 30_000\n[policy]\nquorum = 3\n";
 
-/// The first decimals of e, as published.
+/// The published first decimals of e.
 const E_BEGINS: &str = "2.71828182845904523536028747135266249775724709369995";
 
 #[test]
@@ -67,7 +67,8 @@ fn a_detached_job_goes_on_and_its_results_are_fetched_later() {
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));
     let id = printed["job_id"].as_str().expect("an id").to_owned();
     let out = cluster.folder().join("out");
-    // While it runs, `result` says so; every answer is one round trip, so this ends soon after the job does.
+    // `result` fails while the job runs. Each poll takes one round trip, so the loop ends soon after the job
+    // does.
     let fetched = (0..10_000)
         .map(|_| cluster.ask(&["result", &id[..8], "--out", out.to_str().expect("UTF-8")]))
         .find(|fetched| !String::from_utf8_lossy(&fetched.stderr).contains("still running"))
@@ -112,7 +113,7 @@ fn a_connection_cut_for_ten_seconds_delays_the_job_and_changes_nothing_else() {
     let job = cluster.job_file("e", E);
     let submitted = cluster.submit(&job);
     far.wait_for("leased");
-    // Its answer is ready while the wire is cut, and the coordinator gives the connection up.
+    // The worker finishes while the connection is cut, and the coordinator times the connection out.
     relay.cut_for(Duration::from_secs(13));
     far.wait_for("the connection to the coordinator is gone");
     far.wait_for("joined");
@@ -138,7 +139,8 @@ fn a_worker_that_stops_goes_on_standby_and_catches_up_when_it_goes_on() {
         misbehave: Some("wrong-always"),
         ..WorkerSpec::default()
     });
-    // The first job has mallory's ballot and is not decided; the second is leased to mallory, who has just stopped.
+    // The first job has mallory's ballot and is undecided. The second is leased to mallory right after it is
+    // suspended.
     let first = cluster.submit(&cluster.job_file("e", E));
     cluster.wait_for_worker("mallory", |status| status["ballots"] == 1);
     mallory.stop();

@@ -1,4 +1,5 @@
-//! Files as people save them, with whatever program: the same job, or a sentence that says what to do.
+//! Tests input files in the encodings and line endings that editors produce. Each must yield the same job, or
+//! an error that says what to do.
 
 use std::{fs, path::Path};
 
@@ -11,7 +12,8 @@ fn wide(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
     format!("\u{feff}{text}").encode_utf16().flat_map(bytes).collect()
 }
 
-/// What `worker compute` says of a job and its file, and the value that it writes.
+/// Runs `worker compute` on a job and its expression file. Returns the exit code, the standard error and the
+/// written value.
 fn computed(folder: &Path, job: &[u8], list: &[u8]) -> (Option<i32>, String, String) {
     let (job_file, value) = (folder.join("job.toml"), folder.join("value.txt"));
     fs::write(&job_file, job).expect("writable");
@@ -60,7 +62,7 @@ fn a_file_in_another_encoding_and_one_over_the_limit_are_refused_by_both_program
     refused("list.txt is not UTF-8 text (line 2, after `# caf`); save it as UTF-8");
     computed(folder.path(), JOB.as_bytes(), b"5!=121\n");
     refused("list.txt:1:1: `5!=121` can be read in two ways");
-    // A hole takes no room on the disk, and to read it would take minutes.
+    // A sparse file takes no disk space, but reading it would take minutes.
     let list = fs::File::create(folder.path().join("list.txt")).expect("writable");
     list.set_len(1 << 40).expect("a file may have a hole");
     refused("list.txt has 1099511627776 bytes and the limit is 268435456");

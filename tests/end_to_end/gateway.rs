@@ -1,4 +1,4 @@
-//! The cluster over HTTP: who is let in, a job from its text to its digits, and the client for Python.
+//! Tests the HTTP gateway: authentication, a job from submission to result, and the Python client.
 
 use std::{
     fs,
@@ -26,7 +26,6 @@ struct Gateway {
     key: String,
 }
 
-/// An answer: its status, its headers and its body.
 struct Answer {
     status: u16,
     headers: String,
@@ -55,14 +54,14 @@ impl Gateway {
     fn of(mut process: Process) -> Self {
         let line = process.wait_for("the cluster at http://");
         let (_, url) = line.split_once("http://").expect("it is in the line");
-        let (address, key) = url.split_once("/#").expect("the key stands behind it");
+        let (address, key) = url.split_once("/#").expect("the key follows the address");
         Self { address: address.to_owned(), key: key.trim().to_owned(), process }
     }
 
-    /// A request with these headers; the connection ends with the answer.
+    /// Sends one request on a new connection, which closes after the response.
     fn send(&self, request: &str, headers: &[&str], body: &str) -> Answer {
         let mut stream = TcpStream::connect(&self.address).expect("it listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a time");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a valid timeout");
         let own = if headers.iter().any(|header| header.starts_with("Host:")) {
             String::new()
         } else {
@@ -95,7 +94,7 @@ fn only_who_has_the_key_and_comes_under_a_right_name_is_let_in() {
     assert_eq!(gateway.send("GET /readyz", &[], "").status, 200);
     let page = gateway.send("GET /", &[], "");
     assert!(page.status == 200 && page.headers.contains("content-security-policy: default-src 'none'"));
-    // Each route that is described is there, and none without the key.
+    // Every route in the OpenAPI document exists and requires the key.
     let described = gateway.with_key("GET /api/v1/openapi.json", &[], "").json();
     let paths = described["paths"].as_object().expect("paths");
     assert!(paths.len() > 8);
@@ -181,7 +180,7 @@ fn an_expression_is_asked_and_an_entry_of_the_ledger_proves_itself() {
     assert!(unclear.status == 400 && unclear.body.contains("121"), "{}", unclear.body);
     assert_eq!(ask("2 + 2").status, 400);
 
-    // The leaf of a ledger of one entry would be its root; here siblings lead there.
+    // The ledger has several entries, so the path from the leaf to the root has siblings.
     let last = gateway.with_key("GET /api/v1/ledger/last", &[], "").json();
     let position = last["position"].as_u64().expect("a number");
     let first = gateway.with_key("GET /api/v1/ledger/0", &[], "").json();
@@ -213,15 +212,15 @@ fn whoever_comes_beyond_the_last_place_is_told_so_and_the_others_go_on() {
     assert!(
         refused.status == 503 && refused.json()["error"].as_str().is_some_and(|error| error.contains("1024"))
     );
-    // Whoever has a place keeps it.
+    // An existing connection is still served.
     let mut first = idle.remove(0);
     write!(first, "GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").expect("it reads");
     let mut answer = String::new();
     first.read_to_string(&mut answer).expect("it answers");
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-    // And whoever says nothing loses it.
+    // An idle connection is closed after a timeout.
     let mut silent = idle.remove(0);
-    silent.set_read_timeout(Some(PATIENCE)).expect("a time");
+    silent.set_read_timeout(Some(PATIENCE)).expect("a valid timeout");
     assert_eq!(silent.read(&mut [0]).expect("it is closed"), 0);
     let again = gateway.with_key("GET /api/v1/jobs", &[], "");
     assert_eq!(again.status, 200, "{}", again.body);
@@ -234,7 +233,7 @@ fn what_was_submitted_is_in_the_next_list_however_often_others_look() {
     for number in 0..20 {
         let text =
             format!("name = \"job-{number}\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 < 2\"]\n");
-        // Somebody looks at the same moment.
+        // Another client lists the jobs at the same moment.
         let mut other = TcpStream::connect(&gateway.address).expect("it listens");
         let (host, key) = (&gateway.address, &gateway.key);
         let look =
@@ -256,15 +255,15 @@ fn a_program_hears_that_a_job_has_ended() {
         told.display()
     );
     fs::write(&program, script).expect("writable");
-    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("its owner's");
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the test owns the file");
     let gateway = Gateway::start_with(&cluster, &["--notify", program.to_str().expect("a path")], &[]);
     let text = "name = \"hundred\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100\n";
     let submitted = gateway.with_key("POST /api/v1/jobs", &[], text);
     assert_eq!(submitted.status, 201, "{}", submitted.body);
     let deadline = Instant::now() + PATIENCE;
     while !told.exists() {
-        assert!(Instant::now() < deadline, "nobody was told");
-        // Each look takes as long as an answer.
+        assert!(Instant::now() < deadline, "the notification program never ran");
+        // The round trip paces the loop.
         gateway.with_key("GET /api/v1/jobs", &[], "");
     }
     assert_eq!(fs::read_to_string(told).expect("readable"), "ended reconciled hundred");
@@ -284,11 +283,11 @@ fn a_collector_of_traces_hears_of_a_job_that_has_ended() {
     let gateway = Gateway::start_with(&cluster, &[], &variables);
     let text = "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1 == 2\"]\n";
     assert_eq!(gateway.with_key("POST /api/v1/jobs", &[], text).status, 201);
-    let (mut stream, _) = collector.accept().expect("it comes");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a time");
+    let (mut stream, _) = collector.accept().expect("the gateway connects");
+    stream.set_read_timeout(Some(PATIENCE)).expect("a valid timeout");
     let (mut told, mut piece) = (Vec::new(), [0; 4096]);
     while !String::from_utf8_lossy(&told).contains("quorate.corrections") {
-        let length = stream.read(&mut piece).expect("it goes on");
+        let length = stream.read(&mut piece).expect("more of the request");
         assert!(length > 0, "{}", String::from_utf8_lossy(&told));
         told.extend(&piece[..length]);
     }
@@ -321,7 +320,8 @@ fn a_script_in_python_gets_digits_and_answers() {
     assert_eq!(printed, expected);
 }
 
-/// Runs a program in a terminal until it has shown all of these words, presses `q`, and prints how it ended.
+/// A Python script that runs a program in a pseudo-terminal until all given words have appeared, presses `q`,
+/// and prints the exit code.
 const IN_A_TERMINAL: &str = "\
 import fcntl, os, pty, signal, struct, sys, termios
 signal.alarm(120)
@@ -351,7 +351,7 @@ fn the_cluster_is_shown_in_a_terminal() {
     python.arg(program("coordinator")).args(["top", "--coordinator", cluster.address(), "--state-dir"]);
     let shown = run(python.arg(cluster.state_dir()).env("TERM", "xterm"));
     assert_eq!(succeeds(&shown), "0");
-    // A file is no terminal.
+    // Without a terminal, `top` fails and suggests `status`.
     let elsewhere = cluster.ask(&["top"]);
     assert!(String::from_utf8_lossy(&elsewhere.stderr).contains("coordinator status"), "{elsewhere:?}");
 }

@@ -1,7 +1,7 @@
-//! A worker with a GPU among others: its ballots agree with the processor's, a turned bit loses, and what has no kernel
-//! or no adapter is said.
+//! Tests a GPU worker among CPU workers: its ballots agree with theirs, a flipped bit is outvoted, and a
+//! missing kernel or adapter is reported.
 //!
-//! `QUORATE_GPU_TESTS=skip` lets these pass on a machine without any adapter; otherwise a missing one fails.
+//! Without an adapter these tests fail, unless `QUORATE_GPU_TESTS=skip` is set.
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
@@ -9,11 +9,11 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// pi after 2000 hexadecimal digits: one task, and a quorum of both engines.
+/// A job with one task: the digits of pi after 2000 hexadecimal digits.
 const HEX: &str =
     "name = \"hex\"\nkind = \"hex-digits\"\n[hex-digits]\nconstant = \"pi\"\nafter = 2000\ndigits = 16\n";
 
-/// Whether the test may pass without an adapter, which is printed.
+/// Returns whether the test must be skipped for lack of an adapter. Prints the adapter's name or the skip.
 pub(crate) fn no_adapter() -> bool {
     let output = run(command("worker").args(["gpus", "--json"]));
     if output.status.success() {
@@ -160,7 +160,8 @@ fn a_worker_that_loses_its_gpu_goes_on_with_its_processor_until_the_gpu_is_opene
 
 #[test]
 fn without_any_adapter_the_gpu_is_refused_in_one_clear_sentence() {
-    // The Vulkan loader is told of no driver; where another interface finds a GPU there is nothing to see.
+    // The test hides all drivers from the Vulkan loader. On other systems, another graphics API may still
+    // find a GPU.
     if cfg!(not(target_os = "linux")) {
         return;
     }

@@ -1,4 +1,5 @@
-//! Several coordinators share a ledger: any minority of them may be killed, hang or lose its disk, and jobs go on.
+//! Tests coordinator groups: jobs continue while any minority of the coordinators is killed, hangs or loses
+//! its disk.
 
 use std::{
     fs,
@@ -11,15 +12,16 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// How often the coordinator that leads is killed; the long test does it more often.
+/// The default number of times that the leader is killed. The long test raises it with `QUORATE_KILLS`.
 const KILLS: usize = 10;
 
-/// Starts to submit a job of [`write_checks`].
+/// Starts submitting a job that [`write_checks`] has written.
 fn submit(group: &Group, name: &str) -> Process {
     Process::start(&mut group.client(&["submit", &format!("{name}.toml"), "--out", name]))
 }
 
-/// Every ledger is sound, and all of them become the same: a follower hears a moment later what was decided.
+/// Asserts that the members' ledgers are valid, and waits until they have the same head. Followers learn of
+/// commits slightly later than the leader.
 fn are_alike(group: &Group, members: &[usize]) -> Value {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -44,7 +46,8 @@ fn the_coordinator_that_leads_is_killed_again_and_again_and_nothing_that_was_tol
         let key = format!("rounds/{round}");
         succeeds(&group.ask(&["propose", &key, "told"]));
         let mut running = submit(&group, &name);
-        // Now before anything is decided, now in the middle; a fast cluster tells of no middle, and has ended.
+        // Alternate between killing before any verdict and in the middle of the job. A fast cluster may
+        // finish without reporting progress.
         let moment: &[&str] = if round % 2 == 0 { &["200 tasks"] } else { &["tasks decided", "accepted, "] };
         running.wait_for_any(moment);
         let leader = group.leader();
@@ -62,12 +65,12 @@ fn the_coordinator_that_leads_is_killed_again_and_again_and_nothing_that_was_tol
         let value = |out: &str| fs::read(group.folder().join(out).join("value.txt")).expect("a value");
         assert_eq!(value(&name), value(&format!("{name}-again")));
     }
-    // All at once: what was told last is on the disks of more than half of them.
+    // Kill all at once. The last acknowledged write is durable on a majority.
     succeeds(&group.ask(&["propose", "last", "told"]));
     (0..3).for_each(|number| group.kill(number));
     (0..3).for_each(|number| group.serve(number, &[]));
     assert_eq!(succeeds(&group.ask(&["get", "last"])), "told");
-    group.wait_for("all of them have everything", |members| {
+    group.wait_for("all members have caught up", |members| {
         members.len() == 3 && members.iter().all(|member| member["reached"] == true && member["behind"] == 0)
     });
     are_alike(&group, &[0, 1, 2]);
@@ -86,7 +89,7 @@ fn one_that_hung_while_another_was_elected_is_believed_no_more() {
     });
     succeeds(&group.ask(&["propose", "team/leader", "bea"]));
     group.process(old).go_on();
-    // Whoever knows only that one is sent on.
+    // A client that knows only the old leader is redirected.
     let at = group.address(old).to_owned();
     assert_eq!(succeeds(&group.typed(old, &["get", "team/leader", "--coordinator", &at])), "bea");
     write_checks(group.folder(), "after", 20);
@@ -104,7 +107,7 @@ fn one_that_hung_while_another_was_elected_is_believed_no_more() {
 fn with_clocks_an_hour_apart_jobs_go_on_and_the_times_in_the_ledger_never_fall() {
     let mut group = Group::start_with_clocks(&[3600, 0, -3600]);
     let _workers = group.workers(&["ada", "bea", "cid"]);
-    // The first one leads at first; whoever follows it is behind by an hour or two.
+    // Member 0 is the first leader. Its successor's clock is one or two hours behind.
     for round in 0..3 {
         let name = format!("round-{round}");
         write_checks(group.folder(), &name, 100);
@@ -116,7 +119,7 @@ fn with_clocks_an_hour_apart_jobs_go_on_and_the_times_in_the_ledger_never_fall()
         assert_eq!(code, Some(0), "{said}");
         group.serve(leader, &[]);
     }
-    group.wait_for("all of them have everything", |members| {
+    group.wait_for("all members have caught up", |members| {
         members.len() == 3 && members.iter().all(|member| member["reached"] == true && member["behind"] == 0)
     });
     are_alike(&group, &[0, 1, 2]);
@@ -163,7 +166,7 @@ fn a_group_grows_and_shrinks_while_it_works() {
     assert_eq!(shrinking.wait().0, Some(0));
     let members = group.members();
     assert_eq!(members.len(), 3, "{members:?}");
-    group.wait_for("all of them have everything", |members| {
+    group.wait_for("all members have caught up", |members| {
         members.iter().all(|member| member["behind"] == 0 && member["votes"] == true)
     });
     succeeds(&group.ask(&["result", "first", "--out", "again"]));
@@ -177,14 +180,14 @@ fn each_is_stopped_and_started_again_as_for_an_upgrade_and_a_job_goes_on() {
     write_checks(group.folder(), "load", 3000);
     let mut load = submit(&group, "load");
     load.wait_for("3000 tasks");
-    // The one that leads comes last.
+    // Restart the leader last.
     let leader = group.leader();
     for number in [(leader + 1) % 3, (leader + 2) % 3, leader] {
         group.process(number).interrupt();
         let (code, said) = group.ended(number);
         assert_eq!(code, Some(0), "{said}");
         group.serve(number, &[]);
-        group.wait_for("it is back and has everything", |members| {
+        group.wait_for("the member is back and has caught up", |members| {
             members.len() == 3
                 && members.iter().all(|member| member["reached"] == true && member["behind"] == 0)
         });
@@ -204,7 +207,7 @@ fn a_standing_backup_has_everything_and_decides_nothing_until_it_gets_a_vote() {
     let state = |members: &[Value]| members.iter().find(|member| member["address"] == *backup).cloned();
     group.wait_for("it follows", |members| state(members).is_some_and(|member| member["behind"] == 0));
     assert!(succeeds(&group.ask(&["members"])).contains("stands by"));
-    // It holds up nobody while it is away, and has what was decided meanwhile when it is back.
+    // Its absence blocks nothing, and it catches up when it returns.
     group.kill(1);
     let away = group.ask(&["members", "promote", &backup]);
     assert!(String::from_utf8_lossy(&away.stderr).contains("is away"), "{away:?}");
@@ -216,7 +219,7 @@ fn a_standing_backup_has_everything_and_decides_nothing_until_it_gets_a_vote() {
         state(members).is_some_and(|member| member["behind"] == 0 && member["reached"] == true)
     });
     assert_eq!(state(&group.members()).expect("a member")["votes"], false);
-    // The file of the job comes when it looks for what it lacks.
+    // The job's file arrives later, when the member fetches its missing blobs.
     let deadline = Instant::now() + PATIENCE;
     while group.verified_now(1)["sound"] != true {
         assert!(Instant::now() < deadline, "{:?}", group.verified_now(1));
@@ -226,7 +229,7 @@ fn a_standing_backup_has_everything_and_decides_nothing_until_it_gets_a_vote() {
     assert!(String::from_utf8_lossy(&nowhere.stderr).contains(&backup), "{nowhere:?}");
     assert!(succeeds(&group.ask(&["members", "promote", &backup])).contains("votes"));
     assert_eq!(state(&group.members()).expect("a member")["votes"], true);
-    // Two that vote need each other.
+    // With two voters, a majority needs both.
     group.kill(1);
     let address = group.address(0).to_owned();
     let alone = group.typed(0, &["propose", "told/alone", "it", "--coordinator", &address]);
@@ -237,7 +240,7 @@ fn a_standing_backup_has_everything_and_decides_nothing_until_it_gets_a_vote() {
 fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not_start() {
     let mut group = Group::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
-    // Its value is a file beside the ledger.
+    // This value is large enough to be stored as a file next to the ledger.
     let digits = "name = \"digits\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 600_000\n";
     fs::write(group.folder().join("digits.toml"), digits).expect("writable");
     assert_eq!(submit(&group, "digits").wait().0, Some(0));
@@ -245,7 +248,7 @@ fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not
     group.kill(lost);
     let ledger = group.state_dir(lost).join("ledger.redb");
     let mut bytes = fs::read(&ledger).expect("a ledger");
-    // The first entry, wherever it lies.
+    // Corrupt every copy of the first entry in the file.
     let foundings: Vec<usize> =
         (0..bytes.len() - 7).filter(|at| bytes[*at..].starts_with(b"Founded")).collect();
     assert!(!foundings.is_empty());
@@ -264,7 +267,7 @@ fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not
     group.wait_for("it has caught up", |members| {
         members.len() == 3 && members.iter().all(|member| member["votes"] == true && member["behind"] == 0)
     });
-    // The others may be gone now: what they had is there, the long value as well.
+    // The new member must get everything that the others have, including the long value.
     let outcomes = |number: usize| {
         let names = fs::read_dir(group.state_dir(number).join("outcomes")).into_iter().flatten();
         names.map(|entry| entry.expect("an entry").file_name()).collect::<Vec<_>>()
@@ -281,10 +284,10 @@ fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not
 fn where_most_are_lost_nobody_leads_until_one_is_told_to_go_on_alone() {
     let mut group = Group::start(3);
     succeeds(&group.ask(&["propose", "team/leader", "ada"]));
-    group.wait_for("all of them have it", |members| members.iter().all(|member| member["behind"] == 0));
+    group.wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
     let leads = group.leader();
     let [lost, heir] = [(leads + 1) % 3, (leads + 2) % 3];
-    // A copy does not go on alone beside them.
+    // A copy must not start with `--alone` while the group has a leader.
     succeeds(&group.typed(lost, &["backup", "beside"]));
     let mut beside = command("coordinator");
     beside.args(["serve", "--listen", "127.0.0.1:0", "--state-dir", "beside", "--alone"]);
@@ -295,7 +298,8 @@ fn where_most_are_lost_nobody_leads_until_one_is_told_to_go_on_alone() {
         "{said}"
     );
     group.kill(lost);
-    // Told by two of them: the heir has it, though it may never hear that it was decided.
+    // Two members have acknowledged this write, so the survivor has it, although it may never learn that it
+    // was committed.
     succeeds(&group.ask(&["propose", "team/leader", "bea"]));
     group.kill(leads);
     let address = group.address(heir).to_owned();
@@ -304,7 +308,7 @@ fn where_most_are_lost_nobody_leads_until_one_is_told_to_go_on_alone() {
     group.kill(heir);
 
     group.free_port(heir);
-    // A copy of its state does not start by mistake.
+    // A copy of the survivor's state does not start without `--alone`.
     succeeds(&group.typed(heir, &["backup", "copy"]));
     let mut serve = command("coordinator");
     let refused =
@@ -312,7 +316,8 @@ fn where_most_are_lost_nobody_leads_until_one_is_told_to_go_on_alone() {
     let said = String::from_utf8_lossy(&refused.stderr);
     assert!(refused.status.code() == Some(2) && said.contains("--alone"), "{said}");
 
-    // Nor does one that was interrupted when it was about to go on alone: the others might decide otherwise.
+    // Neither does a member that was interrupted while leaving its group, because the peers might commit
+    // different entries.
     let member = group.state_dir(heir).join("group/member.json");
     let mut membership: Value =
         serde_json::from_slice(&fs::read(&member).expect("a membership")).expect("JSON");
@@ -335,7 +340,7 @@ fn where_nobody_leads_whoever_is_there_tells_what_it_has_and_decides_nothing() {
     write_checks(group.folder(), "checks", 20);
     assert_eq!(submit(&group, "checks").wait().0, Some(0));
     succeeds(&group.ask(&["propose", "team/leader", "ada"]));
-    group.wait_for("all of them have it", |members| members.iter().all(|member| member["behind"] == 0));
+    group.wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
     let leads = group.leader();
     let [lost, left] = [(leads + 1) % 3, (leads + 2) % 3];
     group.kill(lost);
@@ -356,7 +361,7 @@ fn where_nobody_leads_whoever_is_there_tells_what_it_has_and_decides_nothing() {
         .args(["verify", "again/certificate.quorate"])
         .current_dir(group.folder())));
 
-    // The others may have agreed on another one.
+    // A read of an agreed value is refused, because the other members may have committed a newer one.
     let refused = group.typed(left, &["get", "team/leader"]);
     let said = String::from_utf8_lossy(&refused.stderr);
     assert!(refused.status.code() == Some(4) && said.contains("more than half"), "{said}");
@@ -370,7 +375,7 @@ fn over_slow_wires_that_lose_datagrams_jobs_end_and_elections_stay_few() {
     write_checks(group.folder(), "slow", 300);
     let (code, said) = submit(&group, "slow").wait();
     assert_eq!(code, Some(0), "{said}");
-    group.wait_for("all of them have everything", |members| {
+    group.wait_for("all members have caught up", |members| {
         members.iter().all(|member| member["votes"] == true && member["behind"] == 0)
     });
     let terms: Vec<Value> = group.members().iter().map(|member| member["term"].clone()).collect();

@@ -1,4 +1,5 @@
-//! Peers that speak the protocol and mean harm: each is told what is wrong with it, and nobody else notices.
+//! Tests malicious peers that speak the protocol. Each is told why it is rejected, and other nodes are not
+//! affected.
 
 use job::answers::Version;
 use quorate_tests::{
@@ -25,7 +26,7 @@ use wire::{
 const CHECKS: &str = "name = \"checks\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"2 + 2 == 4\", \
                       \"for n in 1..=10^6: n^5 % 30 == n % 30\"]\n";
 
-/// A program of our own in the place of a worker or of a client.
+/// A hand-written peer that poses as a worker or a client.
 struct Intruder {
     key: SecretKey,
     connection: Connection,
@@ -78,7 +79,7 @@ impl Intruder {
         stream.reader.require_within(PATIENCE).await.expect("an answer")
     }
 
-    /// Waits for the end of the conversation, whoever ends it.
+    /// Reads until the control stream ends, and returns whether it ended cleanly.
     async fn dismissal_or_end(mut self) -> bool {
         let next = self.control.reader.next::<wire::message::CoordinatorMessage>();
         let mut next = tokio::time::timeout(PATIENCE, next).await;
@@ -88,7 +89,7 @@ impl Intruder {
         matches!(next, Ok(Ok(None)))
     }
 
-    /// Why the coordinator closed the connection.
+    /// Waits for the coordinator to close the connection, and returns its code and reason.
     async fn dismissal(self) -> (CloseCode, String) {
         match tokio::time::timeout(PATIENCE, self.connection.closed()).await.expect("it is closed in time") {
             ConnectionLost::ClosedByPeer { code, reason } => (code, reason),
@@ -124,7 +125,7 @@ fn run(work: impl Future<Output = ()>) {
     runtime.block_on(work);
 }
 
-/// The honest majority still gets its job done.
+/// Asserts that the honest majority still completes a job.
 fn assert_the_job_succeeds(cluster: &Cluster) {
     let (code, printed) = cluster.submit(&cluster.job_file("checks", CHECKS)).wait();
     assert_eq!(code, Some(0), "{printed}");
@@ -185,7 +186,7 @@ fn a_flood_of_words_about_other_peoples_work_ends_the_connection_and_changes_not
         ] {
             assert!(blob::fetch(&mallory.connection, name, 100).await.is_err());
         }
-        // It stays, holds its leases and reads nothing that it is told.
+        // Mallory stays connected, holds its leases and reads no messages.
         assert_the_job_succeeds(&cluster);
         'flood: for index in 0..20_000 {
             let elsewhere = replica(JobId([1; 16]), index);
@@ -265,7 +266,7 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
         stream.writer.send_bytes(text.into()).await.expect("it is sent");
         let response: Response = stream.reader.require_within(PATIENCE).await.expect("an answer");
         assert!(matches!(&response, Response::Error(_)), "{response:?}");
-        // Submissions that never come to an end hold up nobody else.
+        // Submissions that never complete do not block other requests.
         let mut stalled = Vec::new();
         for _ in 0..32 {
             let submit =
@@ -292,7 +293,7 @@ fn a_token_opens_only_the_door_that_it_was_made_for() {
     });
 }
 
-/// A digest and the bytes that have it, different for each number.
+/// Returns a distinct outcome for each number, with its digest.
 fn junk(number: u32) -> (Digest, Vec<u8>) {
     let mut bytes = vec![0; 4000];
     bytes[..4].copy_from_slice(&number.to_le_bytes());
@@ -302,7 +303,7 @@ fn junk(number: u32) -> (Digest, Vec<u8>) {
 #[test]
 #[cfg(target_os = "linux")]
 fn outcomes_of_ballots_that_do_not_count_are_not_held() {
-    // In three visits: a worker of which too much is rejected loses its connection.
+    // Use three connections, because a worker is disconnected after too many rejected messages.
     const VISITS: u32 = 3;
     const CASTS: u32 = VISITS * 7_900;
     let mut cluster = Cluster::start();
@@ -325,7 +326,7 @@ fn outcomes_of_ballots_that_do_not_count_are_not_held() {
             }
             mallory.control.writer.flush().await.expect("it is sent");
             mallory.control.writer.send(&WorkerMessage::Goodbye).await.expect("it is sent");
-            // The last word is heard when everything before it was.
+            // The coordinator handles the goodbye only after all earlier messages.
             let _ = mallory.dismissal_or_end().await;
         }
     });
@@ -340,14 +341,14 @@ fn a_dissenter_that_holds_its_acknowledgement_back_keeps_the_result_from_nobody(
     let token = cluster.token("mallory", &[]);
     let text = "name = \"sum\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"2 + 2 == 4\"]\n";
     let job = cluster.job_file("sum", text);
-    // The test waits for commands while mallory's connection stays up.
+    // A background thread keeps mallory's connection alive while the test waits for commands.
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.expect("a runtime");
     let mut mallory = runtime.block_on(Intruder::enter(&token, worker()));
     let submitted = cluster.submit(&job);
     let hear = |mallory: &mut Intruder| {
         let next = mallory.control.reader.require_within::<CoordinatorMessage>(PATIENCE);
-        runtime.block_on(next).expect("it is told something")
+        runtime.block_on(next).expect("a message from the coordinator")
     };
     let say = |mallory: &mut Intruder, message: &WorkerMessage| {
         runtime.block_on(mallory.control.writer.send(message)).expect("it is sent");

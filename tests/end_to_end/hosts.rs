@@ -1,6 +1,7 @@
-//! README's story of a cluster, typed word for word on hosts of their own, and a reboot after the token has expired.
+//! Runs the README's cluster walkthrough verbatim on separate simulated hosts, and then reboots them after
+//! the token has expired.
 //!
-//! Where there can be no hosts the test says so and passes, but not as root in CI.
+//! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
 #![cfg(target_os = "linux")]
 
 use std::time::{Duration, Instant};
@@ -10,10 +11,10 @@ use quorate_tests::{
     process::{Process, run},
 };
 
-/// The hosts, the coordinator's first.
+/// The coordinator's host comes first.
 const HOSTS: [&str; 4] = ["big", "ada", "bob", "cid"];
 
-/// Types a line on every host that computes, and waits until each has joined.
+/// Runs `line` on every worker host, and waits until each worker has joined.
 fn join(network: &Network, line: &str) -> Vec<Process> {
     let mut workers: Vec<Process> =
         HOSTS[1..].iter().map(|host| Process::start(&mut network.typed(host, line))).collect();
@@ -23,7 +24,7 @@ fn join(network: &Network, line: &str) -> Vec<Process> {
     workers
 }
 
-/// Waits until the token of this line lets no stranger in any more.
+/// Waits until the token in `line` stops admitting new workers.
 fn wait_for_expiry(network: &Network, line: &str) {
     for stranger in 1.. {
         let line = format!("{line} --state-dir stranger-{stranger}");
@@ -54,7 +55,7 @@ fn the_story_of_a_cluster_is_true_word_for_word_and_goes_on_after_a_reboot_when_
             assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
         }
     }
-    assert!(coordinator.is_some() && workers.len() == 3, "the story has a coordinator and workers");
+    assert!(coordinator.is_some() && workers.len() == 3, "the walkthrough has a coordinator and workers");
     wait_for_expiry(&network, &joined);
     drop((coordinator, workers));
 
@@ -82,7 +83,7 @@ fn a_coordinator_whose_name_has_several_addresses_is_found_by_the_next() {
         let mut next = Process::start(&mut network.typed("big", &line));
         let said = next.wait_for_any(&["listening on", "error:"]);
         assert!(said.contains("listening on"), "{said}");
-        // An attempt that nobody hears lasts ten seconds.
+        // An attempt on an unresponsive address would take ten seconds.
         assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
     }
 }

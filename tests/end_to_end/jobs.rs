@@ -1,5 +1,5 @@
-//! Every ready-made job, submitted to an embedded cluster as a newcomer would, ends with what mathematics says, and leaves a
-//! certificate that proves it.
+//! Submits every ready-made job to an embedded cluster, as a new user would. Each must produce the
+//! mathematically correct value and a certificate that proves it.
 
 use std::{
     collections::BTreeMap,
@@ -32,7 +32,7 @@ fn submit(name: &str, more: &[&str]) -> (serde_json::Value, Results) {
     (last_json(&printed), Results::read(&out))
 }
 
-/// Verifies the certificate among these results, which must prove their value and no other.
+/// Checks that the certificate in `results` verifies the value and rejects a modified one.
 fn check_certificate(results: &Path) {
     let (certificate, value) = (results.join("certificate.quorate"), results.join("value.txt"));
     let verify = |value: &Path| {
@@ -58,7 +58,7 @@ fn expected(name: &str) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Compares digits with what is known of them: how many, the first, the last, and their BLAKE3.
+/// Compares a job's digits with their known count, first and last digits, and BLAKE3 hash.
 fn check_digits(name: &str) {
     let (summary, results) = submit(name, &[]);
     assert_eq!(summary["status"], "reconciled");
@@ -97,7 +97,7 @@ fn check_answers(name: &str) {
     }
 }
 
-/// Compares what a program wrote, with one more worker that lies: it is outvoted.
+/// Compares a program's output with the expected one, and checks that an additional lying worker is outvoted.
 fn check_output(name: &str) {
     let (summary, results) = submit(name, &["--embedded-liar"]);
     assert_eq!((&summary["status"], results.value), (&"reconciled".into(), expected(name)));
@@ -231,7 +231,7 @@ fn every_run_of_the_demonstration_shows_the_liar_where_it_was_wrong_and_its_corr
     let text = "name = \"pi\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 20_000\n\
                 [policy]\ntolerate = 1\n";
     std::fs::write(&job, text).expect("writable");
-    // Who is asked first, and who answers first, differs from run to run.
+    // The order in which workers are leased and respond varies between runs.
     for run_number in 0..5 {
         let out = folder.path().join(format!("out {run_number}"));
         let mut submit = command("coordinator");

@@ -1,10 +1,10 @@
-//! Results stay until their owner removes them, however many questions follow.
+//! Tests that a job's result is retained until its owner removes it, however many questions follow.
 
 use std::{process::Command, thread};
 
 use quorate_tests::{cluster::Cluster, process::run};
 
-/// More than a coordinator keeps of them.
+/// More questions than a coordinator retains.
 const QUESTIONS: usize = 260;
 
 #[test]

@@ -1,4 +1,4 @@
-//! The programs as their users run them: real processes, real QUIC on loopback, real files.
+//! Tests the programs as users run them, with real processes, real QUIC on loopback, and real files.
 
 mod agreed;
 mod audits;

@@ -1,4 +1,5 @@
-//! What the operator of a group relies on: handovers, warnings, and the answers of survivors.
+//! Tests what the operator of a group relies on: leader handovers, warnings, and reads from surviving
+//! members.
 
 use std::fs;
 

@@ -1,5 +1,5 @@
-//! Who belongs to a cluster: nobody who was let in is locked out by time or a restart, two machines cannot share a key, an old
-//! copy of the coordinator's state is noticed, and the operator sees and says who is in.
+//! Tests cluster membership: admitted nodes can rejoin after token expiry or a restart, two machines cannot
+//! share a key, a restored old coordinator state is detected, and the operator can list and remove nodes.
 
 use std::{
     fs,
@@ -18,7 +18,7 @@ fn printed(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
-/// A command of a user on another machine, whose home is this folder of the cluster's.
+/// Returns a command as run by a user on another machine, whose home is `home` in the cluster's directory.
 fn elsewhere(cluster: &Cluster, home: &str, arguments: &[&str]) -> Command {
     let home = cluster.folder().join(home);
     fs::create_dir_all(&home).expect("writable");
@@ -27,7 +27,7 @@ fn elsewhere(cluster: &Cluster, home: &str, arguments: &[&str]) -> Command {
     command
 }
 
-/// A worker as it is started again, with this token or with none.
+/// Restarts a worker from its state directory, with or without a token.
 fn start_again(state_dir: &Path, token: Option<&str>) -> Process {
     let mut worker = command("worker");
     worker.args(["--threads", "1", "--log", "worker=debug", "--state-dir"]).arg(state_dir);
@@ -35,14 +35,14 @@ fn start_again(state_dir: &Path, token: Option<&str>) -> Process {
     Process::start(&mut worker)
 }
 
-/// A token that the coordinator issued, and that expired long ago.
+/// Returns a token that the coordinator issued and that expired long ago.
 fn expired(cluster: &Cluster, role: Role) -> String {
     let key = transport::identity::load_or_create(&cluster.folder().join("coordinator")).expect("its key");
     let grant = Grant { role, operator: "alice".to_owned(), expires_unix_s: 5 };
     Token::issue(cluster.address().to_owned(), &key, grant).to_text()
 }
 
-/// Copies a folder that is in use: a file that takes the place of another has a name of its own only until then.
+/// Copies a directory that is in use. Temporary files that are renamed during the copy are skipped.
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("writable");
     for entry in fs::read_dir(from).expect("a folder") {
@@ -85,7 +85,7 @@ fn whoever_was_let_in_comes_back_after_its_token_has_expired_and_everybody_was_s
         assert_eq!(answer.status.code(), Some(0), "{}", printed(&answer));
         assert!(!printed(&answer).contains("embedded"), "{}", printed(&answer));
     }
-    // Strangers are not let in with the same tokens.
+    // The same expired tokens do not admit new nodes.
     let stranger = ask("mallory", &["--coordinator", &for_client]);
     assert!(printed(&stranger).contains("expired"), "{}", printed(&stranger));
     let (code, said) = start_again(&cluster.worker_dir("mallory"), Some(&for_worker)).wait();
@@ -121,7 +121,7 @@ fn a_second_machine_with_a_copied_key_waits_and_is_told_what_to_delete() {
     ada.interrupt();
     let (code, said) = ada.wait();
     assert_eq!(code, Some(0), "{said}");
-    assert!(!said.contains("is gone"), "the first one was never driven out: {said}");
+    assert!(!said.contains("is gone"), "the first worker was never disconnected: {said}");
     second.wait_for("joined");
 }
 
@@ -140,7 +140,7 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
     let ask = ["ask", "2 + 2 == 4", "--coordinator", &token];
     let answer = run(&mut elsewhere(&cluster, "carol", &ask));
     assert_eq!(answer.status.code(), Some(0), "{}", printed(&answer));
-    // When it comes back, a worker looks how far the ledger is.
+    // A worker fetches the ledger head when it reconnects.
     cluster.crash_coordinator();
     for worker in &mut workers {
         worker.wait_for("joined");
@@ -157,7 +157,7 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
     let status = run(&mut elsewhere(&cluster, "carol", &["status"]));
     assert!(printed(&status).contains("a join token is needed"), "the copy is older than its enrolment");
     let status = run(&mut elsewhere(&cluster, "carol", &["status", "--coordinator", &token]));
-    assert_eq!(status.status.code(), Some(0), "they go on working: {}", printed(&status));
+    assert_eq!(status.status.code(), Some(0), "the client still works: {}", printed(&status));
     assert!(printed(&status).contains("does not continue the one of"), "{}", printed(&status));
 }
 
@@ -202,7 +202,7 @@ fn the_operator_sees_who_is_in_and_takes_those_who_are_gone_off_the_list() {
 
     let key = clients[0]["client"].as_str().expect("a key");
     let meant = cluster.ask(&["revoke", "carol"]);
-    assert!(printed(&meant).contains(key), "a client is called by its operator: {}", printed(&meant));
+    assert!(printed(&meant).contains(key), "a client is found by its operator: {}", printed(&meant));
     let revoked = run(&mut elsewhere(&cluster, "carol", &["status"]));
     assert_eq!(revoked.status.code(), Some(5), "{}", printed(&revoked));
     assert!(printed(&revoked).contains("is revoked"), "{}", printed(&revoked));

@@ -1,6 +1,8 @@
-//! `worker compute`: a job computed on this machine alone, the baseline against which agreement is measured.
+//! `worker compute`: computes a job on this machine alone, as the baseline for measuring the cost of
+//! agreement.
 //!
-//! The same plan, the same engine, the same outcome bytes as in a cluster; no replicas, no vote, no signature.
+//! The plan, the engine and the outcome bytes are the same as in a cluster, but there are no replicas, votes
+//! or signatures.
 
 use std::{
     fs::File,
@@ -40,16 +42,17 @@ use crate::{
 pub struct Compute {
     /// The job file
     pub job: PathBuf,
-    /// By which formula [default: the fastest]
+    /// The formula to use [default: the fastest]
     #[arg(long, value_parser = parse_formula)]
     pub formula: Option<Formula>,
-    /// How many threads compute [default: all]
+    /// The number of compute threads [default: all]
     #[arg(long, env = "QUORATE_THREADS", value_name = "N")]
     pub threads: Option<NonZeroUsize>,
-    /// Where to keep what is finished of a long computation, and to look for what an earlier run left there [default: nowhere]
+    /// Where to store checkpoints of a long computation, and to resume from those of an earlier run [default:
+    /// nowhere]
     #[arg(long, value_name = "DIR")]
     pub checkpoints: Option<PathBuf>,
-    /// How much computing a crash may cost, with --checkpoints
+    /// The maximum compute time that a crash may lose, with --checkpoints
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub checkpoint_every: Duration,
     /// Where to write the value [default: nowhere]
@@ -60,50 +63,46 @@ pub struct Compute {
     pub json: bool,
 }
 
-/// Why nothing was computed.
+/// An error of `worker compute`.
 #[derive(Debug, thiserror::Error)]
 pub enum AloneError {
-    /// The job file, or the file that it names.
+    /// The job file, or a file that it names, is unusable.
     #[error(transparent)]
     Job(#[from] UnusableJob),
-    /// A file.
     #[error("cannot {action} {}: {source}", path.display())]
     File {
         /// `read`, `write` or `keep checkpoints in`.
         action: &'static str,
         path: PathBuf,
-        /// What the system said.
         source: std::io::Error,
     },
-    /// The file for the value is there.
+    /// The output file already exists.
     #[error("{} exists; name another file with --out, or remove it", .0.display())]
     Exists(PathBuf),
-    /// The formula does not yield this.
+    /// The requested formula does not apply to the job's tasks.
     #[error("the job's tasks are not computed by {formula}; use {known}")]
     Formula {
         formula: Formula,
-        /// Those that do.
+        /// The formulas that apply.
         known: String,
     },
-    /// The engine could not.
     #[error("task {index} has no outcome: {reason}")]
     Engine { index: u64, reason: String },
-    /// A task that does not fit.
+    /// A task needs more memory than is available.
     #[error("task {index} does not fit here: {error}")]
     TooLarge {
         index: u64,
-        /// What it needs, and what there is.
         error: TooLarge,
     },
     #[error("cannot start the computing threads: {0}; try fewer with --threads")]
     Threads(#[from] rayon::ThreadPoolBuildError),
-    /// The job brings a program, and nothing runs it.
+    /// The job has a program, but no sandbox is available.
     #[error(transparent)]
     NoSandbox(#[from] NoSandbox),
 }
 
 impl AloneError {
-    /// The code that the program ends with, of the table in `program::exit`.
+    /// Returns the exit code, from the table in `program::exit`.
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::Job(UnusableJob::Wrong(_)) | Self::Formula { .. } | Self::Exists(_) => 2,
@@ -117,7 +116,7 @@ impl AloneError {
     }
 }
 
-/// What one job took.
+/// The timings and the summary of a computed job.
 struct Timing {
     phases: Vec<(&'static str, Duration)>,
     elapsed: Duration,
@@ -126,10 +125,10 @@ struct Timing {
     first_refused: Vec<RefusedRun>,
 }
 
-/// Computes the job.
+/// Computes the job and prints a report.
 ///
 /// # Errors
-/// [`AloneError`], which has the exit code.
+/// Returns an [`AloneError`], which determines the exit code.
 pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
     let CheckedJob { spec, plan, .. } = CheckedJob::read(&arguments.job)?;
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
@@ -145,12 +144,12 @@ pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
     Ok(ExitCode::from(if has_failed { exit::INCOMPLETE } else { exit::DONE }))
 }
 
-/// Computes one task as `worker compute` does, by the fastest formula, with as many threads as this machine has, and with the
-/// programs of its job where that brings some; returns the canonical bytes of its outcome.
+/// Computes one task as `worker compute` does, with the fastest formula and all threads, and returns the
+/// outcome's canonical bytes. `programs` holds the job's programs, if it has any.
 ///
 /// # Errors
-/// [`AloneError::Engine`] when this machine cannot, [`AloneError::TooLarge`] where there is too little memory; the task's number is
-/// zero then.
+/// Returns [`AloneError::Engine`] if the engine fails, and [`AloneError::TooLarge`] if there is too little
+/// memory. Both report task index 0.
 pub fn outcome_of(task: &Task, programs: Option<&Arc<AtHome>>) -> Result<Vec<u8>, AloneError> {
     let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
     let _memory = reserve(0, (task, formula), config::threads_available())?;
@@ -159,7 +158,7 @@ pub fn outcome_of(task: &Task, programs: Option<&Arc<AtHome>>) -> Result<Vec<u8>
     Ok(outcome.to_bytes())
 }
 
-/// For a task that may run a program.
+/// Returns a `Control` through which a task can run the job's programs.
 fn control_with(programs: Option<&Arc<AtHome>>) -> Control {
     let control = Control::default();
     if let Some(programs) = programs {
@@ -169,7 +168,7 @@ fn control_with(programs: Option<&Arc<AtHome>>) -> Control {
     control
 }
 
-/// Sees to it that there is memory for a task before it begins.
+/// Reserves the task's memory before the task starts.
 fn reserve(
     index: u64,
     (task, formula): (&Task, Formula),
@@ -234,7 +233,7 @@ fn compute_all(
     Ok(Timing { phases, elapsed: started.elapsed(), counts, digests, first_refused })
 }
 
-/// The checkpoints that were asked for; a folder that takes none is told before anything is computed.
+/// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
 fn open_checkpoints(arguments: &Compute) -> Result<Option<Arc<CheckpointStore>>, AloneError> {
     let Some(folder) = &arguments.checkpoints else { return Ok(None) };
     let store = CheckpointStore::open(folder, arguments.checkpoint_every);

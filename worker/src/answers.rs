@@ -1,29 +1,26 @@
-//! Ballots that nobody recorded, kept for a coordinator that comes back.
+//! Caches ballots that the coordinator never recorded, for reuse after it restarts.
 //!
-//! A coordinator that crashed leases its open tasks anew. A worker that has computed one of them, and whose ballot went
-//! down with the coordinator, signs its answer again for the new lease instead of computing it again.
+//! A coordinator that crashed leases its open tasks again. If the worker's ballot for such a task was lost in
+//! the crash, the worker signs the cached result for the new lease instead of recomputing it.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use wire::{ballot::Ballot, bundle::Said, domain::Engine, formula::Formula, message::Lease, names::JobId};
 
-/// Most answers that are kept; the oldest go first.
+/// The maximum number of cached ballots. The oldest are evicted first.
 const ANSWERS_MAX: usize = 4096;
 
-/// What an answer answers: a task of a job, computed in one way.
+/// Identifies a computation: job, task index, engine and formula.
 pub(crate) type Question = (JobId, u64, Engine, Formula);
 
-/// What a lease asks.
 pub(crate) fn question(lease: &Lease) -> Question {
     (lease.replica.job, lease.replica.index, lease.engine, lease.formula)
 }
 
-/// What a ballot answers.
 pub(crate) fn answered(ballot: &Ballot) -> Question {
     (ballot.replica.job, ballot.replica.index, ballot.domain.engine, ballot.domain.formula)
 }
 
-/// What was said and not recorded.
 #[derive(Debug, Default)]
 pub(crate) struct Answers {
     by_question: BTreeMap<Question, Said<Ballot>>,
@@ -31,7 +28,7 @@ pub(crate) struct Answers {
 }
 
 impl Answers {
-    /// Keeps a ballot that was cast for a replica that the coordinator no longer knows.
+    /// Caches a ballot that was cast for a replica that the coordinator does not know.
     pub(crate) fn keep(&mut self, said: Said<Ballot>) {
         let question = answered(&said.ballot);
         if self.by_question.insert(question, said).is_none() {
@@ -44,8 +41,8 @@ impl Answers {
         }
     }
 
-    /// The answer to a lease, if it was given before: what to say for the new replica. A coordinator leases a task again
-    /// only after it has lost what was said, so an answer is used once.
+    /// Removes and returns the cached ballot for the lease's computation, readdressed to the new replica.
+    /// Each entry is used only once, because a coordinator leases a task again only after losing its ballot.
     pub(crate) fn take(&mut self, lease: &Lease) -> Option<Said<Ballot>> {
         let question = question(lease);
         if self.by_question.get(&question)?.ballot.replica.task != lease.replica.task {
@@ -57,7 +54,6 @@ impl Answers {
         Some(said)
     }
 
-    /// Forgets what `stands` no longer vouches for.
     pub(crate) fn retain(&mut self, stands: impl Fn(&Said<Ballot>) -> bool) {
         self.by_question.retain(|_, said| stands(said));
         let by_question = &self.by_question;
@@ -123,7 +119,7 @@ mod tests {
         answers.keep(cast(4));
         assert!(answers.take(&lease(5, 1, Engine::Cpu)).is_none());
         assert!(answers.take(&lease(4, 1, Engine::Gpu)).is_none());
-        let answer = answers.take(&lease(4, 1, Engine::Cpu)).expect("it was kept");
+        let answer = answers.take(&lease(4, 1, Engine::Cpu)).expect("the ballot is cached");
         assert_eq!(answer.ballot.replica, replica(4, 1));
         assert_eq!((answer.outcome, answer.compute_us), (Some(vec![7]), 5));
         assert!(answers.take(&lease(4, 2, Engine::Cpu)).is_none());

@@ -1,10 +1,12 @@
-//! Checkpoints on the disk: what long computations have finished, kept in the state directory until they end.
+//! Stores checkpoints of long computations in the state directory until their tasks finish.
 //!
-//! Each task and formula has a folder, each piece a file in it, written beside its place, synced and renamed, so that a file
-//! is whole or not there. A folder goes when its task has ended. One of a task that was cancelled waits: the lease may have been
-//! lost, the worker stop, or nobody want the task any more, which a worker cannot tell. It waits for some days at most, and all
-//! of them together have a bound. A piece that the disk refuses is not kept, and nobody fails for it; one that is damaged is told
-//! of and computed again.
+//! Each pair of task and formula has a directory, with one file per piece. A piece is written to a temporary
+//! file, synced and renamed, so it is either complete or absent. The directory is removed when its task
+//! finishes.
+//!
+//! The checkpoints of a cancelled task are retained, because a worker cannot tell whether the lease was lost,
+//! the worker is stopping, or the task is not needed. Their age and total size are bounded. A piece that
+//! cannot be written is skipped without failing the task. A damaged piece is logged and recomputed.
 
 use std::{
     collections::BTreeMap,
@@ -26,14 +28,15 @@ use tracing::{debug, info, warn};
 use transport::folder::sync_names;
 use wire::{formula::Formula, names::TaskId};
 
-/// How much computing may be lost where nobody says otherwise.
+/// The default checkpoint interval: the maximum compute time that a crash may lose.
 pub const CHECKPOINT_EVERY_DEFAULT: Duration = Duration::from_secs(10);
-/// Most bytes of checkpoints in a state directory: a billion digits of pi take about three at their longest, for a moment.
+/// The maximum total size of the checkpoints in a state directory. A billion digits of pi briefly peak at
+/// about 3 GB.
 pub const CHECKPOINT_BYTES_MAX: u64 = 16 * 1024 * 1024 * 1024;
-/// Checkpoints that nobody came back to for so long are removed when a worker starts, or computes at length.
+/// Unused checkpoints older than this are removed when a worker starts and when it begins a long computation.
 pub const CHECKPOINT_AGE_MAX: Duration = Duration::from_hours(7 * 24);
 
-/// The name that a piece has while it is written.
+/// The file name prefix of a piece that is being written.
 const UNFINISHED: &str = "unfinished";
 
 /// The checkpoints of one state directory.
@@ -42,20 +45,20 @@ pub struct CheckpointStore {
     folder: PathBuf,
     every: Duration,
     bytes_max: u64,
-    /// The folders of computations that run, and whose they are.
+    /// The owners of the directories that running computations use, by directory name.
     in_use: Mutex<BTreeMap<String, Owner>>,
-    /// How many computations were lent a folder.
+    /// The number of the next owner.
     lent: AtomicU64,
 }
 
-/// A computation that has a folder.
+/// The computation that owns a checkpoint directory.
 #[derive(Debug)]
 struct Owner {
     number: u64,
     control: Control,
 }
 
-/// The checkpoints of a computation that runs. When it is dropped they are removed, unless it was cancelled.
+/// Removes a computation's checkpoints when dropped, unless the computation was cancelled.
 #[derive(Debug)]
 pub struct Keeper {
     folder: Folder,
@@ -63,8 +66,8 @@ pub struct Keeper {
 }
 
 impl CheckpointStore {
-    /// Opens the folder `checkpoints` in a state directory, without what is too old or was not finished. Nothing is written
-    /// before a computation has lasted for `every`.
+    /// Opens the `checkpoints` directory in `state_dir` and removes expired checkpoints. A computation writes
+    /// nothing until it has run for `every`.
     pub fn open(state_dir: &Path, every: Duration) -> Arc<Self> {
         let store = Self {
             folder: state_dir.join("checkpoints"),
@@ -81,7 +84,7 @@ impl CheckpointStore {
         let oldest = SystemTime::now().checked_sub(CHECKPOINT_AGE_MAX);
         for (folder, used) in self.folders() {
             if Some(used) < oldest && !self.is_in_use(&folder) {
-                info!(folder = %folder.display(), "removing a checkpoint that nobody came back to");
+                info!(folder = %folder.display(), "removing an expired checkpoint");
                 remove_folder(&folder);
             }
         }
@@ -95,17 +98,18 @@ impl CheckpointStore {
         folder.file_name().and_then(|name| name.to_str()).is_some_and(|name| self.in_use().contains_key(name))
     }
 
-    /// Whether pieces can be written at all.
+    /// Checks that the directory is writable.
     ///
     /// # Errors
-    /// What the system says of the folder.
+    /// Returns the I/O error from creating the directory or a file in it.
     pub fn try_out(&self) -> io::Result<()> {
         fs::create_dir_all(&self.folder)?;
         tempfile::tempfile_in(&self.folder).map(drop)
     }
 
-    /// Gives a computation the checkpoints of its task and formula; what is returned removes them in the end. Where the same
-    /// is computed already they stay with that, unless it was cancelled and has not noticed yet.
+    /// Attaches the checkpoints of a task and formula to `control`, and returns a guard that removes them at
+    /// the end. If another computation of the same task and formula is running, it remains their owner unless
+    /// it has been cancelled.
     #[must_use]
     pub fn lend(self: &Arc<Self>, control: &Control, task: &TaskId, formula: Formula) -> Keeper {
         self.remove_old();
@@ -122,7 +126,7 @@ impl CheckpointStore {
         Keeper { folder, control: control.clone() }
     }
 
-    /// The folders of tasks, each with the time when it was last written to.
+    /// Lists the tasks' directories with their modification times.
     fn folders(&self) -> Vec<(PathBuf, SystemTime)> {
         let Ok(entries) = fs::read_dir(&self.folder) else { return Vec::new() };
         let folders = entries.filter_map(|entry| {
@@ -132,7 +136,7 @@ impl CheckpointStore {
         folders.collect()
     }
 
-    /// Makes room for so many bytes: what waits for a task to come back goes first, the oldest before the others.
+    /// Evicts unused directories, oldest first, until `bytes` more fit within the limit.
     fn make_room(&self, bytes: u64) -> io::Result<()> {
         let mut folders = self.folders();
         folders.sort_by_key(|(_, used)| *used);
@@ -181,12 +185,12 @@ impl Drop for Keeper {
     }
 }
 
-/// The shelf of one computation.
+/// One computation's handle to its checkpoint directory.
 #[derive(Debug, Clone)]
 struct Folder {
     store: Arc<CheckpointStore>,
     name: String,
-    /// Of the computation.
+    /// The computation's `Owner::number`.
     number: u64,
 }
 
@@ -195,7 +199,7 @@ impl Folder {
         self.store.folder.join(&self.name)
     }
 
-    /// Whether nobody else who computes the same has it.
+    /// Returns whether this computation, rather than a duplicate of it, owns the directory.
     fn is_ours(&self) -> bool {
         self.store.in_use().get(&self.name).is_some_and(|owner| owner.number == self.number)
     }
@@ -233,7 +237,7 @@ impl Shelf for Folder {
         fill: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
         if !self.is_ours() {
-            return Err(io::Error::other("the same is computed here once more, and keeps its own"));
+            return Err(io::Error::other("another computation of the same task owns these checkpoints"));
         }
         self.store.make_room(bytes)?;
         let path = self.path();
@@ -244,13 +248,13 @@ impl Shelf for Folder {
         let whole = buffered.into_inner()?;
         whole.as_file().sync_all()?;
         whole.persist(path.join(name))?;
-        // The name is as durable as the bytes.
+        // Makes the rename durable.
         sync_names(&path)
     }
 
     fn remove(&self, name: &str) {
         if self.is_ours() {
-            // A file that is gone already is as good as removed.
+            // The file may be gone already.
             let _ = fs::remove_file(self.path().join(name));
         }
     }
@@ -266,7 +270,7 @@ impl Shelf for Folder {
             }
             Event::Full { error } => warn!(
                 %error,
-                "a checkpoint cannot be written: this computation goes on, and a crash would cost all of it since the last one"
+                "a checkpoint cannot be written: the computation continues, but a crash would lose all work since the last one"
             ),
         }
     }
@@ -293,7 +297,7 @@ mod tests {
 
     fn store(state_dir: &Path, bytes_max: u64) -> Arc<CheckpointStore> {
         let opened = CheckpointStore::open(state_dir, Duration::ZERO);
-        let store = Arc::into_inner(opened).expect("nobody else has it");
+        let store = Arc::into_inner(opened).expect("the only reference");
         Arc::new(CheckpointStore { bytes_max, ..store })
     }
 
@@ -324,7 +328,7 @@ mod tests {
         let second = store(folder.path(), 1000);
         let (after, _keeper) = shelf(&second, 1);
         assert_eq!(after.names(), ["a"]);
-        assert_eq!(bytes_of(&after.path()), 100, "what was not finished is gone");
+        assert_eq!(bytes_of(&after.path()), 100, "the unfinished piece is removed");
     }
 
     #[test]
@@ -338,9 +342,9 @@ mod tests {
         let ((left, _left), (right, _right)) = (shelf(&store, 2), shelf(&store, 3));
         write(&left, "b", 600).expect("room was made");
         assert!(!waiting.path().exists());
-        let refused = write(&right, "c", 600).expect_err("both run");
+        let refused = write(&right, "c", 600).expect_err("both directories are in use");
         assert_eq!(refused.to_string(), "checkpoints would take 1200 bytes, at most 1000");
-        write(&right, "c", 400).expect("so much fits");
+        write(&right, "c", 400).expect("400 bytes fit");
     }
 
     #[test]

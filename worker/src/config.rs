@@ -1,4 +1,4 @@
-//! What a worker needs to know before it starts.
+//! Defines the configuration that a worker starts with.
 
 use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 
@@ -19,11 +19,11 @@ use crate::{gpus::Gpus, programs::Sandboxes};
 /// The coordinator that a worker joins.
 #[derive(Debug, Clone)]
 pub struct Coordinator {
-    /// Where it is: `host:port`.
+    /// `host:port`.
     pub address: String,
-    /// The key that it must show.
+    /// The key that the coordinator must present.
     pub key: NodeId,
-    /// The proof that it lets this worker in; none where it did before, and knows the worker's key.
+    /// Proof that the worker may join. `None` if the coordinator has already enrolled the worker's key.
     pub credential: Option<Credential>,
 }
 
@@ -40,68 +40,65 @@ impl From<KnownCoordinator> for Coordinator {
     }
 }
 
-/// Everything that decides how a worker runs.
 #[derive(Debug, Clone)]
 pub struct WorkerConfig {
-    /// Where to join.
     pub coordinator: Coordinator,
-    /// Where its key and its outcomes are.
+    /// Holds the worker's key and outcomes.
     pub state_dir: PathBuf,
-    /// How many threads compute.
+    /// The number of compute threads.
     pub threads: NonZeroUsize,
-    /// Its name for people.
+    /// The display name.
     pub name: String,
-    /// The GPUs that it opened.
     pub gpus: Arc<dyn Gpus>,
-    /// Where programs of users run, if they may.
+    /// The sandboxes for user programs. `None` if this worker runs no programs.
     pub sandboxes: Option<Arc<Sandboxes>>,
-    /// How much computing may be lost in a crash; with zero, checkpoints are kept as often as there is something to keep.
+    /// The maximum compute time that a crash may lose. Zero writes a checkpoint at every opportunity.
     pub checkpoint_every: Duration,
-    /// A drill, if any.
+    /// The drill to run, if any.
     pub misbehaviour: Option<Misbehaviour>,
-    /// Whether its outcomes must outlive it, and it remembers its coordinator; else they stay in memory as far as there is room.
+    /// Whether the worker persists its long outcomes and its coordinator across restarts. Otherwise, outcomes
+    /// stay in memory while they fit.
     pub outlives: bool,
-    /// How its connection behaves.
     pub connection: ConnectionConfig,
-    /// Once this is cancelled, the worker finishes its leases, asks for no new ones, and then stops.
+    /// When this is cancelled, the worker finishes its leases, requests no new ones, and then stops.
     pub drain: CancellationToken,
 }
 
 impl WorkerConfig {
-    /// What the worker does with its leases.
+    /// Returns the drill's behaviour, or honest behaviour if there is no drill.
     pub fn conduct(&self) -> Conduct {
         self.misbehaviour.as_ref().map_or(Conduct::HONEST, |drill| drill.conduct)
     }
 
-    /// How many heavy tasks it computes at once: each uses all threads where it can, so a few keep them busy.
+    /// Returns the maximum number of concurrent heavy tasks. Each uses all threads where it can, so a few
+    /// keep the threads busy.
     pub fn slots(&self) -> u32 {
         u32::try_from(self.threads.get()).unwrap_or(SLOTS_MAX).clamp(1, SLOTS_MAX)
     }
 
-    /// What it computes with now: the GPUs in service, and the processor.
+    /// Returns the available engines: the GPUs in service, and the CPU.
     pub fn engines(&self) -> Vec<EngineIntroduction> {
         engines(&*self.gpus)
     }
 
-    /// The version that its ballots name.
+    /// Returns the build version that appears in ballots.
     pub fn build() -> String {
         format!("quorate {}", env!("CARGO_PKG_VERSION"))
     }
 }
 
-/// The GPUs in service, and the processor.
+/// Returns the GPUs in service, followed by the CPU.
 pub(crate) fn engines(gpus: &dyn Gpus) -> Vec<EngineIntroduction> {
     let mut engines = gpus.introductions();
     engines.push(EngineIntroduction { engine: Engine::Cpu, device: compute::engine::processor_name() });
     engines
 }
 
-/// How many threads this machine offers.
 pub fn threads_available() -> NonZeroUsize {
     std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
 }
 
-/// The host's name, which is a worker's name where none is given.
+/// Returns the host name, which is the default worker name.
 pub fn host_name() -> String {
     let told = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let told = told.or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Obeying a verdict: a dissenter replaces its outcome only for a certificate that proves another one.
+//! Applies corrections. A dissenter replaces its outcome only if a certificate proves that another outcome
+//! was accepted.
 
 use record::verdict::{Certificate, CertificateError};
 use transport::{Connection, blob, blob::BlobError};
@@ -11,29 +12,26 @@ use wire::{
 
 use crate::store::{OutcomeStore, StoreError};
 
-/// Why a correction was not obeyed.
+/// Why a correction was not applied.
 #[derive(Debug, thiserror::Error)]
 pub enum CorrectionError {
-    /// It did not arrive.
     #[error("the correction did not arrive: {0}")]
     Fetch(#[from] BlobError),
-    /// The certificate proves nothing.
-    #[error("the correction is not obeyed, its certificate proves nothing: {0}")]
+    #[error("the correction is rejected because its certificate is invalid: {0}")]
     Certificate(#[from] CertificateError),
-    /// The certificate proves something else.
-    #[error("the correction is not obeyed, its certificate is about another task or digest")]
+    /// The certificate is valid, but for another task or digest.
+    #[error("the correction is rejected because its certificate is about another task or digest")]
     Foreign,
-    /// The outcome cannot be kept.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-/// Fetches certificate and outcome, checks both, and replaces what is stored.
+/// Fetches the certificate and the accepted outcome, checks both, and replaces the stored outcome.
 ///
-/// `quorum` is what the lease named: a certificate with fewer agreeing workers is not obeyed.
+/// `quorum` comes from the lease. A certificate with fewer agreeing workers is rejected.
 ///
 /// # Errors
-/// [`CorrectionError`]; then what is stored stays.
+/// Returns a [`CorrectionError`] and leaves the stored outcome unchanged.
 pub async fn obey(
     connection: &Connection,
     store: &OutcomeStore,

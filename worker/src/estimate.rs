@@ -1,4 +1,5 @@
-//! Estimates what a job costs one worker like this machine, from a measurement of a few seconds.
+//! Estimates the time and memory that a job would take on one worker like this machine, by sampling it for a
+//! few seconds.
 
 use std::{
     sync::mpsc,
@@ -12,22 +13,22 @@ use wire::{domain::Axis, formula::Formula};
 
 use crate::config::threads_available;
 
-/// Decimals are computed in growing numbers until that takes this long.
+/// A sample of decimals grows until computing it takes at least this long.
 const SAMPLE_MIN: Duration = Duration::from_millis(250);
-/// Other tasks are cancelled after this long, and judged by their progress.
+/// Any other sampled task is cancelled after this long, and its time is extrapolated from its progress.
 const SAMPLE_MAX: Duration = Duration::from_secs(1);
-/// The most tasks that are measured, spread evenly over the job.
+/// The maximum number of sampled tasks. They are spread evenly over the job.
 const SAMPLES: u8 = 64;
-/// No further task is measured after this long.
+/// No further sample starts after this long.
 const SAMPLING_MAX: Duration = Duration::from_secs(3);
 
-/// The formulas by which workers will compute a task.
+/// Returns the formulas that workers will use for a task.
 fn formulas(task: &Task, policy: &Policy) -> impl Iterator<Item = Formula> {
     let used = if policy.distinct.contains(&Axis::Formula) { policy.quorum as usize } else { 1 };
     task.formulas().iter().copied().take(used)
 }
 
-/// The most memory that a worker sets aside for one task.
+/// Returns the maximum memory that a worker reserves for one task.
 pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
     let Some(task) = plan.task(0) else { return 0 };
     let bytes =
@@ -35,12 +36,13 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
     formulas(&task, policy).map(bytes).max().filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
 }
 
-/// The seconds that this machine's processor needs for every task of a job without a program. None if a sample shows no progress.
+/// Estimates the seconds that this machine's CPU needs for all tasks of a job without a program. Returns
+/// `None` if a sample makes no progress.
 #[expect(clippy::cast_precision_loss, reason = "an estimate")]
 pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
     let (places, began) = (plan.tasks().min(SAMPLES.into()), Instant::now());
     let (mut total_s, mut samples) = (0.0, 0_u64);
-    // In bit-reversed order, so that the first few are spread as well.
+    // Bit-reversed order spreads even the first few samples over the job.
     let order = (0..SAMPLES).map(|number| u64::from(number.reverse_bits() >> (8 - SAMPLES.ilog2())));
     for place in order.filter(|place| *place < places).take_while(|_| began.elapsed() < SAMPLING_MAX) {
         let task = plan.task(place * plan.tasks() / places)?;
@@ -84,7 +86,8 @@ fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
     (permille > 0).then(|| began.elapsed().as_secs_f64() * 1000.0 / f64::from(permille))
 }
 
-/// Where the first decimals by a job's two formulas differ, if they do.
+/// Describes where the leading decimals from the job's first two formulas differ. Returns `None` if they
+/// agree.
 pub fn disagreement(plan: &Plan) -> Option<String> {
     const DECIMALS: u64 = 200;
     let task = plan.task(0)?;

@@ -1,8 +1,10 @@
-//! Computing: leases wait for a slot, run on the worker's own thread pool, and come back as outcomes to be signed.
+//! Executes leases: each waits for a slot, runs on one of the worker's thread pools, and yields an outcome to
+//! be signed.
 //!
-//! Light tasks and questions each have a queue with threads of its own ([`line`]), so they run beside heavy tasks. A heavy task, a
-//! GPU task, and a task that is too long for a lease each get a tokio task, which waits for a slot and for memory
-//! ([`crate::memory`]). A cancelled computation that does not end is left behind (`crews`).
+//! Light tasks and questions each have a queue with its own threads ([`line`]), so they run alongside heavy
+//! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
+//! a slot and for memory ([`crate::memory`]). A cancelled computation that does not stop is abandoned with
+//! its thread pool (`crews`).
 
 mod audit;
 mod crews;
@@ -56,73 +58,68 @@ use crate::{
 use crews::{Crew, Crews};
 use line::Line;
 
-/// How many light tasks share the slot of a heavy one; coordinators lease by the same measure.
+/// The number of light tasks that count as one heavy task. Coordinators use the same ratio when leasing.
 pub const LIGHT_PER_HEAVY: u32 = 64;
-/// A longer task is usually a heavy batch. In the queue of light tasks it would wake a thread only to be passed on.
+/// A larger task is usually a heavy batch. In the light queue it would wake a thread only to be forwarded.
 const QUEUED_BYTES_MAX: usize = 4096;
 
-/// The fewest threads for questions, so that one slow question does not hold up the next.
+/// The minimum number of threads for questions, so that one slow question does not block the next.
 const QUESTION_THREADS_MIN: usize = 2;
-/// How often it is looked whether a heavy task is still wanted.
+/// How often the executor checks whether a heavy task was cancelled.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// So many looks after it was cancelled, its threads are taken for held up.
+/// A cancelled task that still runs after this many checks is considered stuck.
 const LOOKS_MAX: u32 = 3;
 
-/// The end of a computation.
+/// The result of executing one replica.
 #[derive(Debug)]
 pub struct Completed {
     pub replica: ReplicaId,
-    /// What came out.
     pub result: Result<Computed, NotComputed>,
 }
 
-/// An outcome that is computed and stored.
+/// An outcome that has been computed and stored.
 #[derive(Debug)]
 pub struct Computed {
-    /// Its canonical bytes, where they are so few that they travel with the ballot.
+    /// The canonical bytes, if they are short enough to be sent with the ballot.
     pub short: Option<Vec<u8>>,
-    /// Their digest.
     pub digest: Digest,
-    /// A second, different digest for the same replica: only a drill has one.
+    /// A second, different digest for the same replica. Only an equivocation drill sets it.
     pub contradiction: Option<Digest>,
-    /// By which method.
     pub formula: Formula,
-    /// By which engine it was really computed, whatever the lease asked for.
+    /// The engine that actually ran, which may differ from the one in the lease.
     pub engine: EngineIntroduction,
-    /// How long the computation took.
     pub elapsed: Duration,
-    /// What was tested, where nothing was computed: then there is no outcome, and the digest says what was found.
+    /// Set for an audit. An audit has no outcome, and `digest` encodes its finding.
     pub audited: Option<Audited>,
-    /// The end of the standard error of failed runs, by their position in the task.
+    /// The tail of the standard error of each failed run, by the run's index in the task.
     pub stderr: Vec<(u32, String)>,
 }
 
-/// Why there is no outcome.
+/// Why a replica has no outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NotComputed {
-    /// Nobody wanted it any more.
     Cancelled,
-    /// It cannot be computed here.
+    /// This worker cannot compute the task.
     Failed(String),
-    /// There is too little memory for it.
+    /// The task needs more memory than is available.
     TooLarge(TooLarge),
-    /// This machine computes wrongly.
+    /// A self-check detected a hardware fault.
     Broken(HardwareFault),
 }
 
-/// A replica that is to be computed, beside its task.
+/// The parameters of a leased replica, without its task.
 #[derive(Debug)]
 struct Work {
     replica: ReplicaId,
     way: (Engine, Formula),
-    /// Whether to keep what an audit needs.
+    /// Whether to store a witness for audits.
     witness: bool,
-    /// How many agreeing ballots a verdict on it needs.
+    /// The number of agreeing ballots that a verdict needs.
     quorum: u32,
     control: Control,
 }
 
-/// The task in a lease, whose bytes must have its id.
+/// Decodes a task that came inline in a lease, after checking its bytes against `id`.
 fn read_task(id: TaskId, bytes: &[u8]) -> Result<Task, NotComputed> {
     if TaskId::of_bytes(bytes) != id {
         return Err(NotComputed::Failed("the task's bytes do not have the task's id".to_owned()));
@@ -130,12 +127,12 @@ fn read_task(id: TaskId, bytes: &[u8]) -> Result<Task, NotComputed> {
     read_fetched_task(bytes)
 }
 
-/// A task that was fetched by its id, and so has it.
+/// Decodes a fetched task. The fetch has already checked the bytes against the task's id.
 fn read_fetched_task(bytes: &[u8]) -> Result<Task, NotComputed> {
     Task::from_bytes_with_their_id(bytes).map_err(|error| NotComputed::Failed(error.to_string()))
 }
 
-/// The task of a lease: in it, or fetched.
+/// Returns the lease's inline task, or fetches the task as a blob.
 async fn obtain_task(
     id: TaskId,
     bytes: Option<Vec<u8>>,
@@ -153,7 +150,6 @@ fn panicked() -> NotComputed {
     NotComputed::Failed("the computation panicked; please report this task".to_owned())
 }
 
-/// Runs leases.
 #[derive(Debug, Clone)]
 pub struct Executor {
     crews: Arc<Crews>,
@@ -164,10 +160,10 @@ pub struct Executor {
     store: Arc<OutcomeStore>,
     checkpoints: Arc<CheckpointStore>,
     gpus: Arc<dyn Gpus>,
-    /// Where programs of users run, if they may.
+    /// `None` if this worker runs no user programs.
     programs: Option<Arc<programs::Library>>,
     conduct: Conduct,
-    /// How many outcomes there were, for a drill that turns after so many.
+    /// Counts outcomes, for a drill that starts lying after a given number.
     outcomes: Arc<AtomicU64>,
     completed: mpsc::Sender<Vec<Completed>>,
     light: Arc<Line>,
@@ -176,11 +172,11 @@ pub struct Executor {
 }
 
 impl Executor {
-    /// An executor with the configuration's threads and GPUs that takes at most as many heavy tasks at once as it has
-    /// slots. Waiting happens on `runtime`.
+    /// Creates an executor with the configured threads and GPUs. It runs at most one heavy task per slot, and
+    /// tasks wait on `runtime`.
     ///
     /// # Errors
-    /// When the threads cannot be started.
+    /// Fails if the threads cannot be started.
     pub fn new(
         config: &WorkerConfig,
         store: Arc<OutcomeStore>,
@@ -218,7 +214,8 @@ impl Executor {
         })
     }
 
-    /// Starts on leases; their ends arrive on the channel. `connection` is asked for a task that is too long for a lease.
+    /// Starts executing `leases`. Results arrive on the `completed` channel. Tasks too large to fit in a
+    /// lease are fetched over `connection`.
     pub fn start(&self, leases: Vec<(Lease, Control)>, connection: &Connection) {
         if let Some(programs) = &self.programs {
             programs.connect(connection);
@@ -257,7 +254,7 @@ impl Executor {
         self.light.join(light, self);
     }
 
-    /// Hands on what one computation has ended with, once it has.
+    /// Spawns a tokio task that awaits one computation and sends its result to the service.
     fn end_alone<F>(&self, work: Work, end: impl FnOnce(Work) -> F)
     where
         F: Future<Output = Result<Computed, NotComputed>> + Send + 'static,
@@ -266,7 +263,7 @@ impl Executor {
         let end = end(work);
         self.runtime.spawn(async move {
             let result = end.await;
-            // The owner is gone only when the worker stops.
+            // The receiver is closed only when the worker stops.
             let _ = completed.send(vec![Completed { replica, result }]).await;
         });
     }
@@ -282,10 +279,11 @@ impl Executor {
         self.execute(task, work).await
     }
 
-    /// Computes a task as soon as there are memory and a slot for it.
+    /// Computes a task as soon as memory and a slot are available.
     async fn execute(&self, task: Task, work: Work) -> Result<Computed, NotComputed> {
         let executor = self.clone();
-        // Of decimals a GPU makes the products only: the computation is one of the processor, and watched like any.
+        // For decimals, a GPU only does the multiplications. The computation itself runs on the CPU and is
+        // supervised as usual.
         let engine = if task.decimals().is_some() { Engine::Cpu } else { work.way.0 };
         let (weight, control) = (task.weight(), work.control.clone());
         let bytes = engine::memory_bytes(&task, work.way.1, work.witness, self.threads);
@@ -293,12 +291,12 @@ impl Executor {
         self.in_slot((weight, memory), engine, control, move || executor.compute(&task, &work)).await
     }
 
-    /// Whether a task of so many bytes, which was too large, would fit now.
+    /// Returns whether a task that was too large, needing `bytes`, would fit now.
     pub fn has_room_again(&self, bytes: u64) -> bool {
         memory::has_room_again(bytes, self.threads)
     }
 
-    /// Reserves memory as soon as there is so much.
+    /// Waits until `bytes` of memory are available, and reserves them.
     async fn reserve(&self, bytes: u64, control: &Control) -> Result<Option<Reservation>, NotComputed> {
         memory::reserve(bytes, self.threads, control).await.map_err(|error| match error {
             NoMemory::Cancelled => NotComputed::Cancelled,
@@ -306,7 +304,7 @@ impl Executor {
         })
     }
 
-    /// Runs something, for which there is memory, as soon as there is a slot for it.
+    /// Calls `run` as soon as a slot is free. Its memory is already reserved.
     async fn in_slot(
         &self,
         (weight, memory): (Weight, Option<Reservation>),
@@ -321,9 +319,9 @@ impl Executor {
         let (done, computed) = oneshot::channel();
         let work = move || {
             let result = run();
-            // Only now: whoever is not waited for has its memory until it ends.
+            // Released only here, because an abandoned computation uses its memory until it ends.
             drop(memory);
-            // Whoever waited is gone where the task was cancelled.
+            // The receiver is gone if the task was cancelled.
             let _ = done.send(result);
         };
         let computed = match engine {
@@ -332,7 +330,7 @@ impl Executor {
                 computed.await.map_err(|_| panicked())??
             }
             Engine::Cpu => self.watch(Arc::new(Mutex::new(Some(work))), computed, &control).await?,
-            // Waiting for a GPU is no work for a computing thread.
+            // Waiting for a GPU must not occupy a compute thread.
             Engine::Gpu => {
                 drop(task::spawn_blocking(work));
                 computed.await.map_err(|_| panicked())??
@@ -344,7 +342,8 @@ impl Executor {
         Ok(computed)
     }
 
-    /// Has the crew do some work and waits for what comes of it, but not for long once it is cancelled.
+    /// Runs `work` on the current thread pool and waits for its result. After a cancellation, waits only
+    /// briefly before abandoning the pool.
     async fn watch(
         &self,
         work: Arc<Mutex<Option<impl FnOnce() + Send + 'static>>>,
@@ -377,14 +376,14 @@ impl Executor {
                     return Err(NotComputed::Cancelled);
                 }
             } else if crew.is_relieved() && pending().is_some() {
-                // It has not begun, behind what holds the others up.
+                // The work is still queued in an abandoned pool, so it is resubmitted to the new one.
                 crew = self.crews.current();
                 wanted = begin(&crew);
             }
         }
     }
 
-    /// Runs something on the threads that compute, of which the caller may be one.
+    /// Calls `run` on the compute threads, or directly if the caller is one of them.
     fn on_crew<T: Send>(&self, run: impl FnOnce() -> T + Send) -> T {
         if rayon::current_thread_index().is_some() { run() } else { self.crews.current().pool.install(run) }
     }
@@ -395,7 +394,8 @@ impl Executor {
         control.check().map_err(|_| NotComputed::Cancelled)?;
         let programs = self.lend_programs(task, work);
         let is_long = task.decimals().is_some() && task.weight() == Weight::Heavy;
-        // They go when the task has ended, and wait where it was cancelled: it may be leased again.
+        // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
+        // may be leased again.
         let _keeper = is_long.then(|| self.checkpoints.lend(control, &id, formula));
         let start = Instant::now();
         let on_gpu = match engine {
@@ -431,7 +431,7 @@ impl Executor {
         Ok(computed)
     }
 
-    /// Lets a task run its program, where it has one.
+    /// Gives the task access to its job's programs, if it has any.
     fn lend_programs(&self, task: &Task, work: &Work) -> Option<Arc<programs::OfJob>> {
         let library = Arc::clone(self.programs.as_ref().filter(|_| task.rules() > 0)?);
         let of_job = Arc::new(programs::OfJob {
@@ -444,7 +444,7 @@ impl Executor {
         Some(of_job)
     }
 
-    /// Stores what was computed, or what a drill makes of it.
+    /// Stores the outcome, falsified first if a drill requires it.
     fn keep(
         &self,
         truth: Outcome,

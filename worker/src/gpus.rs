@@ -1,4 +1,5 @@
-//! The GPUs of a worker, as the program that opened them lends them: the library knows no driver.
+//! Defines the interface to a worker's GPUs. The binary implements it, so the library does not depend on a
+//! GPU driver.
 
 use std::{fmt, future::Future, ops::Range, pin::Pin, sync::Arc};
 
@@ -12,27 +13,27 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use wire::message::EngineIntroduction;
 
-/// What a GPU made of a task, and its name as it stands in ballots; none where no GPU can do it.
+/// A GPU's result, with the device name for ballots. `None` if no GPU can do the work.
 pub type OnGpu<T> = Option<(T, String)>;
 
-/// Something that lasts until it is stopped.
+/// A background task that runs until it is stopped.
 pub type Keeping = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// GPUs that passed their tests.
+/// The GPUs that passed their self-tests.
 pub trait Gpus: fmt::Debug + Send + Sync {
-    /// How those in service are introduced.
+    /// Describes the GPUs in service, for the worker's hello.
     fn introductions(&self) -> Vec<EngineIntroduction>;
 
     /// Computes a task.
     ///
     /// # Errors
-    /// [`Cancelled`] when nobody waits for it any more.
+    /// Returns [`Cancelled`] if the task is cancelled.
     fn run(&self, task: &Task, control: &Control) -> Result<OnGpu<Outcome>, Cancelled>;
 
-    /// Sums a stretch of a series modulo primes, for an audit.
+    /// Sums a range of a series modulo primes, for an audit.
     ///
     /// # Errors
-    /// [`Cancelled`] when nobody waits for it any more.
+    /// Returns [`Cancelled`] if the task is cancelled.
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
@@ -41,15 +42,15 @@ pub trait Gpus: fmt::Debug + Send + Sync {
         control: &Control,
     ) -> Result<OnGpu<Vec<StretchResidues>>, Cancelled>;
 
-    /// What multiplies long numbers for a computation on the processor, and its name as it stands in ballots; none where the
-    /// processor is faster.
+    /// Returns a multiplier of long integers for a CPU computation, with the device name for ballots. Returns
+    /// `None` if the CPU is faster.
     fn multiplier(&self) -> OnGpu<Arc<dyn Multiplier>>;
 
-    /// Opens GPUs that have failed again, until `stop` is cancelled, and tells `returned` of each that is in service again.
+    /// Reopens failed GPUs until `stop` is cancelled. Signals `returned` whenever one is back in service.
     fn keep(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> Keeping;
 }
 
-/// A worker that computes on the processor alone.
+/// The implementation for a CPU-only worker.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct NoGpus;
 

@@ -1,5 +1,5 @@
-//! What a worker keeps of its coordinator: where it is, so that the worker comes back without a token, and how far its ledger
-//! was, so that an old copy of the coordinator's state is noticed.
+//! Persists what a worker knows about its coordinator. The address lets the worker rejoin without a token.
+//! The ledger head lets it detect a coordinator that was restored from an old copy of its state.
 
 use std::{convert::Infallible, io, time::Duration};
 
@@ -9,16 +9,16 @@ use transport::{Connection, blob::fetch_head, lookout::Coordinators, task};
 
 use crate::config::WorkerConfig;
 
-/// How often a worker looks how far the ledger is.
+/// How often the worker fetches the ledger head.
 const LOOK_EVERY: Duration = Duration::from_mins(1);
 
-/// Whether the coordinator has let this worker in before.
+/// Returns whether the coordinator has admitted this worker before.
 pub(crate) async fn is_known(config: &WorkerConfig) -> bool {
     let key = config.coordinator.key;
     matches!(with_known(config, move |known| Ok(known.knows(key))).await, Some(Ok(true)))
 }
 
-/// Remembers the coordinator, which has let the worker in.
+/// Records the coordinator after it has admitted the worker.
 pub(crate) async fn note(config: &WorkerConfig) {
     note_address(config, config.coordinator.address.clone()).await;
 }
@@ -27,19 +27,19 @@ async fn note_address(config: &WorkerConfig, address: String) {
     let coordinator = KnownCoordinator { address, key: config.coordinator.key };
     let noted = with_known(config, move |known| known.note(coordinator)).await;
     if let Some(Err(error)) = noted {
-        warn!(%error, "the coordinator cannot be remembered: a token is needed after a restart, too");
+        warn!(%error, "cannot record the coordinator: the worker will need a token again after a restart");
     }
 }
 
-/// Looks at the head of the ledger as it grows, and says once for each connection when it does not continue what was there before.
-/// Notes also where its coordinators are, where several share the ledger and that changes.
+/// Polls the ledger head, and warns once per connection if it does not extend the recorded head. Also records
+/// changes to the addresses of a coordinator group.
 pub(crate) async fn follow(
     config: &WorkerConfig,
     connection: &Connection,
     coordinators: Option<Coordinators>,
 ) -> Infallible {
     if !config.outlives {
-        // Its cluster ends with it: there will be no other ledger.
+        // The cluster ends with this worker, so there is no later ledger to compare.
         return std::future::pending().await;
     }
     let (mut is_told, mut noted) = (false, config.coordinator.address.clone());
@@ -57,7 +57,7 @@ pub(crate) async fn follow(
                     warn!("{older}");
                     is_told = true;
                 }
-                Some(Err(error)) => debug!(%error, "how far the ledger is cannot be remembered"),
+                Some(Err(error)) => debug!(%error, "cannot record the ledger head"),
                 _ => {}
             }
         }
@@ -65,13 +65,13 @@ pub(crate) async fn follow(
     }
 }
 
-/// Reads or writes what is remembered, off the threads that serve connections. A worker that ends with its cluster remembers
-/// nothing.
+/// Reads or writes the known coordinators on a blocking thread. Returns `None` for a worker that is not
+/// persistent.
 async fn with_known<T: Send + 'static>(
     config: &WorkerConfig,
     work: impl FnOnce(KnownCoordinators) -> io::Result<T> + Send + 'static,
 ) -> Option<io::Result<T>> {
     let known = config.outlives.then(|| KnownCoordinators::in_folder(&config.state_dir))?;
-    // A panic was printed when it happened.
+    // The panic hook has already printed any panic.
     task::spawn_blocking(move || work(known)).await.ok()
 }

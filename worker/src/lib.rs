@@ -1,12 +1,13 @@
-//! A worker: computes what it is leased, signs what it found, and obeys verdicts that carry a valid certificate.
+//! The worker library: computes leased tasks, signs their outcomes, and applies corrections that carry a
+//! valid certificate.
 //!
-//! [`service::run`] is the whole life of a worker in a cluster; the coordinator runs the same in its embedded cluster.
-//! One owner ([`service`]) holds the state; [`link`] keeps the connection, [`executor`] computes, [`correction`]
-//! fetches and checks what was accepted instead, [`gpus`] are lent by the program. [`alone`] computes a job without any
-//! cluster, [`memory`] knows what fits.
+//! [`service::run`] runs a worker in a cluster; the coordinator also uses it for its embedded cluster.
+//! [`service`] owns all state, [`link`] maintains the connection, [`executor`] computes, and [`correction`]
+//! fetches and checks accepted outcomes. The binary supplies the [`gpus`]. [`alone`] computes a job without a
+//! cluster, and [`memory`] decides whether a task fits.
 #![forbid(unsafe_code)]
 
-// Its `println!` and the like are those of this package: the standard library's panic where nobody reads.
+// Replaces `println!` and related macros, because the standard library's versions panic on a closed pipe.
 #[macro_use]
 extern crate program as _;
 

@@ -1,8 +1,8 @@
-//! The connection to the coordinator: made, kept, and made again with growing pauses when it breaks.
+//! Maintains the connection to the coordinator, and reconnects with backoff when it breaks.
 //!
-//! The link knows nothing of tasks. It introduces the worker, passes messages both ways, serves the blobs that the
-//! coordinator asks for, and tells the owner when it is up and when it is down. Where several coordinators share a ledger, it goes
-//! to the one that leads, and leaves it as soon as another one does.
+//! The link knows nothing about tasks. It sends the worker's hello, forwards messages in both directions,
+//! serves blob requests, and notifies the service when it goes up or down. In a coordinator group, it
+//! connects to the leader and follows leadership changes.
 
 use std::{sync::Arc, time::Duration};
 
@@ -29,38 +29,35 @@ use crate::{
     store::OutcomeStore,
 };
 
-/// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the coordinator may take to answer a hello.
+/// The maximum time that the coordinator may take to respond to a hello.
 const WELCOME_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What the link tells the owner.
+/// An event from the link to the service.
 #[derive(Debug)]
 pub enum LinkEvent {
-    /// A connection is about to be introduced: what does the worker resume?
+    /// The link is about to send a hello, and requests the list of replicas that the worker resumes.
     Introducing(oneshot::Sender<Vec<ReplicaId>>),
-    /// The coordinator has let the worker in.
+    /// The coordinator has admitted the worker.
     Up {
-        /// Takes what is to be said to the coordinator.
+        /// Messages to the coordinator.
         outbox: mpsc::Sender<WorkerMessage>,
-        /// For blobs.
+        /// Used to fetch blobs.
         connection: Connection,
-        /// Under which operator the coordinator knows the worker.
+        /// The operator under which the coordinator has enrolled the worker.
         operator: String,
-        /// How often it wants to hear from the worker.
+        /// The heartbeat interval that the coordinator requests.
         heartbeat: Duration,
     },
-    /// The coordinator said something.
     Message(CoordinatorMessage),
-    /// The connection is gone.
     Down,
-    /// The coordinator will never let the worker in.
+    /// The coordinator has refused the worker permanently.
     Refused(String),
 }
 
-/// Keeps the worker connected until `stop` is cancelled or the coordinator refuses it for good.
+/// Keeps the worker connected until `stop` is cancelled or the coordinator refuses it permanently.
 ///
-/// Why there is no connection is said once, and again only when the reason changes.
+/// A failure to join is logged once, and again only when its reason changes.
 pub async fn keep(
     mut config: WorkerConfig,
     key: SecretKey,
@@ -80,7 +77,7 @@ pub async fn keep(
             _ if stop.is_cancelled() => return,
             Attempt::Stopped => return,
             Attempt::Moved => {
-                info!("another coordinator leads; going there");
+                info!("another coordinator is the leader; connecting to it");
                 if events.send(LinkEvent::Down).await.is_err() {
                     return;
                 }
@@ -99,13 +96,14 @@ pub async fn keep(
                     && has_joined
                     && config.coordinator.credential.take().is_some()
                 {
-                    // The token is worth nothing any more, and needed no more: the coordinator knows whom it let in.
+                    // The token is refused, but the coordinator already knows this worker's key. Retry
+                    // without the token.
                     continue;
                 }
-                // A token that never fitted is its user's mistake. One that did will fit again, once the coordinator runs with
-                // its own key.
+                // A key mismatch before the first join means that the user gave the wrong token. After a join
+                // it is temporary: it ends when the coordinator runs with its own key again.
                 if obstacle == Obstacle::Lasting || (obstacle == Obstacle::OtherKey && !has_joined) {
-                    // The owner is gone only when the worker stops.
+                    // The receiver is closed only when the worker stops.
                     let _ = events.send(LinkEvent::Refused(reason)).await;
                     return;
                 }
@@ -126,30 +124,29 @@ pub async fn keep(
     }
 }
 
-/// How an attempt to be connected ended.
 enum Attempt {
     Stopped,
-    /// Another coordinator of the group leads.
+    /// Another coordinator of the group is the leader.
     Moved,
-    /// The worker had joined.
+    /// The worker joined, and then lost the connection.
     Lost(String),
-    /// It did not join.
+    /// The worker did not join.
     Failed {
         reason: String,
         obstacle: Obstacle,
     },
 }
 
-/// What stands between a worker and its coordinator.
+/// The kind of failure that prevents a join. It determines whether and how fast the link retries.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Obstacle {
-    /// The network, or a coordinator that starts: soon gone.
+    /// A network error, or a coordinator that is starting.
     Passing,
-    /// The coordinator answered that it cannot take the worker now: somebody has to change that first.
+    /// The coordinator cannot admit the worker until an administrator changes something.
     Present,
-    /// Another key at the coordinator's address.
+    /// The node at the coordinator's address has a different key.
     OtherKey,
-    /// Whatever happens there, this worker will not be let in.
+    /// The coordinator will never admit this worker.
     Lasting,
 }
 
@@ -166,7 +163,7 @@ impl Obstacle {
     }
 }
 
-/// The coordinators that share a ledger, where there are several.
+/// Tracks the leader of a coordinator group. Holds `None` for a single coordinator.
 struct OfGroup(Option<Lookout>);
 
 impl OfGroup {
@@ -183,12 +180,12 @@ impl OfGroup {
         self.0 = Some(Lookout::new(key, coordinator.key, &coordinator.address, &config.connection));
     }
 
-    /// Where the coordinators are, as it changes.
+    /// Returns a live view of the group's addresses.
     fn coordinators(&self) -> Option<Coordinators> {
         self.0.as_ref().map(Lookout::coordinators)
     }
 
-    /// Where the one is that leads, and by which election; else why none is found.
+    /// Returns the leader's address and term. The term is `None` for a single coordinator.
     async fn leader(&mut self, config: &WorkerConfig) -> Result<(String, Option<u64>), Attempt> {
         let Some(lookout) = &mut self.0 else { return Ok((config.coordinator.address.clone(), None)) };
         match lookout.leader_within(CONNECT_TIMEOUT).await {
@@ -204,7 +201,7 @@ impl OfGroup {
         }
     }
 
-    /// Waits until another one leads than by this election.
+    /// Waits for a leader with a term later than `term`.
     async fn newer_than(&mut self, term: Option<u64>) {
         match &mut self.0 {
             Some(lookout) => lookout.newer_than(term).await,
@@ -213,13 +210,13 @@ impl OfGroup {
     }
 }
 
-/// A coordinator that has let the worker in.
+/// A connection on which the coordinator has admitted the worker.
 struct Joined {
     connection: Connection,
     stream: Stream,
     operator: String,
     heartbeat_ms: u64,
-    /// The coordinators of its group.
+    /// The addresses of the coordinator's group.
     coordinators: Vec<String>,
 }
 
@@ -253,7 +250,7 @@ async fn attempt(
         }
     };
     let Joined { connection, stream, operator, heartbeat_ms, coordinators } = joined;
-    // One that is the only one of its group by now may not stay so.
+    // Track even a group of one, because it may gain members.
     if !coordinators.is_empty() && (group.0.is_none() || coordinators.join(",") != config.coordinator.address)
     {
         config.coordinator.address = coordinators.join(",");
@@ -282,7 +279,7 @@ async fn attempt(
         }
     };
     let ended = connection.close_reason();
-    // Else the coordinator would first ask this connection when the worker comes with its next one.
+    // Otherwise the coordinator would first probe this connection when the worker reconnects.
     connection.close(CloseCode::Finished, "the worker joins again");
     match ended {
         Some(ConnectionLost::ClosedByPeer { code: CloseCode::Refused, reason }) => {
@@ -292,7 +289,7 @@ async fn attempt(
     }
 }
 
-/// Joins the coordinator at an address; else how that ended, and who may let the worker in instead.
+/// Joins the coordinator at `address`. On failure, also returns the addresses of other coordinators to try.
 async fn join(
     origin: &mut Origin,
     config: &WorkerConfig,
@@ -306,7 +303,7 @@ async fn join(
     let connection = connected.map_err(|error| {
         alone(Attempt::Failed { reason: error.to_string(), obstacle: Obstacle::of(&error) })
     })?;
-    // A coordinator may notice only after the handshake that it is full.
+    // A coordinator may detect that it is full only after the handshake.
     let failed = |reason: String| match connection.close_reason() {
         Some(ConnectionLost::ClosedByPeer { code: CloseCode::Full, reason }) => {
             alone(Attempt::Failed { reason, obstacle: Obstacle::Present })
@@ -341,7 +338,7 @@ async fn join(
         }
         Ok(Welcome::Refused { reason, temporary, coordinators }) => {
             let obstacle = match temporary {
-                // Another one will lead in a moment.
+                // Another coordinator will be the leader shortly.
                 true if !coordinators.is_empty() => Obstacle::Passing,
                 true => Obstacle::Present,
                 false => Obstacle::Lasting,
@@ -360,7 +357,7 @@ async fn read_messages(mut reader: FrameReader, events: &mpsc::Sender<LinkEvent>
                     return "the worker stops".to_owned();
                 }
             }
-            Ok(None) => return "the coordinator ended the conversation".to_owned(),
+            Ok(None) => return "the coordinator closed the control stream".to_owned(),
             Err(error) => return error.to_string(),
         }
     }

@@ -1,14 +1,14 @@
-//! How much memory there is for tasks, and whose it is.
+//! Measures the memory available for tasks and tracks their reservations.
 //!
-//! GMP ends the process when it gets no memory. So a task says before it begins how much it may take
-//! ([`compute::engine::memory_bytes`]) and reserves that. What does not fit beside those under way waits for them; what would
-//! not fit alone is refused, with both sizes.
+//! GMP aborts the process if an allocation fails. Each task therefore reserves an upper bound
+//! ([`compute::engine::memory_bytes`]) before it starts. A task that does not fit alongside the running tasks
+//! waits for them. A task that would not fit even alone is refused, with the needed and the available size.
 //!
-//! The tightest bound counts: the machine's memory, the kernel's commit limit under `vm.overcommit_memory = 2`, `memory.max` and
-//! `memory.high` of the enclosing control groups, and the limits on address space and data (`ulimit -v`, `ulimit -d`). Memory that a
-//! running task has taken counts once, as part of its reservation. Allocators reuse address space and never return it, so those two
-//! limits are measured once, before the first task.
-//! All workers of a process share one `Memory`.
+//! The tightest of these limits applies: the machine's memory, the kernel's commit limit under
+//! `vm.overcommit_memory = 2`, `memory.max` and `memory.high` of the enclosing cgroups, and the limits on
+//! address space and data (`ulimit -v`, `ulimit -d`). Memory that a running task has allocated counts once,
+//! as part of its reservation. Allocators reuse address space and never return it, so the last two limits are
+//! measured once, before the first task. All workers in a process share one `Memory`.
 
 use std::{
     fs,
@@ -21,19 +21,17 @@ use std::{
 use compute::{control::Control, engine::EXPRESSION_BYTES};
 use wire::memory::TooLarge;
 
-/// How often somebody who waits for memory looks whether there is some, or whether he still wants it.
+/// How often a task that waits for memory retries and checks for cancellation.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// Address space that a worker takes before its first task, beside its threads.
+/// The address space that a worker uses before its first task, excluding thread stacks.
 const START_BYTES: u64 = 8 * 1024 * 1024;
-/// And for each thread: its stack.
+/// The address space of one thread's stack.
 const THREAD_BYTES: u64 = 2 * 1024 * 1024 + 64 * 1024;
 
-/// The memory of this process.
 static MEMORY: Memory = Memory { taken: Mutex::new(Taken { reserved: 0, idle: 0 }) };
-/// What was left of its address space before the first task, where that is limited.
+/// The address space that was free before the first task, if it is limited.
 static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
 
-/// What is reserved.
 #[derive(Debug)]
 struct Memory {
     taken: Mutex<Taken>,
@@ -41,31 +39,29 @@ struct Memory {
 
 #[derive(Debug)]
 struct Taken {
-    /// By tasks under way, in bytes.
+    /// The bytes that running tasks have reserved.
     reserved: u64,
-    /// What the process had when no task was under way.
+    /// The bytes that the process used when no task was running.
     idle: u64,
 }
 
-/// Memory of a task under way; it goes back when this is dropped.
+/// The bytes reserved for a running task. They are released on drop.
 #[derive(Debug)]
 pub(crate) struct Reservation(u64);
 
-/// Why a task gets no memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoMemory {
-    /// Nobody waits for it any more.
     Cancelled,
-    /// There is too little for it, even alone.
+    /// The task would not fit even alone.
     TooLarge(TooLarge),
 }
 
-/// Something that is bounded.
+/// The usage of a limited resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Bound {
-    /// What is left, in bytes.
+    /// The bytes still available.
     free: u64,
-    /// What this process has of it, in bytes.
+    /// The bytes that this process uses.
     own: u64,
 }
 
@@ -74,7 +70,8 @@ impl Memory {
         self.taken.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reserves so many bytes, or says that others have them (`None`) or that there are not so many.
+    /// Reserves `needed_bytes`. Returns `Ok(None)` if the task must wait for other tasks, and an error if it
+    /// would not fit even alone.
     fn try_reserve(
         &self,
         needed_bytes: u64,
@@ -99,13 +96,13 @@ impl Memory {
 }
 
 impl Taken {
-    /// What there is for tasks, when none is under way.
+    /// Returns the bytes that would be available for tasks if none were running.
     fn available(&self, threads: NonZeroUsize, (memory, address_space): (Option<Bound>, Option<u64>)) -> u64 {
         let whole = |Bound { free, own }: Bound| {
             free.saturating_add(own.saturating_sub(self.idle).min(self.reserved))
         };
         let whole = memory.map(whole).into_iter().chain(address_space).min().unwrap_or(u64::MAX);
-        // Expressions reserve nothing: what one on each thread may take is kept free, as far as there is more.
+        // Expressions reserve nothing, so leave space for one on each thread, up to half of the total.
         let kept_free = EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(whole / 2);
         whole - kept_free
     }
@@ -117,7 +114,7 @@ impl Drop for Reservation {
     }
 }
 
-/// Reserves memory for a task that would be the only one, on so many threads.
+/// Reserves memory without waiting, for a task that runs alone.
 pub(crate) fn reserve_now(bytes: u64, threads: NonZeroUsize) -> Result<Option<Reservation>, TooLarge> {
     if bytes == 0 {
         return Ok(None);
@@ -125,19 +122,20 @@ pub(crate) fn reserve_now(bytes: u64, threads: NonZeroUsize) -> Result<Option<Re
     MEMORY.try_reserve(bytes, threads, (memory(), *ADDRESS_SPACE))
 }
 
-/// How much there is for tasks on so many threads when none is under way; none where the system does not tell.
+/// Returns the bytes available for tasks when none is running, or `None` if the system does not report it.
 pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
     let available = MEMORY.taken().available(threads, (memory(), *ADDRESS_SPACE));
     (available < u64::MAX).then_some(available)
 }
 
-/// Whether a task that was too large would fit now, with an eighth to spare: what others on this machine have comes and goes.
+/// Returns whether a task that was too large would fit now. Requires a margin of one eighth, because other
+/// processes' usage fluctuates.
 pub(crate) fn has_room_again(bytes: u64, threads: NonZeroUsize) -> bool {
     let bounds = (memory(), *ADDRESS_SPACE);
     MEMORY.taken().available(threads, bounds) > bytes.saturating_add(bytes / 8)
 }
 
-/// Reserves memory for a task, as soon as others have given back what it needs. A smaller one may pass it.
+/// Waits until other tasks have released enough memory, and reserves it. Smaller tasks may overtake this one.
 pub(crate) async fn reserve(
     bytes: u64,
     threads: NonZeroUsize,
@@ -156,7 +154,7 @@ pub(crate) async fn reserve(
     }
 }
 
-/// What a process may not even start in.
+/// The address space is too small to start a worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the address space of this process has {} MB left (`ulimit -v`, `ulimit -d`), and a worker with {threads} threads takes {} MB before \
@@ -170,12 +168,12 @@ pub struct NoRoom {
     threads: usize,
 }
 
-/// Sees to it that the threads of a worker can be started: one that cannot ends the process.
+/// Checks that the worker's threads fit in the address space, because a failed thread spawn ends the process.
 ///
 /// # Errors
-/// [`NoRoom`] where the address space is limited to less than that takes.
+/// Returns [`NoRoom`] if the address space limit is too low.
 pub fn check_room(threads: NonZeroUsize) -> Result<(), NoRoom> {
-    // Three pools compute; the other threads talk and write files.
+    // There are three compute pools. The remaining threads do network and file I/O.
     let all = 3 * threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
     let needed_bytes = START_BYTES + all * THREAD_BYTES;
     match *ADDRESS_SPACE {
@@ -186,12 +184,13 @@ pub fn check_room(threads: NonZeroUsize) -> Result<(), NoRoom> {
     }
 }
 
-/// Where the address space is limited, both allocators would claim much more of it than they use, and leave none to the tasks.
-/// They are told so in the environment, which they read before anything of ours runs: the program starts itself again.
+/// Re-executes the process with allocator settings for a limited address space. By default, both allocators
+/// reserve far more address space than they use, which leaves none for tasks. They read their settings from
+/// the environment before `main`.
 pub fn start_again_in_little_room() {
     #[cfg(target_os = "linux")]
     {
-        /// KiB that the one claims at a time, and how often the other claims its 64 MB.
+        /// The size of mimalloc's arena reservations in KiB, and the maximum number of glibc's 64 MB arenas.
         const CLAIMS: [(&str, &str); 2] = [("MIMALLOC_ARENA_RESERVE", "32768"), ("MALLOC_ARENA_MAX", "1")];
         let is_limited = address_space().is_some() || is_commit_limited();
         if !is_limited || CLAIMS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
@@ -201,7 +200,7 @@ pub fn start_again_in_little_room() {
     }
 }
 
-/// Replaces this process by the same command with further variables. Returns only if that fails.
+/// Re-executes this process with additional environment variables. Returns only on failure.
 pub fn start_again<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
     use std::os::unix::process::CommandExt;
 
@@ -214,13 +213,14 @@ pub fn start_again<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
         .exec();
 }
 
-/// The number of KiB that a line of a file of `/proc` names.
+/// Parses the KiB value on the line `name` of a `/proc` file, and returns it in bytes.
 fn kib(text: &str, name: &str) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     line.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
 }
 
-/// The memory of the machine and of this process's groups; none where the system does not tell.
+/// Returns the tighter of the machine's and the cgroups' memory limits, or `None` if the system does not
+/// report them.
 fn memory() -> Option<Bound> {
     let machine = fs::read_to_string("/proc/meminfo").ok()?;
     let free = left_to_machine(&machine, is_commit_limited())?;
@@ -230,14 +230,15 @@ fn memory() -> Option<Bound> {
     Some(Bound { free, own })
 }
 
-/// Whether the kernel refuses to map more than its commit limit.
+/// Returns whether the kernel refuses mappings beyond its commit limit.
 fn is_commit_limited() -> bool {
     fs::read_to_string("/proc/sys/vm/overcommit_memory").is_ok_and(|mode| mode.trim() == "2")
 }
 
-/// The free memory by the text of `/proc/meminfo`.
+/// Returns the free bytes according to the contents of `/proc/meminfo`.
 fn left_to_machine(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
-    /// The defaults of `vm.user_reserve_kbytes` and `vm.admin_reserve_kbytes`, which the kernel takes off the commit limit.
+    /// The defaults of `vm.user_reserve_kbytes` and `vm.admin_reserve_kbytes`, which the kernel subtracts
+    /// from the commit limit.
     const RESERVES_BYTES: u64 = (128 + 8) * 1024 * 1024;
     let free = kib(meminfo, "MemAvailable:")?.saturating_add(kib(meminfo, "SwapFree:").unwrap_or(0));
     if !is_commit_limited {
@@ -247,12 +248,12 @@ fn left_to_machine(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
     Some(free.min(uncommitted.saturating_sub(RESERVES_BYTES)))
 }
 
-/// The tighter of `RLIMIT_AS` and `RLIMIT_DATA`; none if neither is set.
+/// Returns the tighter of `RLIMIT_AS` and `RLIMIT_DATA`, or `None` if neither is set.
 fn address_space() -> Option<Bound> {
     let limits = fs::read_to_string("/proc/self/limits").ok()?;
     let bound = |(name, used): (&str, &str)| {
         let limit = limits.lines().find_map(|line| line.strip_prefix(name))?;
-        // `unlimited` is no number.
+        // Parsing fails for `unlimited`.
         let limit: u64 = limit.split_whitespace().next()?.parse().ok()?;
         let own = kib(&fs::read_to_string("/proc/self/status").ok()?, used)?;
         Some(Bound { free: limit.saturating_sub(own), own })
@@ -263,8 +264,8 @@ fn address_space() -> Option<Bound> {
         .min_by_key(|bound| bound.free)
 }
 
-/// What the control groups of a process leave it, by `/proc/self/cgroup` and the folder where they are mounted: the least of
-/// what its own and those above it have left.
+/// Returns the minimum free memory of the process's cgroups and their ancestors. `groups` holds the contents
+/// of `/proc/self/cgroup`, and `mounted` is the cgroup mount point.
 fn left_to_groups(groups: &str, mounted: &Path) -> Option<u64> {
     let of_line = |line: &str| {
         let mut parts = line.splitn(3, ':');
@@ -274,7 +275,7 @@ fn left_to_groups(groups: &str, mounted: &Path) -> Option<u64> {
             return None;
         }
         let top = if is_second { mounted.to_owned() } else { mounted.join("memory") };
-        // A container may not see the folders above it, and then its own is the top.
+        // In a container, the ancestors may be hidden, and the process's own cgroup appears as the root.
         let own = top.join(path.trim_start_matches('/'));
         let own = if own.is_dir() { own } else { top.clone() };
         own.ancestors().take_while(|folder| folder.starts_with(&top)).filter_map(left_to_group).min()
@@ -282,7 +283,7 @@ fn left_to_groups(groups: &str, mounted: &Path) -> Option<u64> {
     groups.lines().filter_map(of_line).min()
 }
 
-/// The limit of a group less what it uses, without what the system holds of files and gives back when it is asked to.
+/// Returns a cgroup's limit minus its usage. Reclaimable page cache does not count as usage.
 fn left_to_group(folder: &Path) -> Option<u64> {
     let number = |name: &str| fs::read_to_string(folder.join(name)).ok()?.trim().parse::<u64>().ok();
     // Above `memory.high` the kernel throttles a process almost to a halt.
@@ -351,14 +352,15 @@ mod tests {
         let ask = |megabytes: u64, free: u64, own: u64| {
             let bound = Bound { free: free * MEGABYTE, own: own * MEGABYTE };
             let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, (Some(bound), None));
-            // What is dropped goes back to the process's own.
+            // Dropping the reservation would release it from the global `MEMORY` instead of this instance.
             reserved.map(|reserved| reserved.map(std::mem::forget).is_some())
         };
         assert_eq!(ask(600, 1_000, 20), Ok(true));
-        // It has taken 500 of its 600, and of the 400 that are left 100 are its own.
+        // The first task has allocated 500 of its 600 MB, so 100 MB of the available memory are still
+        // reserved for it.
         assert_eq!(ask(400, 500, 520), Ok(false));
         assert_eq!(ask(300, 500, 520), Ok(true));
-        let refused = ask(1_000, 500, 520).expect_err("there was never so much");
+        let refused = ask(1_000, 500, 520).expect_err("the request exceeds the total");
         assert_eq!((refused.needed_bytes, refused.available_bytes), (1_000 * MEGABYTE, 949_668_352));
     }
 }

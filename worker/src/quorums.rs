@@ -1,13 +1,13 @@
-//! What each lease said of its quorum, kept for the corrections that may follow.
+//! Records the quorum of each recent lease, which is needed to check the certificate of a later correction.
 
 use std::collections::VecDeque;
 
 use wire::ballot::ReplicaId;
 
-/// How many leases' quorums are remembered for corrections.
+/// The maximum number of recorded leases.
 const QUORUMS_MAX: usize = 64 * 1024;
 
-/// The quorum that each recent lease named. Corrections are rare and concern the latest leases, so there is no index.
+/// Searched linearly from the newest entry, because corrections are rare and concern recent leases.
 #[derive(Default)]
 pub(crate) struct Quorums(VecDeque<(ReplicaId, u32)>);
 
@@ -19,7 +19,7 @@ impl Quorums {
         self.0.push_back((replica, quorum));
     }
 
-    /// The quorum of a lease; 1 if the lease is from before a restart.
+    /// Returns the lease's quorum, or 1 if the lease is unknown, for example after a restart.
     pub(crate) fn of(&self, replica: &ReplicaId) -> u32 {
         self.0.iter().rfind(|(leased, _)| leased == replica).map_or(1, |(_, quorum)| *quorum)
     }

@@ -1,7 +1,8 @@
-//! The life of a worker in a cluster: the one owner of what is under way and of the ballots that nobody counted yet.
+//! Runs a worker's event loop, which owns the running replicas and the ballots that the coordinator has not
+//! yet counted.
 //!
-//! A broken connection stops nothing. What is under way goes on, finished ballots wait, and when the link is up again
-//! the worker says what it resumes and casts what was not counted.
+//! Computations continue while the connection is down, and their ballots are buffered. After reconnecting,
+//! the worker reports the replicas that it resumes and resends the uncounted ballots.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -39,33 +40,29 @@ use crate::{
     voice::Voice,
 };
 
-/// Most replicas that a coordinator may have under way here: what its leases may fill, and as much again.
+/// The maximum number of replicas in progress: twice the number that a coordinator may lease.
 const UNDER_WAY_MAX: usize = (SLOTS_MAX * LIGHT_PER_HEAVY * 2) as usize;
-/// Most replicas that one heartbeat names, so that it fits a frame.
+/// The maximum number of replicas in one heartbeat, so that it fits in a frame.
 const HEARTBEAT_REPLICAS_MAX: usize = 512;
 
-/// A worker that sends more than this between two heartbeats is handing out an outcome.
+/// A worker that sends more than this between two heartbeats is serving an outcome.
 const IDLE_BYTES_MAX: u64 = 4096;
 
 /// Why a worker stopped.
 #[derive(Debug, thiserror::Error)]
 pub enum WorkerError {
-    /// Its key cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// Another process has its state directory.
+    /// Another process is using the state directory.
     #[error(transparent)]
     InUse(#[from] InUse),
-    /// Its outcomes cannot be kept.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Its threads cannot be started.
     #[error("cannot start the computing threads: {0}; try fewer with --threads")]
     Threads(#[from] rayon::ThreadPoolBuildError),
-    /// The coordinator does not let it in.
     #[error("the coordinator refused this worker: {0}")]
     Refused(String),
-    /// Its processor or memory is broken.
+    /// A self-check detected faulty CPU or memory.
     #[error(transparent)]
     Broken(#[from] HardwareFault),
 }
@@ -73,7 +70,7 @@ pub enum WorkerError {
 /// Runs a worker until `stop` is cancelled.
 ///
 /// # Errors
-/// [`WorkerError`] when it cannot start, or is refused for good.
+/// Returns a [`WorkerError`] if the worker cannot start, is refused permanently, or detects a hardware fault.
 pub fn run(config: WorkerConfig, stop: CancellationToken) -> BoxFuture<'static, Result<(), WorkerError>> {
     Box::pin(run_until_stopped(config, stop))
 }
@@ -124,14 +121,14 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     };
     let result = service.own(link_events, completions, corrections, returns, (&config.drain, &stop)).await;
     stop.cancel();
-    // The link ends by itself once it is told to; a panic in it was printed when it happened.
+    // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = linked.await;
-    // The same holds for whoever opens GPUs again.
+    // The same holds for the GPU recovery task.
     let _ = kept.await;
     result
 }
 
-/// Under what a worker computes that behaves so.
+/// Returns the `Control` for a computation, with an injected memory fault if the drill requires one.
 fn control_of(conduct: &Conduct) -> Control {
     let spoilt = FaultDrill { site: Site::Merge, number: 0, bit: 7, repeats: true, noticed: true };
     if conduct.fault == Some(MachineFault::Memory) { Control::with_drill(spoilt) } else { Control::default() }
@@ -139,7 +136,7 @@ fn control_of(conduct: &Conduct) -> Control {
 
 struct Service {
     conduct: Conduct,
-    /// As the coordinator knows them.
+    /// The engines as last reported to the coordinator.
     engines: Vec<EngineIntroduction>,
     gpus: Arc<dyn Gpus>,
     key: SecretKey,
@@ -147,36 +144,36 @@ struct Service {
     executor: Executor,
     /// The coordinator, while the link is up.
     peer: Option<Peer>,
-    /// What every ballot's answer depends on, except the formula. The coordinator tells the operator before the first
-    /// lease.
+    /// The failure domain common to all ballots. Engine, device and formula are set per ballot. The
+    /// coordinator sends the operator before the first lease.
     domain: FailureDomain,
     under_way: BTreeMap<ReplicaId, UnderWay>,
-    /// Ballots that were cast, or wait to be, and were not counted yet.
+    /// Ballots, sent or not, that the coordinator has not yet counted.
     uncounted: BTreeMap<ReplicaId, Vec<Said<Ballot>>>,
-    /// What is said at the end of this turn.
+    /// Ballots to send at the end of this iteration of the event loop.
     voice: Voice,
-    /// What was cast for replicas that the coordinator forgot when it crashed.
+    /// Ballots for replicas that the coordinator lost in a crash.
     answers: Answers,
-    /// What was under way or uncounted when the link came up, by what it answers.
+    /// The replicas that were running or uncounted when the link came up, by computation.
     resumed: BTreeMap<Question, ReplicaId>,
-    /// The present names of computations that began for another replica.
+    /// Maps the replica for which a computation started to the replica that it now serves.
     renamed: BTreeMap<ReplicaId, ReplicaId>,
     quorums: Quorums,
     corrected: mpsc::Sender<(ReplicaId, Digest)>,
-    /// The smallest task, in bytes, for which there was too little memory since the worker joined.
+    /// The smallest memory requirement, in bytes, of any task refused since the worker joined.
     too_large: Option<u64>,
-    /// What the machine did wrong: it computes nothing more.
+    /// Once a hardware fault is set, the worker computes nothing more.
     broken: Option<HardwareFault>,
     drain: Drain,
 }
 
-/// How far the worker is in shutting down.
+/// The progress of a graceful shutdown.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Drain {
     No,
-    /// It finishes its leases and hands out their outcomes.
+    /// The worker is finishing its leases and serving their outcomes.
     Working,
-    /// At the last heartbeat it had nothing left to do, and had sent this many bytes.
+    /// At the last heartbeat, the worker had no work and had sent `sent_bytes` in total.
     Idle {
         sent_bytes: u64,
     },
@@ -185,11 +182,11 @@ enum Drain {
 /// A replica that is being computed.
 struct UnderWay {
     control: Control,
-    /// Whether a witness is kept for audits.
+    /// Whether a witness is stored for audits.
     witness: bool,
-    /// What comes out is an answer to this, unless it is an audit.
+    /// `None` for an audit.
     question: Option<Question>,
-    /// The replica for which it began.
+    /// The replica for which the computation started.
     begun_as: ReplicaId,
 }
 
@@ -237,14 +234,15 @@ impl Service {
                     None => return Ok(()),
                 },
                 Some(completed) = completions.recv() => {
-                    // First, so that a ballot goes where its engine was introduced.
+                    // This comes first, so that a ballot is sent on a connection whose hello listed its
+                    // engine.
                     self.join_again_if_gpus_changed();
                     self.complete(completed).await;
                     while !self.voice.is_full() && let Ok(more) = completions.try_recv() {
                         self.complete(more).await;
                     }
                     if let Some(fault) = self.broken {
-                        // What else it computes may be as wrong; what it has not said yet stays unsaid.
+                        // Other results may be wrong too, so unsent ballots are discarded.
                         self.say(WorkerMessage::Goodbye).await;
                         self.stop_computing();
                         return Err(fault.into());
@@ -268,13 +266,14 @@ impl Service {
         }
     }
 
-    /// Whether the coordinator waits for a ballot of this worker, or may yet fetch a long outcome from it.
+    /// Returns whether the coordinator awaits a ballot from this worker or may still fetch a long outcome
+    /// from it.
     fn has_work(&self) -> bool {
         let is_long = |said: &Said<Ballot>| said.outcome.is_none() && said.ballot.audit.is_none();
         self.peer.is_some() && (!self.under_way.is_empty() || self.uncounted.values().flatten().any(is_long))
     }
 
-    /// Whether a draining worker has had no work, and has handed out nothing, since the last heartbeat.
+    /// Returns whether a draining worker has had no work and served no outcome since the last heartbeat.
     fn is_drained(&mut self) -> bool {
         if self.drain == Drain::No {
             return false;
@@ -295,10 +294,11 @@ impl Service {
         }
     }
 
-    /// Says something to the coordinator if the link is up; what must not be lost is in `uncounted`.
+    /// Sends a message to the coordinator if the link is up. Ballots must not be lost, so they also stay in
+    /// `uncounted`.
     async fn say(&self, message: WorkerMessage) {
         if let Some(peer) = &self.peer {
-            // A link that has just gone down drops it.
+            // The message is dropped if the link has just gone down.
             let _ = peer.outbox.send(message).await;
         }
     }
@@ -308,7 +308,7 @@ impl Service {
             LinkEvent::Introducing(reply) => {
                 self.note_engines();
                 let resumes = self.uncounted.keys().chain(self.under_way.keys()).copied();
-                // The attempt may have been given up meanwhile.
+                // The link may have abandoned the attempt by now.
                 let _ = reply.send(resumes.take(RESUMES_MAX).collect());
             }
             LinkEvent::Up { outbox, connection, operator, heartbeat } => {
@@ -346,10 +346,10 @@ impl Service {
     fn cancelled(&mut self, replica: &ReplicaId) {
         if let Some(under_way) = self.under_way.remove(replica) {
             under_way.control.cancel();
-            debug!(task = %replica.task, number = replica.number, "stopped: nobody wants it any more");
+            debug!(task = %replica.task, number = replica.number, "stopped: the replica was cancelled");
         }
         for said in self.uncounted.remove(replica).into_iter().flatten() {
-            // What was found of somebody else's outcome is no answer to anything else.
+            // An audit's finding concerns another worker's outcome and cannot be reused.
             if said.ballot.audit.is_none() {
                 self.answers.keep(said);
             }
@@ -387,8 +387,9 @@ impl Service {
         self.executor.start(to_compute, &connection);
     }
 
-    /// A coordinator that was started again has forgotten its leases, and leases the same work anew before it cancels them. Then
-    /// a computation goes on for the new replica, however long it has run, and what was said meanwhile is its answer.
+    /// Reassigns a running computation to the new `lease`, and returns whether it did. A restarted
+    /// coordinator has lost its leases, and leases the same work again before it cancels the old replicas. If
+    /// the computation has already finished, its ballot moves to the cache for reuse.
     fn goes_on(&mut self, lease: &Lease, question: &Question) -> bool {
         let replica = lease.replica;
         let Some(earlier) = self.resumed.remove(question).filter(|earlier| earlier.task == replica.task)
@@ -397,12 +398,12 @@ impl Service {
         };
         match self.under_way.remove(&earlier) {
             Some(work) if work.witness || !lease.witness => {
-                debug!(task = %replica.task, number = replica.number, "leased again: what has begun goes on");
+                debug!(task = %replica.task, number = replica.number, "leased again: the running computation continues");
                 self.renamed.insert(work.begun_as, replica);
                 self.under_way.insert(replica, work);
                 true
             }
-            // Without the witness that is asked for now it is of no use.
+            // The new lease requires a witness, which the running computation does not produce.
             Some(work) => {
                 work.control.cancel();
                 false
@@ -414,10 +415,10 @@ impl Service {
         }
     }
 
-    /// Why a lease is not taken.
+    /// Returns the reason to refuse a lease, if there is one.
     fn refusal(&self, lease: &Lease) -> Option<String> {
         if self.under_way.len() >= UNDER_WAY_MAX {
-            Some(format!("{UNDER_WAY_MAX} replicas are under way here, which is the limit"))
+            Some(format!("{UNDER_WAY_MAX} replicas are in progress on this worker, which is the limit"))
         } else if !self.engines.iter().any(|known| known.engine == lease.engine) {
             Some(format!("this worker introduced no engine of the kind {}", lease.engine))
         } else {
@@ -425,7 +426,7 @@ impl Service {
         }
     }
 
-    /// Says again, for a new replica, what was computed before.
+    /// Casts a cached ballot for its new replica.
     fn answer_again(&mut self, mut said: Said<Ballot>) {
         let replica = said.ballot.replica;
         debug!(task = %replica.task, number = replica.number, "computed before: the answer is signed again");
@@ -434,7 +435,8 @@ impl Service {
         self.voice.cast([said]);
     }
 
-    /// A ballot of a GPU that has failed since, and that nobody counted, is withdrawn: it may be as wrong as the GPU.
+    /// Refreshes the engine list. Uncounted ballots from a GPU that has since failed are withdrawn, because
+    /// they may be wrong.
     fn note_engines(&mut self) {
         self.engines = config::engines(&*self.gpus);
         let engines = &self.engines;
@@ -446,13 +448,13 @@ impl Service {
         self.answers.retain(stands);
     }
 
-    /// The coordinator learns the engines of a worker when it joins: one whose GPU left service, or came back, joins
-    /// again.
+    /// Reconnects if a GPU has left or re-entered service, because the coordinator learns a worker's engines
+    /// only when it joins.
     fn join_again_if_gpus_changed(&mut self) {
         let introduced = self.engines.iter().filter(|known| known.engine == Engine::Gpu);
         if self.peer.is_some() && !introduced.eq(&self.gpus.introductions()) {
-            info!("joining again, to say which engines there are now");
-            // The link notices that nobody talks to it any more, and makes a new connection.
+            info!("joining again to report the changed engines");
+            // Dropping the outbox makes the link reconnect.
             self.peer = None;
             self.note_engines();
         }
@@ -462,10 +464,10 @@ impl Service {
         for Completed { replica, result } in completed {
             let replica = self.renamed.remove(&replica).unwrap_or(replica);
             if matches!(result, Err(NotComputed::Cancelled)) {
-                // The same replica may be under way again, if its job was paused and resumed.
+                // The same replica may be running again if its job was paused and resumed.
                 continue;
             }
-            // A cancelled replica is no longer under way, and its ballot is not missed.
+            // A cancelled replica is not in the map, and needs no ballot.
             let under_way = self.under_way.remove(&replica);
             if self.conduct.is_silent {
                 continue;
@@ -495,7 +497,7 @@ impl Service {
         }
     }
 
-    /// Says that a replica cannot be run here.
+    /// Reports that this worker cannot run a replica.
     async fn fail(&self, replica: ReplicaId, mut reason: String) {
         reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
         warn!(task = %replica.task, %reason, "cannot run a replica");
@@ -533,7 +535,7 @@ impl Service {
             match correction::obey(&connection, &store, replica, accepted, quorum).await {
                 Ok(()) => {
                     info!(task = %replica.task, "corrected");
-                    // The owner is gone only when the worker stops.
+                    // The receiver is closed only when the worker stops.
                     let _ = corrected.send((replica, accepted)).await;
                 }
                 Err(error) => warn!(task = %replica.task, %error, "not corrected"),
@@ -552,7 +554,7 @@ impl Service {
         let computing =
             self.under_way.iter().map(|(replica, under_way)| (*replica, under_way.control.permille()));
         let under_way: Vec<(ReplicaId, u16)> = computing.collect();
-        // An idle worker is alive as well, and says so.
+        // An idle worker also sends a heartbeat, with an empty list.
         let (first, rest) = under_way.split_at(under_way.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
             let (draining, stderr) = (self.drain != Drain::No, std::mem::take(&mut stderr));

@@ -1,8 +1,9 @@
-//! What a worker keeps: the outcomes that it voted for, until they are corrected or old.
+//! Stores the outcomes that a worker voted for, until they are corrected or evicted.
 //!
-//! Long outcomes are files named by their task, so that a correction replaces the very file that was wrong. Short ones, and
-//! those of tasks that come by the thousand, stay in memory: a file for each would cost more than computing it. Both are
-//! bounded; the oldest go first. Where nothing need outlive the worker, long ones stay in memory too, as far as there is room.
+//! Long outcomes are files named after their task, so a correction overwrites the wrong file. Short outcomes,
+//! and those of jobs with thousands of tasks, stay in memory, because writing a file would cost more than
+//! computing them. Both tiers are bounded and evict the oldest first. A worker that is not persistent also
+//! holds long outcomes in memory while they fit.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -21,46 +22,45 @@ use wire::{
     names::TaskId,
 };
 
-/// How many long outcomes are kept.
+/// The maximum number of outcomes on disk.
 const FILES_MAX: usize = 256;
-/// How many outcomes are kept in memory.
+/// The maximum number of outcomes in memory.
 const MEMORY_MAX: usize = 16 * 1024;
-/// How many bytes they have together.
+/// The maximum total size of the outcomes in memory.
 const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// How many witnesses are kept: each is several times as long as its outcome, and asked for soon or never.
+/// The maximum number of witnesses. Each is several times the size of its outcome, and is requested soon or
+/// never.
 const WITNESSES_MAX: usize = 8;
-/// How many bytes of them are kept in memory together; the others are files.
+/// The maximum total size of the witnesses in memory. The others spill to disk.
 const WITNESS_MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// The outcomes of one worker.
 #[derive(Debug)]
 pub struct OutcomeStore {
     /// Long outcomes, by the id of their task.
     files: BlobStore,
     /// Witnesses, by the digest of their outcome.
     witnesses: BlobStore,
-    /// Whether long outcomes must outlive the worker.
+    /// Whether long outcomes must survive a restart.
     outlives: bool,
     kept: Mutex<Kept>,
 }
 
-/// What an outcome is to its job.
+/// Determines up to what size an outcome stays in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// One of many, and quickly computed again.
+    /// One of a job's many tasks, and cheap to recompute.
     OneOfMany,
-    /// All of it, or a part that took long.
+    /// A job's only task, or an expensive one.
     Alone,
 }
 
 impl Role {
-    /// Where the outcome of `task` belongs.
     #[must_use]
     pub fn of(task: &Task) -> Self {
         if task.is_one_of_many() { Self::OneOfMany } else { Self::Alone }
     }
 
-    /// What is longer is a file.
+    /// Larger outcomes are stored as files.
     fn memory_bytes_max(self) -> usize {
         match self {
             Self::OneOfMany => ROW_OUTCOME_BYTES_MAX,
@@ -75,7 +75,7 @@ struct Kept {
     by_digest: HashMap<Digest, TaskId>,
     files: VecDeque<TaskId>,
     in_memory: VecDeque<TaskId>,
-    /// Of what is in memory.
+    /// The total size of the outcomes in memory.
     bytes: usize,
     /// The outcomes that have a witness, oldest first.
     witnesses: VecDeque<Digest>,
@@ -94,7 +94,7 @@ enum Place {
 }
 
 impl Place {
-    /// What it takes in memory.
+    /// Returns the memory that the outcome occupies.
     fn bytes(&self) -> usize {
         match self {
             Self::Memory(bytes) => bytes.len(),
@@ -103,7 +103,7 @@ impl Place {
     }
 }
 
-/// An outcome that could not be kept or read.
+/// An I/O error while storing or reading an outcome.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot keep outcomes in {}: {source}; free some space or name another --state-dir", folder.display())]
 pub struct StoreError {
@@ -116,11 +116,11 @@ fn failed_in(store: &BlobStore) -> impl FnOnce(io::Error) -> StoreError {
 }
 
 impl OutcomeStore {
-    /// Opens the folder `outcomes` in a worker's state directory, with what an earlier run left there. `outlives` says whether the
-    /// next run must find what this one keeps.
+    /// Opens the `outcomes` directory in `state_dir` and indexes the files from earlier runs. `outlives` says
+    /// whether long outcomes must survive a restart.
     ///
     /// # Errors
-    /// [`StoreError`] when the folder can be neither made nor read.
+    /// Returns a [`StoreError`] if the directory cannot be created or read.
     pub fn open(state_dir: &Path, outlives: bool) -> Result<Self, StoreError> {
         let folder = state_dir.join("outcomes");
         let files = BlobStore::spilling(folder.clone(), 0);
@@ -132,30 +132,30 @@ impl OutcomeStore {
             }
         }
         let witnesses = BlobStore::spilling(state_dir.join("witnesses"), WITNESS_MEMORY_BYTES_MAX);
-        // After a restart the coordinator leases the task again.
+        // Old witnesses are not needed, because the coordinator leases the task again after a restart.
         witnesses.remove_unheld();
         Ok(Self { files, witnesses, outlives, kept: Mutex::new(kept) })
     }
 
-    /// Keeps the outcome of a task in place of any earlier one.
+    /// Stores a task's outcome, replacing any earlier one.
     ///
     /// # Errors
-    /// [`StoreError`] when the disk refuses; then the earlier one stands.
+    /// Returns a [`StoreError`] if the write fails. The earlier outcome then remains.
     pub fn put(&self, task: TaskId, role: Role, digest: Digest, bytes: Vec<u8>) -> Result<(), StoreError> {
         let in_memory = bytes.len() <= role.memory_bytes_max() || self.has_room_for(bytes.len());
-        // What stays in memory stays without the room that is left behind it, which no bound counts.
+        // Drop the vector's spare capacity, which the memory limit does not count.
         let bytes = if in_memory { bytes.into_boxed_slice().into() } else { bytes.into() };
         self.put_in(in_memory, task, digest, bytes)
     }
 
-    /// Whether so many bytes of a long outcome may stay in memory: in half of the room, so that short ones that come later do not
-    /// drive it out.
+    /// Returns whether a long outcome of `count` bytes may stay in memory. It must fit in half of the limit,
+    /// so that later short outcomes do not evict it.
     fn has_room_for(&self, count: usize) -> bool {
         let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         !self.outlives && kept.bytes.saturating_add(count) <= MEMORY_BYTES_MAX / 2
     }
 
-    /// Puts the accepted outcome of a task where another one is.
+    /// Replaces a task's stored outcome with the accepted one.
     ///
     /// # Errors
     /// As [`OutcomeStore::put`].
@@ -186,10 +186,10 @@ impl OutcomeStore {
         Ok(())
     }
 
-    /// Keeps what an audit of the outcome with this digest needs, in the pieces in which it lies.
+    /// Stores the witness that an audit of `outcome` needs. The witness is the concatenation of `pieces`.
     ///
     /// # Errors
-    /// [`StoreError`] when the disk refuses.
+    /// Returns a [`StoreError`] if the write fails.
     pub fn put_witness(&self, outcome: Digest, pieces: Vec<Bytes>) -> Result<(), StoreError> {
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         kept.witnesses.retain(|known| *known != outcome);
@@ -202,13 +202,12 @@ impl OutcomeStore {
         self.witnesses.put(outcome, pieces).map_err(failed_in(&self.witnesses))
     }
 
-    /// The digest that is kept for a task.
+    /// Returns the digest of the task's stored outcome.
     pub fn digest_of(&self, task: &TaskId) -> Option<Digest> {
         let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         kept.by_task.get(task).map(|entry| entry.digest)
     }
 
-    /// Where the outcome with this digest is.
     fn locate(&self, digest: &Digest) -> Option<Located> {
         let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let task = kept.by_digest.get(digest)?;
@@ -224,7 +223,7 @@ enum Located {
     File(PathBuf),
 }
 
-/// Outcomes are served as they stand on the disk; whoever receives one checks its digest.
+/// Outcomes are served from disk unchecked, because the receiver verifies the digest.
 impl BlobSource for OutcomeStore {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         let digest = match name {
@@ -243,7 +242,8 @@ impl BlobSource for OutcomeStore {
 }
 
 impl Kept {
-    /// Notes an outcome; returns the tasks whose files are to be removed to stay within the bounds.
+    /// Indexes an outcome and evicts the oldest ones beyond the limits. Returns the tasks whose files must be
+    /// removed.
     fn note(&mut self, task: TaskId, digest: Digest, place: Place) -> Vec<TaskId> {
         let is_file = matches!(place, Place::File);
         self.bytes += place.bytes();
@@ -283,7 +283,8 @@ impl Kept {
         }
     }
 
-    /// A task has this outcome no longer; another one with the same outcome keeps the name.
+    /// Removes the mapping from `digest` to `task`. If the digest maps to another task with the same outcome,
+    /// it stays.
     fn unname(&mut self, digest: &Digest, task: &TaskId) {
         if self.by_digest.get(digest) == Some(task) {
             self.by_digest.remove(digest);
@@ -306,7 +307,7 @@ mod tests {
         }
     }
 
-    /// One that is kept as a file.
+    /// Returns an outcome long enough to be stored as a file.
     fn long(byte: u8) -> Vec<u8> {
         vec![byte; ROW_OUTCOME_BYTES_MAX + 1]
     }
@@ -352,7 +353,7 @@ mod tests {
         assert_eq!(get(&store, &digest), Some(long(5)));
     }
 
-    /// Puts so many different outcomes of this length; the digest of the first.
+    /// Stores `count` distinct outcomes of `length` bytes, and returns the digest of the first.
     fn fill(store: &OutcomeStore, count: usize, length: usize) -> Digest {
         let put = |number: usize| {
             let mut id = [0; 32];

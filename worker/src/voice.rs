@@ -1,6 +1,6 @@
-//! What is about to be said: ballots gather here, and leave in as few frames and signatures as they fit.
+//! Batches outgoing ballots into as few frames and signatures as possible.
 //!
-//! Nothing waits for company: whoever holds the voice lets everything out as soon as it has nothing else at hand.
+//! Batching adds no delay: the service flushes the batch as soon as no further result is ready.
 
 use wire::{
     ballot::Ballot,
@@ -10,7 +10,7 @@ use wire::{
     message::WorkerMessage,
 };
 
-/// Ballots that are not signed yet, in the order in which they came.
+/// Unsigned ballots, in arrival order.
 #[derive(Debug, Default)]
 pub(crate) struct Voice {
     ballots: Vec<Said<Ballot>>,
@@ -21,12 +21,12 @@ impl Voice {
         self.ballots.extend(said);
     }
 
-    /// Whether there is enough for a frame.
+    /// Returns whether there are enough ballots to fill a frame.
     pub(crate) fn is_full(&self) -> bool {
         self.ballots.len() >= FRAME_ITEMS_MAX
     }
 
-    /// Takes out everything, signed with the worker's own key.
+    /// Drains all ballots into bundles signed with `key`.
     pub(crate) fn take(&mut self, key: &SecretKey) -> Vec<WorkerMessage> {
         let mut messages = Vec::new();
         while !self.ballots.is_empty() {
@@ -37,7 +37,7 @@ impl Voice {
         messages
     }
 
-    /// How many ballots from the first on fit into one frame; at least one.
+    /// Returns how many leading ballots fit in one frame, and at least 1.
     fn fitting(&self) -> usize {
         let mut bytes = 0;
         let fits = |said: &&Said<Ballot>| {

@@ -1,4 +1,5 @@
-//! A worker obeys a correction only for a certificate that proves it; a coordinator that lies changes nothing.
+//! Tests that a worker applies a correction only if a certificate proves it, so that a lying coordinator
+//! changes nothing.
 
 use std::{io, time::Duration};
 
@@ -27,7 +28,7 @@ use worker::{
     store::{OutcomeStore, Role},
 };
 
-/// A coordinator that hands out this certificate and this outcome, whatever is asked.
+/// A mock coordinator that serves this certificate and this outcome for every request.
 struct Hands {
     certificate: Vec<u8>,
     outcome: Vec<u8>,
@@ -77,7 +78,8 @@ fn certificate(accepted: Digest, winning: Vec<SignedBallot>) -> Certificate {
     }
 }
 
-/// Connects a worker to a coordinator with these hands, lets it obey, and returns what it stores afterwards.
+/// Lets a worker fetch a correction from `hands`. Returns the result and the digest that the worker stores
+/// afterwards.
 async fn obey(hands: Hands, accepted: Digest, quorum: u32) -> (Result<(), String>, Option<Digest>) {
     let coordinator = key(100);
     let config = ListenerConfig::default();
@@ -142,7 +144,7 @@ async fn a_coordinator_that_lies_about_the_verdict_is_not_obeyed() {
             Hands { certificate: certificate(accepted, winning).to_bytes(), outcome: outcome.clone() };
         let (result, stored) = obey(hands, accepted, 2).await;
         assert!(result.as_ref().is_err_and(|error| error.contains(says)), "{lie}: {result:?}");
-        assert_eq!(stored, Some(mine), "{lie}: what was stored stays");
+        assert_eq!(stored, Some(mine), "{lie}: the stored outcome is unchanged");
     }
 }
 

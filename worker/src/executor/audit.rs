@@ -1,6 +1,6 @@
-//! Audits: somebody else's outcome is fetched, with what it gave along, and tested by a challenge that is drawn only then.
-//! A worker that was asked for its GPU sums series there; where that is not to be had, the processor does it, and the ballot
-//! says so.
+//! Runs audits: fetches another worker's outcome and witness, then draws a random challenge and tests the
+//! outcome with it. If the lease asks for a GPU, series are summed there. Otherwise, or if no GPU is
+//! available, the CPU sums them. The ballot names the engine that was used.
 
 use std::{
     ops::Range,
@@ -31,7 +31,7 @@ use wire::{
 use super::{Computed, Executor, NotComputed, Work, obtain_task};
 use crate::gpus::Gpus;
 
-/// An outcome that is to be tested, and what it takes.
+/// The outcome under audit, with everything needed to test it.
 struct Evidence {
     task: Task,
     order: AuditOrder,
@@ -40,7 +40,7 @@ struct Evidence {
 }
 
 impl Executor {
-    /// Fetches what is to be tested, and tests it as soon as there is a slot.
+    /// Fetches the outcome and its witness, and tests them as soon as a slot is free.
     pub(super) async fn audit(
         self,
         work: Work,
@@ -51,7 +51,7 @@ impl Executor {
         let failed =
             |what: &str, error: BlobError| NotComputed::Failed(format!("the {what} did not arrive: {error}"));
         let task = obtain_task(work.replica.task, bytes, &connection).await?;
-        // What is fetched counts as well.
+        // The reservation also covers the fetched blobs.
         let memory = self.reserve(engine::audit_memory_bytes(&task), &work.control).await?;
         let name = BlobName::Outcome(order.outcome);
         let outcome = blob::fetch(&connection, name, task.outcome_bytes_max()).await;
@@ -73,7 +73,7 @@ impl Executor {
         let Evidence { task, order, outcome, witness } = evidence;
         work.control.check().map_err(|_| NotComputed::Cancelled)?;
         let start = Instant::now();
-        // Nobody could foresee these: all that they test is here already.
+        // The seed is drawn after the outcome and witness have arrived, so the prover cannot predict it.
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(|error| {
             NotComputed::Failed(format!("no random bytes for the challenge of an audit: {error}"))
@@ -115,21 +115,21 @@ impl Executor {
     }
 }
 
-/// Where the series of one audit are summed.
+/// Sums the series of one audit, on a GPU if possible, and records which engine did so.
 struct Sums<'g> {
-    /// The GPUs, where one is asked for.
+    /// `None` unless the lease asks for a GPU.
     gpus: Option<&'g dyn Gpus>,
     by: Mutex<By>,
 }
 
-/// Who summed.
+/// The engine that has summed the series so far.
 #[derive(Default)]
 enum By {
     #[default]
     Nobody,
-    /// A GPU, each of them.
+    /// A GPU computed every sum.
     Gpu(String),
-    /// The processor, at least one of them.
+    /// The CPU computed at least one sum.
     Processor,
 }
 

@@ -1,8 +1,9 @@
-//! Who computes: a crew of threads, and another one when the first is held up by what nobody wants any more.
+//! Manages the thread pool for heavy tasks, and replaces it when a cancelled computation blocks it.
 //!
-//! A computation that is cancelled ends at its next look, which is soon. But GMP does not look: of numbers with a hundred
-//! million digits, one product takes it minutes. Whoever comes next does not wait for that. A fresh crew takes over, and the
-//! old one, once nobody wants anything of what it still does, goes on at the lowest priority until it notices.
+//! A cancelled computation normally stops at its next cancellation check. GMP has no such checks, and one
+//! product of numbers with a hundred million digits takes it minutes. So that the next task need not wait, a
+//! new pool takes over. Once no caller awaits a task of the old pool, its threads run at the lowest priority
+//! until the computation stops.
 
 use std::{
     num::NonZeroUsize,
@@ -15,24 +16,24 @@ use std::{
 use rayon::{ThreadPool, ThreadPoolBuildError, ThreadPoolBuilder};
 use tracing::{debug, warn};
 
-/// The crew that takes what begins now.
+/// Holds the pool that receives new work.
 #[derive(Debug)]
 pub(super) struct Crews {
     threads: NonZeroUsize,
     current: Mutex<Arc<Crew>>,
 }
 
-/// Threads that compute together.
+/// A thread pool that can be retired.
 #[derive(Debug)]
 pub(super) struct Crew {
     pub(super) pool: Arc<ThreadPool>,
     members: Arc<Mutex<Vec<Member>>>,
-    /// How many heavy tasks it has that somebody waits for.
+    /// The number of heavy tasks in this pool that a caller still awaits.
     wanted: AtomicUsize,
     is_relieved: AtomicBool,
 }
 
-/// A heavy task of a crew, while somebody waits for it.
+/// Marks one heavy task of a pool as awaited, until it is dropped.
 #[derive(Debug)]
 pub(super) struct Wanted(Arc<Crew>);
 
@@ -49,7 +50,7 @@ impl Crews {
         Arc::clone(&self.lock())
     }
 
-    /// Has a fresh crew take over from one that is held up.
+    /// Replaces a blocked pool with a new one, unless it has been replaced already.
     pub(super) fn relieve(&self, crew: &Arc<Crew>) {
         let mut current = self.lock();
         if !Arc::ptr_eq(&current, crew) {
@@ -57,13 +58,13 @@ impl Crews {
         }
         match Crew::new(self.threads) {
             Ok(fresh) => {
-                debug!("a cancelled computation holds its threads up: others take over");
+                debug!("a cancelled computation blocks its thread pool: a new pool takes over");
                 *current = Arc::new(fresh);
                 crew.is_relieved.store(true, Ordering::Release);
                 crew.rest();
             }
             Err(error) => {
-                warn!(%error, "a cancelled computation holds its threads up, and no others can be started");
+                warn!(%error, "a cancelled computation blocks its thread pool, and no new pool can be started");
             }
         }
     }
@@ -77,25 +78,25 @@ impl Crew {
             .num_threads(threads.get())
             .thread_name(|number| format!("compute-{number}"))
             .start_handler(move |_| known.lock().unwrap_or_else(PoisonError::into_inner).push(this_thread()))
-            // The panic was printed where it happened, and whoever waits for the outcome sees that none comes.
+            // The panic hook has already printed the panic, and the caller sees its result channel close.
             .panic_handler(|_| {})
             .build()?;
         let (wanted, is_relieved) = Default::default();
         Ok(Self { pool: Arc::new(pool), members, wanted, is_relieved })
     }
 
-    /// Somebody waits for a heavy task that this crew gets.
+    /// Registers a heavy task that a caller awaits.
     pub(super) fn want(self: &Arc<Self>) -> Wanted {
         self.wanted.fetch_add(1, Ordering::AcqRel);
         Wanted(Arc::clone(self))
     }
 
-    /// Whether another crew has taken over.
+    /// Returns whether another pool has replaced this one.
     pub(super) fn is_relieved(&self) -> bool {
         self.is_relieved.load(Ordering::Acquire)
     }
 
-    /// Takes nobody's time any more, if nothing that it does is wanted.
+    /// Lowers the threads' priority if the pool is retired and none of its tasks is awaited.
     fn rest(&self) {
         if self.is_relieved() && self.wanted.load(Ordering::Acquire) == 0 {
             self.members.lock().unwrap_or_else(PoisonError::into_inner).iter().copied().for_each(give_way);
@@ -110,7 +111,7 @@ impl Drop for Wanted {
     }
 }
 
-/// A thread, as the system knows it.
+/// An operating system thread id.
 #[cfg(target_os = "linux")]
 type Member = rustix::process::Pid;
 #[cfg(not(target_os = "linux"))]
@@ -124,10 +125,10 @@ fn this_thread() -> Member {
 #[cfg(not(target_os = "linux"))]
 fn this_thread() -> Member {}
 
-/// Gives a thread the lowest priority. On Linux each has its own.
+/// Gives a thread the lowest priority. On Linux, priorities are per thread.
 #[cfg(target_os = "linux")]
 fn give_way(member: Member) {
-    // One that has ended needs none.
+    // An error is harmless, because the thread may have exited.
     let _ = rustix::process::setpriority_process(Some(member), 19);
 }
 

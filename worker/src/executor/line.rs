@@ -1,7 +1,8 @@
-//! A queue of light tasks with a thread pool of its own, so that no heavy task holds it up. Results are handed on in bundles.
+//! Queues light tasks and runs them on a dedicated thread pool, so that no heavy task delays them. Results
+//! are sent to the service in batches.
 //!
-//! What is found is held back only as long as it takes nobody's time: while tasks of the same job follow that take
-//! microseconds. Whoever finds the line empty hands on at once, so a lone task waits for nothing.
+//! Results are buffered only while they are followed by tasks of the same job that take microseconds. A
+//! thread that finds the queue empty flushes at once, so a single task is never delayed.
 
 use std::{
     collections::VecDeque,
@@ -17,18 +18,17 @@ use wire::limits::FRAME_ITEMS_MAX;
 
 use super::{Completed, Executor, Work, panicked, read_task};
 
-/// A thread gives way to whatever else waits for the pool after this long.
+/// After this long, a runner yields its thread to other work in the pool.
 const TURN: Duration = Duration::from_millis(5);
-/// Longest that anything is held back between two tasks.
+/// The maximum time that results stay buffered. It is checked between tasks.
 const HOLD: Duration = Duration::from_micros(500);
-/// A task that took longer than this is followed by handing on: the next one may take as long.
+/// Results are flushed after a task that took longer than this, because the next one may be as slow.
 const QUICK: Duration = Duration::from_micros(100);
 
-/// Light tasks that wait, and how many threads take from them.
 #[derive(Debug)]
 pub(super) struct Line {
     pub(super) pool: ThreadPool,
-    /// How many threads take from it even if heavy tasks hold every slot.
+    /// The number of threads that serve this queue even if heavy tasks hold every slot.
     reserved: usize,
     waiting: Mutex<Waiting>,
 }
@@ -48,7 +48,7 @@ impl Line {
         let pool = ThreadPoolBuilder::new()
             .num_threads(threads.get().max(reserved))
             .thread_name(move |number| format!("{name}-{number}"))
-            // A panic is printed where it happens, and its task fails.
+            // The panic hook prints the panic, and the task fails.
             .panic_handler(|_| {})
             .build()?;
         Ok(Arc::new(Self { pool, reserved, waiting: Mutex::default() }))
@@ -63,7 +63,7 @@ impl Line {
         executor.threads.get().saturating_sub(heavy).max(self.reserved)
     }
 
-    /// Queues replicas, each with its task's bytes, and starts threads for them.
+    /// Enqueues replicas with their encoded tasks, and starts runners for them.
     pub(super) fn join(self: &Arc<Self>, more: Vec<(Work, Vec<u8>)>, executor: &Executor) {
         if more.is_empty() {
             return;
@@ -83,7 +83,8 @@ impl Line {
         self.pool.spawn_fifo(move || run(&line, executor));
     }
 
-    /// The next replica. None ends the calling runner: the line is empty, or a heavy task has taken its thread.
+    /// Dequeues the next replica. `None` ends the calling runner: the queue is empty, or a heavy task needs
+    /// the runner's core.
     fn next(&self, executor: &Executor) -> Option<(Work, Vec<u8>)> {
         let mut waiting = self.waiting();
         let work = if waiting.runners > self.runners_max(executor) { None } else { waiting.work.pop_front() };
@@ -94,7 +95,8 @@ impl Line {
     }
 }
 
-/// Takes from the line until it is empty, or its turn is over and another one begins behind whatever waits for the pool.
+/// Runs tasks until the queue is empty. When its time slice ends, the runner respawns itself behind the
+/// pool's other work.
 fn run(line: &Arc<Line>, executor: Executor) {
     let began = Instant::now();
     let mut held: Vec<Completed> = Vec::new();
@@ -119,12 +121,12 @@ fn run(line: &Arc<Line>, executor: Executor) {
 
 fn hand_on(executor: &Executor, held: &mut Vec<Completed>) {
     if !held.is_empty() {
-        // The owner is gone only when the worker stops.
+        // The receiver is closed only when the worker stops.
         let _ = executor.completed.blocking_send(std::mem::take(held));
     }
 }
 
-/// Computes a light task here and now; nothing comes of a heavy one yet: it goes on to wait for a slot.
+/// Computes a light task on this thread. A heavy task is forwarded to wait for a slot, and yields `None`.
 fn compute(executor: &Executor, work: Work, bytes: &[u8]) -> Option<Completed> {
     let replica = work.replica;
     let result = match read_task(replica.task, bytes) {
@@ -135,7 +137,7 @@ fn compute(executor: &Executor, work: Work, bytes: &[u8]) -> Option<Completed> {
         }
         Ok(task) => {
             let computed = || executor.compute(&task, &work);
-            // The panic was printed where it happened; the thread goes on with the next task.
+            // The panic hook has already printed any panic, and the thread continues with the next task.
             catch_unwind(AssertUnwindSafe(computed)).unwrap_or_else(|_| Err(panicked()))
         }
         Err(error) => Err(error),

@@ -1,8 +1,9 @@
-//! The GPUs of a worker: opened and tested before the first lease, shared by its tasks, and given up when they fail.
+//! Manages a worker's GPUs: opens and tests them before the first lease, shares them among tasks, and takes
+//! them out of service when they fail.
 //!
-//! A task without a kernel, or for which no GPU is left, is the CPU's; its ballot then says so. A GPU that was lost is
-//! opened again after a pause, a few times, and must pass its known answers again; one that computed something wrong
-//! stays out for good.
+//! A task runs on the CPU if it has no kernel or no GPU is left, and its ballot then names the CPU. A lost
+//! GPU is reopened with backoff, a limited number of times, and must pass its known-answer tests again. A GPU
+//! that computed a wrong result is never reopened.
 
 use std::{
     ops::Range,
@@ -27,43 +28,42 @@ use transport::task;
 use wire::{domain::Engine, message::EngineIntroduction};
 use worker::gpus::{Keeping, OnGpu};
 
-/// How often a GPU is opened again in the life of a worker.
+/// The maximum number of times that a GPU is reopened in one run of the worker.
 const REOPENINGS_MAX: u32 = 5;
-/// The pause before the first of them; each later one is [`PAUSE_GROWTH`] times as long.
+/// The delay before the first reopening. Each later delay is [`PAUSE_GROWTH`] times as long.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// By how much pauses grow: the last is above four minutes.
+/// With this factor, the last delay is just over four minutes.
 const PAUSE_GROWTH: u32 = 4;
 
-/// Words of the shorter factor from which on a GPU multiplies: a million bits.
+/// The minimum length of the shorter factor, in 64-bit words, for multiplying on a GPU: about a million bits.
 const FROM_WORDS: usize = 1 << 14;
-/// The same of one that is to do it always.
+/// The same minimum when `always_multiplies` is set.
 const ALWAYS_FROM_WORDS: usize = 1 << 12;
 
-/// The GPUs that a worker opened.
 #[derive(Debug, Default)]
 pub(crate) struct Gpus {
-    /// The devices that were given up while their driver compiled. It goes on with that until the process ends.
+    /// Devices that were abandoned while their driver was compiling. The driver continues to compile until
+    /// the process ends.
     pub(crate) still_compiling: Vec<String>,
     seats: Vec<Arc<Seat>>,
     opening: Opening,
-    /// Whether the drill has taken a GPU away.
+    /// Whether the drill has already destroyed a device.
     drilled: AtomicBool,
-    /// Wakes whoever opens GPUs again.
+    /// Wakes the recovery task when a GPU leaves service.
     left: Arc<Notify>,
 }
 
-/// How GPUs are opened.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Opening {
     pub(crate) drill: Option<MachineFault>,
-    /// Whether they multiply long numbers even where the processor is faster.
+    /// Whether the GPUs multiply long integers even if the CPU is faster.
     pub(crate) always_multiplies: bool,
 }
 
 /// One GPU, in service or not.
 #[derive(Debug)]
 struct Seat {
-    /// As it stands in ballots.
+    /// The device name, as it appears in ballots.
     device: String,
     state: Mutex<SeatState>,
     running: AtomicUsize,
@@ -71,12 +71,13 @@ struct Seat {
 
 #[derive(Debug)]
 struct SeatState {
-    /// Replaced by another when it has failed and the GPU came back.
+    /// Replaced when the GPU is reopened after a failure.
     engine: Arc<GpuEngine>,
-    /// From how many words of the shorter factor on it multiplies; none where the processor is faster at any length.
+    /// The minimum length of the shorter factor, in words, for multiplying on this GPU. `None` if the CPU is
+    /// faster at any length.
     factor_words_min: Option<usize>,
     reopenings: u32,
-    /// The pause before it is to be opened again, where it has failed and may come back.
+    /// The delay before reopening. Set only if the GPU has failed and may recover.
     pause: Option<Duration>,
 }
 
@@ -96,8 +97,8 @@ impl Seat {
         self.with_state(|state| Arc::clone(&state.engine))
     }
 
-    /// Says that an engine has left service, and whether it will be tried again. Of several tasks that meet the same
-    /// fault the first settles it.
+    /// Logs that `failed` has left service, and schedules a reopening if the error allows one. If several
+    /// tasks hit the same fault, the first one sets the delay.
     fn leave(&self, failed: &Arc<GpuEngine>, error: &GpuError) {
         self.with_state(|state| {
             if Arc::ptr_eq(&state.engine, failed) && state.pause.is_none() {
@@ -116,15 +117,15 @@ impl Seat {
     }
 }
 
-/// How long to wait before a GPU is opened again; none where it stays out.
+/// Returns the delay before reopening a GPU, or `None` if it stays out of service.
 fn pause_after(error: &GpuError, reopenings: u32) -> Option<Duration> {
     let may_return = error.may_pass() && reopenings < REOPENINGS_MAX;
     may_return.then(|| FIRST_PAUSE * PAUSE_GROWTH.pow(reopenings))
 }
 
 impl Gpus {
-    /// Opens adapters, with a drill or without. One that cannot be used is left out with a warning;
-    /// the worker then computes on the others, or on the CPU alone.
+    /// Opens `adapters`. An unusable adapter is skipped with a warning, and the worker uses the others or
+    /// only the CPU.
     pub(crate) fn open(adapters: &[GpuAdapter], opening: Opening) -> Self {
         let (mut seats, mut still_compiling) = (Vec::new(), Vec::new());
         for adapter in adapters {
@@ -148,15 +149,16 @@ impl Gpus {
         Self { still_compiling, seats, opening, ..Self::default() }
     }
 
-    /// Does something on the GPU in service that has the least to do, and says which it was; none where no GPU can.
+    /// Runs `work` on the least loaded GPU in service, and returns the result with the device name. Returns
+    /// `None` if no GPU can run it.
     ///
     /// # Errors
-    /// [`Cancelled`] when nobody waits for it any more.
+    /// Returns [`Cancelled`] if the task is cancelled.
     fn on_a_gpu<T>(
         &self,
         work: impl Fn(&GpuEngine) -> Result<T, GpuError>,
     ) -> Result<Option<(T, String)>, Cancelled> {
-        // After a GPU that fails comes the next one.
+        // If a GPU fails, try the next one.
         while let Some((seat, engine)) = self
             .seats
             .iter()
@@ -177,7 +179,8 @@ impl Gpus {
                 Err(GpuError::Cancelled(cancelled)) => return Err(cancelled),
                 Err(GpuError::NoKernel) => return Ok(None),
                 Err(error) => {
-                    // A task that came after the fault is told of it, and not of what it was.
+                    // `OutOfService` only means that another task has hit the fault. That task reports the
+                    // cause.
                     if !matches!(error, GpuError::OutOfService { .. }) {
                         seat.leave(&engine, &error);
                         self.left.notify_one();
@@ -203,9 +206,9 @@ impl Gpus {
                     () = tokio::time::sleep(pause) => {}
                 }
                 let gpus = Arc::clone(&self);
-                // Drivers block, and so do known answers.
+                // Driver calls and known-answer tests block.
                 let is_back = task::spawn_blocking(move || gpus.open_again(place)).await;
-                // A driver that panics has said so, and is not asked again.
+                // A driver that panics is not retried. The panic hook has already printed the panic.
                 if !is_back.unwrap_or_else(|_| self.give_up(place)) {
                     continue;
                 }
@@ -216,7 +219,7 @@ impl Gpus {
         }
     }
 
-    /// The GPU out of service whose pause is the shortest.
+    /// Returns the index and delay of the failed GPU with the shortest delay.
     fn next_to_open(&self) -> Option<(usize, Duration)> {
         let pauses = self.seats.iter().map(|seat| seat.with_state(|state| state.pause)).enumerate();
         pauses.filter_map(|(place, pause)| Some((place, pause?))).min_by_key(|(_, pause)| *pause)
@@ -229,10 +232,10 @@ impl Gpus {
         false
     }
 
-    /// Opens a GPU again, as another device; whether it is in service now.
+    /// Reopens a GPU as a new device, and returns whether it is back in service.
     fn open_again(&self, place: usize) -> bool {
         let Some(seat) = self.seats.get(place) else { return false };
-        // The driver may have been reset: the list of adapters is made anew.
+        // The driver may have been reset, so enumerate the adapters again.
         let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.device_name() == seat.device);
         let opened = match adapter {
             Some(adapter) => open(&adapter, self.opening),
@@ -310,7 +313,7 @@ impl worker::gpus::Gpus for Gpus {
     }
 }
 
-/// The long products of one computation on a GPU.
+/// Multiplies the long integers of one computation on a GPU.
 #[derive(Debug)]
 struct Products {
     seat: Arc<Seat>,
@@ -321,7 +324,7 @@ struct Products {
 }
 
 impl Products {
-    /// The products of some numbers with a common one, or their squares.
+    /// Returns the product of each factor with `common`, or its square if `common` is `None`.
     fn multiplied<const COUNT: usize>(
         &self,
         factors: [&[u64]; COUNT],
@@ -350,7 +353,7 @@ impl Multiplier for Products {
     }
 
     fn was_wrong(&self) {
-        // Once may be a particle from space.
+        // One wrong product may be a cosmic ray. The second takes the GPU out of service.
         if self.wrong.fetch_add(1, Ordering::Relaxed) == 1 {
             self.leave(&self.engine.reject_products());
         }
@@ -361,7 +364,8 @@ impl Multiplier for Products {
     }
 }
 
-/// Opens a GPU, and learns whether it multiplies, and from how many words on.
+/// Opens a GPU. Also returns the minimum factor length, in words, at which it should multiply, or `None` if
+/// it should not.
 fn open(adapter: &GpuAdapter, opening: Opening) -> Result<(GpuEngine, Option<usize>), GpuError> {
     let engine = GpuEngine::open(adapter)?;
     let factor_words_min = if opening.always_multiplies {

@@ -1,4 +1,5 @@
-//! What the program does with its arguments, and the code that it ends with, of the table in `program::exit`.
+//! Runs the command that the arguments select, by default joining a cluster. Maps errors to the exit codes in
+//! `program::exit`.
 
 use std::{process::ExitCode, sync::Arc, time::Duration};
 
@@ -31,7 +32,7 @@ use crate::{
     survey::{self, SurveyError},
 };
 
-/// The program, with what its settings are where nobody says.
+/// The program's settings table, with the defaults that are computed at run time.
 pub(crate) const PROGRAM: Program = Program {
     table: "worker",
     log: "info",
@@ -43,52 +44,46 @@ pub(crate) const PROGRAM: Program = Program {
     },
 };
 
-/// Why the program failed, in one sentence for its user.
+/// An error that ends the program.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ProgramError {
-    /// No token, and no coordinator that knows the worker.
+    /// There is no token, and no coordinator has admitted the worker before.
     #[error(
         "no coordinator has let this worker in yet, and it needs a join token: write the line that `coordinator token \
          --operator NAME` prints into a file, and name it with --join @FILE"
     )]
     NoToken,
-    /// A token that is kept elsewhere.
+    /// The token cannot be read from its file or from standard input.
     #[error(transparent)]
     Secret(#[from] SecretError),
-    /// Not all of the certificates' files.
+    /// Only some of the certificate files were given.
     #[error(transparent)]
     Certificates(#[from] IncompleteCertificates),
-    /// A token that does not count.
+    /// The token is invalid.
     #[error(transparent)]
     Token(#[from] TokenError),
-    /// A GPU was asked for that is not there, or does not compute.
+    /// A requested GPU is missing or unusable.
     #[error("--gpu: {0}")]
     Gpu(#[from] GpuError),
-    /// Programs of users were allowed, and cannot run.
+    /// User programs are enabled, but the sandbox is missing.
     #[error("--programs: {0}")]
     Programs(#[from] NoSandbox),
-    /// The drill needs a GPU.
     #[error("--misbehave: this drill is about a GPU, and none is in service; add --gpu")]
     NoGpuToFlip,
-    /// Its threads would not find room.
     #[error(transparent)]
     NoRoom(#[from] NoRoom),
-    /// The worker stopped.
     #[error(transparent)]
     Worker(#[from] WorkerError),
-    /// Computing alone failed.
     #[error(transparent)]
     Alone(#[from] AloneError),
-    /// The machine could not be measured.
     #[error(transparent)]
     Survey(#[from] SurveyError),
-    /// The runtime.
+    /// The async runtime cannot be started.
     #[error("cannot start: {0}")]
     Runtime(std::io::Error),
 }
 
 impl ProgramError {
-    /// The code that the program ends with.
     pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::NoToken
@@ -110,9 +105,9 @@ impl ProgramError {
 /// Runs the program.
 ///
 /// # Errors
-/// [`ProgramError`], which has the exit code.
+/// Returns a [`ProgramError`], which determines the exit code.
 pub(crate) fn run(arguments: Arguments) -> Result<ExitCode, ProgramError> {
-    // There is no other thread yet.
+    // This must run before any other thread exists.
     quiet_drivers();
     match arguments.command {
         Some(Command::Compute(compute)) => Ok(alone::run(&compute)?),
@@ -126,21 +121,22 @@ pub(crate) fn run(arguments: Arguments) -> Result<ExitCode, ProgramError> {
     }
 }
 
-/// Stops at Ctrl-C. At SIGTERM it drains first, until `patience` is over or another signal comes.
+/// Stops the worker on Ctrl-C. On SIGTERM, drains it first, until `patience` elapses or another signal
+/// arrives.
 async fn stop_at_signal(drain: CancellationToken, patience: Duration, stop: CancellationToken) {
     if next_signal().await == Signal::Terminate {
         let (again, time) = (interrupted(), humantime::format_duration(patience));
         tracing::info!(
-            "draining: finishing the tasks under way for at most {time}; another SIGTERM stops at once"
+            "draining: finishing the running tasks for at most {time}; another SIGTERM stops at once"
         );
         drain.cancel();
-        // Either way the time is up.
+        // The timeout and a second signal both end the drain.
         let _ = tokio::time::timeout(patience, again).await;
     }
     stop.cancel();
 }
 
-/// Runs many workers, until the first of them cannot go on.
+/// Runs `copies` workers until all have stopped or one fails.
 async fn run_copies(
     config: &WorkerConfig,
     copies: usize,
@@ -154,13 +150,13 @@ async fn run_copies(
         running.spawn(service::run(copy, stop.child_token()));
     }
     while let Some(ended) = running.join_next().await {
-        // A panic was printed when it happened.
+        // The panic hook has already printed any panic.
         ended.unwrap_or(Ok(()))?;
     }
     Ok(())
 }
 
-/// The GPUs that are asked for. Where none are, no driver is even looked for.
+/// Returns the requested adapters. If none are requested, no driver is loaded.
 fn adapters(arguments: &Join) -> Result<Vec<GpuAdapter>, GpuError> {
     match arguments.embedded {
         None if arguments.gpu.is_empty() => Ok(Vec::new()),
@@ -172,11 +168,13 @@ fn adapters(arguments: &Join) -> Result<Vec<GpuAdapter>, GpuError> {
     }
 }
 
-/// Variables for [`start_again_without`]: the devices to skip, one a line, and the token, which may have come from standard input.
+/// The environment variables that [`start_again_without`] sets: the devices to skip, one per line, and the
+/// token, which may have come from standard input.
 const GIVEN_UP: &str = "QUORATE_INTERNAL_GPUS_GIVEN_UP";
 const TOKEN_READ: &str = "QUORATE_INTERNAL_TOKEN";
 
-/// Replaces this process, which is the only way to stop a driver's compiler and free its memory.
+/// Re-executes this process without `devices`. This is the only way to stop a driver's compiler and free its
+/// memory.
 fn start_again_without(devices: &str, token: Option<&str>) {
     memory::start_again([(GIVEN_UP, devices)].into_iter().chain(token.map(|token| (TOKEN_READ, token))));
 }
@@ -225,7 +223,7 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
     let sandboxes = arguments.programs.then(Sandboxes::beside).transpose()?.map(Arc::new);
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
     memory::check_room(threads)?;
-    // An embedded cluster shows none, whatever the variables say.
+    // An embedded worker presents no certificates, regardless of the environment.
     let certificates = if arguments.embedded.is_some() { None } else { arguments.certificates.files()? };
     let config = WorkerConfig {
         coordinator,
@@ -251,20 +249,20 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
         if arguments.embedded.is_some() {
             let on_end = stop.clone();
             std::thread::spawn(move || {
-                // However it ends, whoever started this program is gone.
+                // End of input or a read error means that the parent process is gone.
                 let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
                 on_end.cancel();
             });
         }
         match arguments.copies {
-            // On the main thread, every lease and every outcome would wake one more thread.
+            // If the service ran on the main thread, every lease and outcome would wake one more thread.
             None => tokio::spawn(service::run(config, stop))
                 .await
                 .unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())),
             Some(copies) => run_copies(&config, copies.get(), &stop).await,
         }
     });
-    // A computation that does not notice its cancellation at once is not waited for.
+    // Do not wait for computations that are slow to notice their cancellation.
     runtime.shutdown_background();
     result?;
     Ok(ExitCode::SUCCESS)

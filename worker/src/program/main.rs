@@ -1,4 +1,4 @@
-//! The program `worker`: joins a cluster and computes for it, or computes a job alone.
+//! The `worker` binary: joins a cluster and computes its tasks, or computes a job alone.
 
 #[macro_use]
 extern crate program;
@@ -17,8 +17,8 @@ use worker::memory;
 
 use join::PROGRAM;
 
-/// Many small values are made on one thread and dropped on another, which the system's allocator is slow at: single checks
-/// took about a tenth less processor time with this one.
+/// Many small values are allocated on one thread and freed on another, which is slow in the system allocator.
+/// With mimalloc, single checks use about 10% less CPU time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

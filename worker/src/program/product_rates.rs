@@ -1,4 +1,5 @@
-//! How long each engine of this machine takes for products of long numbers, of which computing decimals consists.
+//! Benchmarks long integer multiplication on each engine of this machine. Computing decimals consists of such
+//! products.
 
 use std::time::{Duration, Instant};
 
@@ -8,29 +9,28 @@ use serde_json::{Value, json};
 
 use crate::survey::SurveyError;
 
-/// Words of each factor: from a million bits to 67 million.
+/// The factor lengths in words, from 1 million to 67 million bits.
 const WORDS: [usize; 3] = [1 << 14, 1 << 17, 1 << 20];
-/// The best of so many counts.
+/// The best of this many runs is reported.
 const RUNS: usize = 3;
-/// Whoever takes longer for a product is asked for no longer one.
+/// Once a product takes longer than this, longer factors are skipped.
 const LONG_ENOUGH: Duration = Duration::from_secs(1);
 
-/// One engine.
+/// The results of one engine.
 pub(crate) struct ProductRow {
     engine: String,
     variant: String,
     products: Vec<Measured>,
 }
 
-/// The products of one length.
+/// The result for one factor length.
 struct Measured {
     bits: usize,
     seconds: f64,
-    /// Of an adapter: how much of its integer peak that is.
+    /// The fraction of the adapter's integer peak. `None` for the CPU.
     share_of_peak: Option<f64>,
 }
 
-/// The processor, on so many threads.
 pub(crate) fn on_processor(threads: usize) -> Result<ProductRow, SurveyError> {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
     let products = measured(|a, b| {
@@ -42,7 +42,6 @@ pub(crate) fn on_processor(threads: usize) -> Result<ProductRow, SurveyError> {
     Ok(ProductRow { engine, variant, products })
 }
 
-/// One GPU, with what it can do at most.
 pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<ProductRow, GpuError> {
     let mut products =
         measured(|a, b| Ok::<_, GpuError>(engine.long_products_in_turn([a], Some(b))?.is_some()))?;
@@ -55,12 +54,13 @@ pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<P
     Ok(ProductRow { engine, variant, products })
 }
 
-/// The best time for each length that is not too long; `multiply` says whether it has room for one.
+/// Returns the best time for each factor length. Stops early if `multiply` returns `false` because the
+/// factors do not fit.
 fn measured<E>(multiply: impl Fn(&[u64], &[u64]) -> Result<bool, E>) -> Result<Vec<Measured>, E> {
     let mut all = Vec::new();
     for words in WORDS {
         let (a, b) = (product::sample(words, 1 << 40), product::sample(words, 1 << 41));
-        // Buffers and kernels are made the first time.
+        // This warm-up run creates the buffers and kernels.
         if !multiply(&a, &b)? {
             break;
         }
@@ -80,7 +80,7 @@ fn measured<E>(multiply: impl Fn(&[u64], &[u64]) -> Result<bool, E>) -> Result<V
 
 pub(crate) fn print(rows: &[ProductRow]) {
     println!(
-        "long products: milliseconds for two numbers of so many million bits; behind it the share of the peak"
+        "long products: milliseconds and share of the peak, by factor size in millions of bits"
     );
     print!("{:<44}{:<12}", "engine", "variant");
     for words in WORDS {

@@ -1,7 +1,8 @@
-//! How many values a second each engine of this machine checks of a range: as tasks are run, and by the kernel's CPU twin.
+//! Benchmarks range checks on each engine of this machine, in values per second. It measures both the normal
+//! task path and the kernel's CPU reference implementation, the "twin".
 //!
-//! The body is one whose values never leave 64 bits, because its power is taken modulo a constant: the least that a
-//! kernel can have to do for a value that is worth checking.
+//! The benchmark's power is taken modulo a constant, so its values fit in 64 bits. This is the cheapest
+//! useful check for the kernel.
 
 use std::{
     convert::Infallible,
@@ -26,27 +27,28 @@ use wire::formula::Formula;
 
 use crate::survey::{SurveyError, shown};
 
-/// What is checked for every n from 1 on.
+/// The expression that is checked for n = 1, 2, 3 and so on.
 const BODY: &str = "n^5 % 30 == n % 30";
-/// A run that takes at least this long is a measurement.
+/// Shorter runs do not count as measurements.
 const LONG_ENOUGH: Duration = Duration::from_millis(400);
-/// The best of so many counts: whatever else the machine does can only slow a run down.
+/// The best of this many runs is reported, because other load can only slow a run down.
 const RUNS: u32 = 3;
-/// Values that a thread takes at a time of the twin's.
+/// The number of values in one parallel chunk of the twin.
 const CHUNK_VALUES: i128 = 1 << 12;
-/// Values of the first, shortest run.
+/// The number of values in the first and shortest run.
 const FIRST_VALUES: i128 = 1 << 14;
-/// No run has more values: sums of them count in 64 bits, and a broken clock ends somewhere.
+/// The maximum number of values in a run. It keeps counts within 64 bits, and ends the loop if the clock is
+/// broken.
 const VALUES_MAX: i128 = 1 << 50;
 
-/// One engine.
+/// The result of one engine.
 pub(crate) struct RangeRow {
     engine: String,
     variant: String,
     values_per_s: f64,
 }
 
-/// The processor's rates: its quick way as tasks are run, and the twin, each on one thread and on all.
+/// Measures the CPU's normal task path and the twin, each on one thread and on `threads`.
 pub(crate) fn on_processor(threads: usize) -> Result<Vec<RangeRow>, SurveyError> {
     let mut rows = Vec::new();
     for threads in [1, threads] {
@@ -67,7 +69,6 @@ pub(crate) fn on_processor(threads: usize) -> Result<Vec<RangeRow>, SurveyError>
     Ok(rows)
 }
 
-/// The rate of one GPU.
 pub(crate) fn on_gpu(engine: &GpuEngine) -> Result<RangeRow, GpuError> {
     let values_per_s = rate(|last| engine.run(&task(last), &Control::default()).map(|_| ()))?;
     Ok(row(engine.device_name().to_owned(), engine.variant().to_string(), values_per_s))
@@ -95,11 +96,11 @@ fn twin(program: &Program, last: i128) {
         let terms = values.filter_map(|value| range_check(program, Width::One, value));
         terms.fold(0_u128, |sum, (_, term)| sum.wrapping_add(term))
     });
-    // Without a use, nothing would be computed.
+    // Keeps the compiler from optimising the computation away.
     std::hint::black_box(sum.reduce(|| 0, u128::wrapping_add));
 }
 
-/// Values a second, from ranges that grow until one takes long enough.
+/// Returns the values per second. The range doubles until a run is long enough to measure.
 fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
     let (mut last, mut best, mut runs) = (FIRST_VALUES, 0.0_f64, 0);
     while runs < RUNS && last < VALUES_MAX {
@@ -107,7 +108,7 @@ fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
         run(last)?;
         let elapsed = start.elapsed();
         if elapsed >= LONG_ENOUGH {
-            #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
+            #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
             let measured = last as f64 / elapsed.as_secs_f64();
             best = best.max(measured);
             runs += 1;
@@ -118,7 +119,7 @@ fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
     Ok(best)
 }
 
-/// Ratios are to the twin, on one thread and on all.
+/// Returns the row's rate relative to the twin on one thread and on all threads.
 fn ratios(rows: &[RangeRow], row: &RangeRow) -> [f64; 2] {
     let mut twins = rows.iter().filter(|row| row.variant.starts_with("twin"));
     let one = twins.next().map_or(f64::NAN, |twin| twin.values_per_s);

@@ -1,4 +1,5 @@
-//! How fast each engine finds residues: of integer expressions, and of the terms of pi's series.
+//! Benchmarks the modular kernels on each engine: residues of integer expressions, and of the terms of pi's
+//! series.
 
 use std::time::Instant;
 
@@ -13,31 +14,31 @@ use serde_json::{Value, json};
 
 use crate::survey::{LONG_ENOUGH, RUNS, shown};
 
-/// Moduli of 61 bits in each measurement of a series: as many as an audit looks through.
+/// The number of 61-bit moduli in a series measurement, the same as in an audit.
 const SERIES_PRIMES: usize = 4;
-/// Products that a term of pi's series takes.
+/// The number of modular products per term of pi's series.
 const PRODUCTS_PER_TERM: u32 = 4;
-/// Moduli of 61 bits in each measurement of expressions.
+/// The number of 61-bit moduli in an expression measurement.
 const EXPRESSION_PRIMES: usize = 64;
-/// Most expressions, and most terms, in one measurement.
+/// The maximum number of expressions in one measurement.
 const EXPRESSIONS_MAX: u64 = 1 << 18;
-/// See [`EXPRESSIONS_MAX`].
+/// The maximum number of terms in one measurement.
 const TERMS_MAX: u64 = 1 << 34;
 
-/// Both kernels on one engine.
+/// The rates of both kernels on one engine.
 #[derive(Debug, Clone)]
 pub(crate) struct ResidueRates {
     engine: String,
     variant: String,
-    /// Of expressions.
+    /// The rate for expressions.
     residues_per_s: f64,
-    /// Terms of a series, counted once for each modulus.
+    /// The rate for series. Each term counts once per modulus.
     terms_per_s: f64,
-    /// Of the adapter's integer multiplications, by the series.
+    /// The fraction of the adapter's peak multiplication rate that the series kernel reaches.
     share_of_peak: Option<f64>,
 }
 
-/// On the processor, with the threads of the caller's pool.
+/// Measures the CPU, using the caller's thread pool.
 pub(crate) fn on_processor(engine: String, variant: String) -> Result<ResidueRates, SeriesResiduesError> {
     let control = Control::default();
     let primes = random_primes(b"worker bench", EXPRESSION_PRIMES);
@@ -51,7 +52,7 @@ pub(crate) fn on_processor(engine: String, variant: String) -> Result<ResidueRat
     Ok(ResidueRates { engine, variant, residues_per_s, terms_per_s, share_of_peak: None })
 }
 
-/// On a GPU that does so many 32-bit operations a second at most.
+/// Measures a GPU. `peak_operations_per_s` is its peak rate of 32-bit operations.
 pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<ResidueRates, GpuError> {
     let control = Control::default();
     let primes = random_primes(b"worker bench", EXPRESSION_PRIMES);
@@ -77,7 +78,7 @@ fn counted(terms: u64) -> usize {
     usize::try_from(terms).unwrap_or(usize::MAX).saturating_mul(SERIES_PRIMES)
 }
 
-/// `k^(10^15) + 1` for so many k.
+/// Returns `k^(10^15) + 1` for `count` values of k.
 fn expressions(count: u64) -> Vec<Program> {
     let steps = |base: u64| {
         vec![
@@ -90,7 +91,8 @@ fn expressions(count: u64) -> Vec<Program> {
     (2..count + 2).filter_map(|base| Program::new(steps(base)).ok()).collect()
 }
 
-/// Items a second, the best of some runs; sizes grow until a run takes long enough, or to `size_max`.
+/// Returns the best rate in items per second. The size doubles until a run is long enough to measure or
+/// reaches `size_max`.
 fn rate<E>(size_max: u64, run: impl Fn(u64) -> Result<usize, E>) -> Result<f64, E> {
     let (mut size, mut best, mut runs) = (1 << 6, 0.0_f64, 0);
     while runs < RUNS {
@@ -98,7 +100,7 @@ fn rate<E>(size_max: u64, run: impl Fn(u64) -> Result<usize, E>) -> Result<f64, 
         let items = run(size)?;
         let elapsed = start.elapsed();
         if elapsed >= LONG_ENOUGH || size >= size_max {
-            #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
+            #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
             let measured = items as f64 / elapsed.as_secs_f64();
             best = best.max(measured);
             runs += 1;
@@ -109,7 +111,7 @@ fn rate<E>(size_max: u64, run: impl Fn(u64) -> Result<usize, E>) -> Result<f64, 
     Ok(best)
 }
 
-/// A table; the first row is what the others are measured against.
+/// Prints the tables. Ratios are relative to the first two rows: the CPU on one thread and on all threads.
 pub(crate) fn print(rows: &[ResidueRates]) {
     println!("residues: k^(10^15) + 1 modulo {EXPRESSION_PRIMES} primes of 61 bits");
     print_column(rows, "residues/s", |row| row.residues_per_s, |_| None);
@@ -137,7 +139,6 @@ fn print_column(
     }
 }
 
-/// The same for machines.
 pub(crate) fn to_json(rows: &[ResidueRates]) -> Vec<Value> {
     let (one, all) = (rows.first(), rows.get(1));
     let ratio = |row: &ResidueRates, to: Option<&ResidueRates>, rate: fn(&ResidueRates) -> f64| {

@@ -1,7 +1,8 @@
-//! What this machine can do: its GPUs, and how fast each engine runs each kernel.
+//! Implements `worker gpus` and `worker bench`, which list this machine's GPUs and measure each kernel on
+//! each engine.
 //!
-//! Rates are measured as tasks are run, with everything around the kernel. An integer peak stands beside them, so that one
-//! sees how much of the adapter a kernel uses.
+//! Rates are measured on whole tasks, including the overhead around the kernel. They are compared with the
+//! adapter's peak integer rate, to show how well a kernel uses it.
 
 use std::{
     process::ExitCode,
@@ -24,30 +25,25 @@ use crate::{
     residue_rates::{self, ResidueRates},
 };
 
-/// A run that takes at least this long is a measurement.
+/// Shorter runs do not count as measurements.
 pub(crate) const LONG_ENOUGH: Duration = Duration::from_millis(400);
-/// The best of so many counts: whatever else the machine does can only slow a run down.
+/// The best of this many runs is reported, because other load can only slow a run down.
 pub(crate) const RUNS: u32 = 3;
-/// The position for the rates of `worker gpus`.
+/// The digit position at which `worker gpus` measures.
 const LISTED_AFTER: u64 = 100_000_000;
-/// The width of the fractions, in bits.
 const FRACTION_BITS: u32 = 128;
 
-/// Why nothing was measured.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SurveyError {
-    /// A GPU.
     #[error("{0}")]
     Gpu(#[from] GpuError),
-    /// The processor.
-    #[error("the processor did not compute: {0}")]
+    #[error("the CPU benchmark failed: {0}")]
     Processor(#[from] engine::EngineError),
-    /// The processor, at residues.
-    #[error("the processor did not find residues: {0}")]
+    #[error("the CPU benchmark of residues failed: {0}")]
     Residues(#[from] SeriesResiduesError),
     #[error("cannot start the computing threads: {0}; try fewer with --threads")]
     Threads(#[from] rayon::ThreadPoolBuildError),
-    /// No task to measure with.
+    /// No valid task exists at this digit position.
     #[error("no series of pi reaches the position after {0} digits; give a smaller --after")]
     OutOfReach(u64),
 }
@@ -108,12 +104,12 @@ fn variants(adapter: &GpuAdapter) -> Vec<String> {
     adapter.variants().iter().map(ToString::to_string).collect()
 }
 
-/// One kernel on one engine.
+/// The rate of the digit extraction kernel on one engine.
 struct Row {
     engine: String,
     variant: String,
     terms_per_s: f64,
-    /// Of the adapter's integer multiplications.
+    /// The fraction of the adapter's peak multiplication rate. `None` for the CPU.
     share_of_peak: Option<f64>,
 }
 
@@ -185,7 +181,8 @@ fn residue_rates_of(threads: usize) -> Result<ResidueRates, SurveyError> {
     Ok(pool.install(|| residue_rates::on_processor(engine::processor_name(), variant))?)
 }
 
-/// A machine without any GPU still has a processor to measure, unless a GPU was named.
+/// Returns the adapters to measure. Having none is an error only if a GPU was named, because the CPU can
+/// still be measured.
 fn chosen(choices: &[GpuChoice]) -> Result<Vec<GpuAdapter>, GpuError> {
     if !choices.is_empty() {
         return GpuAdapter::choose(choices);
@@ -240,7 +237,7 @@ fn bench_json(after: u64, one: f64, all: f64, rows: &[Row], peaks: &[(String, St
     json!({ "after": after, "fraction_bits": FRACTION_BITS, "rates": rows, "integer_peaks": peaks })
 }
 
-/// Terms of pi's fastest series around its middle, or all of it: what an average task of a job there looks like.
+/// Returns a typical task at position `after`: up to `terms` terms from the middle of pi's fastest series.
 fn sample(after: u64, terms: u64) -> Option<HexTerms> {
     let series = HexConstant::Pi.fastest_series();
     let all = series.terms(after, FRACTION_BITS);
@@ -251,7 +248,8 @@ fn sample(after: u64, terms: u64) -> Option<HexTerms> {
     task.check().is_ok().then_some(task)
 }
 
-/// The largest modulus in the middle of the series at a position, and the length of the power of two there.
+/// Returns the largest modulus and the bit length of the largest exponent of two, in the middle of the series
+/// at position `after`.
 fn middle(after: u64) -> Option<(u64, u32)> {
     let task = sample(after, 1)?;
     let first = task.first_term;
@@ -273,7 +271,8 @@ fn cpu_rate(threads: usize, after: u64) -> Result<f64, SurveyError> {
     Ok(rate(after, run).ok_or(SurveyError::OutOfReach(after))??)
 }
 
-/// Terms a second, from tasks that grow until one takes long enough, or the whole series is in it.
+/// Returns the terms per second. The task doubles until a run is long enough to measure or covers the whole
+/// series.
 fn rate<E>(after: u64, run: impl Fn(&Task) -> Result<(), E>) -> Option<Result<f64, E>> {
     let mut terms = 1 << 12;
     let mut best = 0.0_f64;
@@ -289,7 +288,7 @@ fn rate<E>(after: u64, run: impl Fn(&Task) -> Result<(), E>) -> Option<Result<f6
         }
         let elapsed = start.elapsed();
         if elapsed >= LONG_ENOUGH || is_whole {
-            #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
+            #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
             let measured = evaluations as f64 / elapsed.as_secs_f64();
             best = best.max(measured);
             runs += 1;
@@ -300,7 +299,7 @@ fn rate<E>(after: u64, run: impl Fn(&Task) -> Result<(), E>) -> Option<Result<f6
     Some(Ok(best))
 }
 
-/// Three figures and a power of ten that people count in.
+/// Formats a value with two decimals and an SI prefix.
 pub(crate) fn shown(value: f64) -> String {
     let (scaled, unit) = match value {
         _ if value >= 1e12 => (value / 1e12, "T"),

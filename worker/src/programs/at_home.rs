@@ -1,4 +1,4 @@
-//! Programs of one job that is computed on this machine alone, without a coordinator.
+//! Runs the programs of a job that is computed on this machine alone, without a coordinator.
 
 use std::{
     collections::BTreeMap,
@@ -17,32 +17,32 @@ use wire::digest::Digest;
 
 use super::{NoSandbox, Sandboxes};
 
-/// The programs of one job, with the outcomes of its tasks so far.
+/// The programs of one job, with the outcomes of its finished tasks.
 #[derive(Debug)]
 pub struct AtHome {
     sandboxes: Sandboxes,
     files: Arc<Files>,
-    /// Whether tasks rest on the outcomes of others.
+    /// Whether some tasks depend on the outcomes of others.
     folds: bool,
     outcomes: Mutex<BTreeMap<u64, Outcome>>,
 }
 
 impl AtHome {
-    /// Those of a job that brings some; none of any other.
+    /// Returns `None` if the job has no program.
     ///
     /// # Errors
-    /// [`NoSandbox`] where nothing runs them.
+    /// Returns [`NoSandbox`] if the sandbox binary is missing.
     pub fn of(plan: &Plan) -> Result<Option<Arc<Self>>, NoSandbox> {
         let Some(files) = plan.files().cloned() else { return Ok(None) };
         let folds = plan.after(plan.tasks().saturating_sub(1)) > 0;
         Ok(Some(Arc::new(Self { sandboxes: Sandboxes::beside()?, files, folds, outcomes: Mutex::default() })))
     }
 
-    /// Runs the first task of its job twice, to see whether the program can be used at all. Also returns the time of the
-    /// second try, which compiles nothing.
+    /// Runs the job's first task twice, to check that the program is usable. Also returns the duration of the
+    /// second run, which excludes compilation.
     ///
     /// # Errors
-    /// Why it cannot.
+    /// Returns the reason why the program cannot run.
     pub fn try_out(&self, plan: &Plan) -> Result<([Vec<Told>; 2], Duration), String> {
         let Some(Task::Program(task)) = plan.task(0) else {
             return Err("the job brings no program".to_owned());
@@ -58,7 +58,7 @@ impl AtHome {
         Ok(([first, run()?], began.elapsed()))
     }
 
-    /// A task has this outcome.
+    /// Records a task's outcome for later tasks that fold it.
     pub fn note(&self, index: u64, outcome: &Outcome) {
         if self.folds {
             self.outcomes.lock().unwrap_or_else(PoisonError::into_inner).insert(index, outcome.clone());
@@ -73,7 +73,7 @@ impl Programs for AtHome {
 
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun> {
         let outcomes = self.outcomes.lock().unwrap_or_else(PoisonError::into_inner);
-        let absent = || NotRun::Failed(format!("task {index}, on which it rests, has no outcome"));
+        let absent = || NotRun::Failed(format!("task {index}, on which this task depends, has no outcome"));
         outcomes.get(&index).cloned().ok_or_else(absent)
     }
 

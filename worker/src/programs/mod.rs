@@ -1,6 +1,7 @@
-//! Programs of users, on a worker that allows them: where they run, and what they rest on. The files of a job come from the
-//! coordinator under their digest. So do the outcomes that a task folds, each with the certificate that proves it: no coordinator
-//! can have a wrong one folded.
+//! Runs user programs on a worker that allows them, and fetches their inputs.
+//!
+//! A job's files are fetched from the coordinator by digest. So are the outcomes that a task folds, each with
+//! its certificate, so that a coordinator cannot feed a wrong outcome into a fold.
 
 mod at_home;
 mod sandboxes;
@@ -31,15 +32,15 @@ use wire::{
 pub use at_home::AtHome;
 pub use sandboxes::{NoSandbox, Sandboxes};
 
-/// The files of so many jobs are kept.
+/// The maximum number of jobs whose files are cached.
 const FILES_MAX: usize = 4;
 
-/// What the programs of all jobs share.
+/// The state that the programs of all jobs share.
 #[derive(Debug)]
 pub(crate) struct Library {
     sandboxes: Arc<Sandboxes>,
     files: Mutex<VecDeque<(Digest, Arc<Files>)>>,
-    /// The last connection to the coordinator.
+    /// The most recent connection to the coordinator.
     connection: Mutex<Option<Connection>>,
     runtime: Handle,
 }
@@ -58,17 +59,17 @@ impl Library {
         let connection =
             connection.ok_or_else(|| NotRun::Failed("no coordinator is connected".to_owned()))?;
         let fetched = self.runtime.block_on(blob::fetch(&connection, name, bytes_max));
-        fetched.map_err(|error| NotRun::Failed(format!("what it rests on did not arrive: {error}")))
+        fetched.map_err(|error| NotRun::Failed(format!("an input of the task did not arrive: {error}")))
     }
 }
 
-/// The programs of one job, whose verdicts need so many agreeing ballots.
+/// Runs the programs of one job. Certificates of folded outcomes must have `quorum` agreeing ballots.
 #[derive(Debug)]
 pub(crate) struct OfJob {
     pub(crate) library: Arc<Library>,
     pub(crate) job: JobId,
     pub(crate) quorum: u32,
-    /// The end of the standard error of the task's first failed runs, by position.
+    /// The tail of the standard error of the task's first failed runs, by run index.
     pub(crate) stderr: Mutex<Vec<(u32, String)>>,
 }
 
@@ -84,13 +85,13 @@ fn stderr_of_failed(runs: &[Told]) -> Vec<(u32, String)> {
 
 impl Programs for OfJob {
     fn files(&self, digest: Digest) -> Result<Arc<Files>, NotRun> {
-        // Whoever comes meanwhile would fetch the same.
+        // The lock is held during the fetch, so that concurrent tasks do not fetch the same files.
         let mut kept = self.library.files.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, files)) = kept.iter().find(|(known, _)| *known == digest) {
             return Ok(Arc::clone(files));
         }
         let bytes = self.library.fetch(BlobName::ExpressionFile(digest), EXPRESSION_FILE_BYTES_MAX)?;
-        let failed = |reason: String| NotRun::Failed(format!("the files of the job are of no use: {reason}"));
+        let failed = |reason: String| NotRun::Failed(format!("the job's files are invalid: {reason}"));
         let text = std::str::from_utf8(&bytes).map_err(|error| failed(error.to_string()))?;
         let files = Arc::new(Files::open(text.into()).map_err(|error| failed(error.to_string()))?);
         kept.push_front((digest, Arc::clone(&files)));
@@ -99,7 +100,7 @@ impl Programs for OfJob {
     }
 
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun> {
-        let failed = |reason: String| NotRun::Failed(format!("task {index}, on which it rests: {reason}"));
+        let failed = |reason: String| NotRun::Failed(format!("task {index}, on which this task depends: {reason}"));
         let proof =
             self.library.fetch(BlobName::Certificate(self.job, index), CERTIFICATE_BYTES_MAX as u64)?;
         let proof = Certificate::check(&proof, self.quorum).map_err(|error| failed(error.to_string()))?;

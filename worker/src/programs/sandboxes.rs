@@ -1,4 +1,5 @@
-//! The processes in which programs of users run. Each runs one thing at a time, and is ended where nobody waits for that any more.
+//! Manages the sandbox processes that run user programs. Each process serves one request at a time, and is
+//! killed if its task is cancelled.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -21,19 +22,19 @@ use wire::{
     limits::{OUTCOME_BYTES_MAX, PROGRAM_TASK_OUTPUT_KIB_MAX},
 };
 
-/// The program's name, which lies beside ours.
+/// The sandbox binary, which is installed next to this one.
 const NAME: &str = "quorate-sandbox";
-/// How often it is looked whether a run is still wanted.
+/// How often a waiting task checks for cancellation.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// A process that has compiled so many programs is followed by a fresh one.
+/// A process that has loaded this many programs is replaced.
 const PROGRAMS_MAX: usize = 16;
-/// The machine code of this many programs is kept.
+/// The maximum number of programs whose machine code is cached.
 const COMPILED_MAX: usize = 8;
-/// An answer has the outputs of a task, and little beside each.
+/// A response holds a task's outputs plus a small overhead for each.
 const ANSWER_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
 const _: () = assert!(ANSWER_BYTES_MAX <= OUTCOME_BYTES_MAX);
 
-/// Why no program of a user runs here.
+/// The sandbox binary is missing.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "programs that jobs bring run in {NAME}, which is not there: {}; install it beside this program",
@@ -41,16 +42,16 @@ const _: () = assert!(ANSWER_BYTES_MAX <= OUTCOME_BYTES_MAX);
 )]
 pub struct NoSandbox(PathBuf);
 
-/// The processes that wait for something to run.
+/// A pool of idle sandbox processes, with a cache of compiled programs.
 #[derive(Debug)]
 pub struct Sandboxes {
     program: PathBuf,
     idle: Arc<Mutex<Vec<Process>>>,
-    /// The programs that were asked for last, newest first.
+    /// The most recent compilations, newest first.
     compilations: Mutex<VecDeque<(Digest, Arc<Compilation>)>>,
 }
 
-/// One program's machine code, which all sandboxes of the worker load.
+/// One program's machine code, shared by all sandboxes of the worker.
 #[derive(Debug, Default)]
 struct Compilation {
     result: Mutex<Option<Result<Vec<u8>, NotRun>>>,
@@ -75,20 +76,20 @@ impl Compilation {
 }
 
 impl Sandboxes {
-    /// Those of the program beside this one.
+    /// Uses the sandbox binary next to the current executable.
     ///
     /// # Errors
-    /// [`NoSandbox`] where there is none.
+    /// Returns [`NoSandbox`] if the binary is missing.
     pub fn beside() -> Result<Self, NoSandbox> {
         let name = format!("{NAME}{}", std::env::consts::EXE_SUFFIX);
         let own = std::env::current_exe().unwrap_or_default();
         Self::of(own.with_file_name(name))
     }
 
-    /// Those of the program at this place.
+    /// Uses the sandbox binary at `program`.
     ///
     /// # Errors
-    /// [`NoSandbox`] where there is none.
+    /// Returns [`NoSandbox`] if the binary is missing.
     pub fn of(program: PathBuf) -> Result<Self, NoSandbox> {
         if program.is_file() {
             Ok(Self { program, idle: Arc::default(), compilations: Mutex::default() })
@@ -100,7 +101,7 @@ impl Sandboxes {
     /// Runs a program on each input.
     ///
     /// # Errors
-    /// [`NotRun`]
+    /// Returns [`NotRun`] if the task is cancelled or the sandbox fails.
     pub fn run(
         &self,
         code: &Code,
@@ -130,9 +131,9 @@ impl Sandboxes {
                 }
                 Ok(told)
             }
-            // What it has compiled is not known then.
+            // The process is discarded, because it is unknown which programs it has loaded.
             Answer::Done(_) | Answer::Compiled(_) => {
-                Err(NotRun::Failed(format!("{NAME} gave another number of answers")))
+                Err(NotRun::Failed(format!("{NAME} returned the wrong number of results")))
             }
             Answer::Failed(reason) => Err(NotRun::Failed(reason)),
         }
@@ -143,15 +144,16 @@ impl Sandboxes {
         idle.iter().rposition(fits).map(|at| idle.swap_remove(at))
     }
 
-    /// Starts to compile a program, unless that is done or under way. It goes on if the task is cancelled: otherwise the
-    /// slowest worker of a cluster would start over with every task.
+    /// Starts compiling a program, unless that is done or in progress. Compilation continues if the task is
+    /// cancelled, because otherwise the slowest worker of a cluster would start over with every task.
     fn compilation(&self, code: &Code, bounds: Bounds) -> Result<Arc<Compilation>, NotRun> {
         let mut compilations = self.compilations.lock().unwrap_or_else(PoisonError::into_inner);
         compilations.retain(|(_, compilation)| !compilation.has_failed());
         if let Some((_, compilation)) = compilations.iter().find(|(digest, _)| *digest == code.digest) {
             return Ok(Arc::clone(compilation));
         }
-        // Other sandboxes trust the machine code, so it comes from a process in which no program has run. That one replaces an idle one.
+        // Other sandboxes trust the machine code, so it must come from a process that has never run a
+        // program. The new process replaces an idle one.
         drop(self.take_idle(|_| true));
         let mut process = Process::start(&self.program)?;
         let order = Order {
@@ -172,20 +174,20 @@ impl Sandboxes {
         };
         thread::Builder::new()
             .spawn(compile)
-            .map_err(|error| NotRun::Failed(format!("no thread starts: {error}")))?;
+            .map_err(|error| NotRun::Failed(format!("cannot start a thread: {error}")))?;
         compilations.push_front((code.digest, Arc::clone(&compilation)));
         compilations.truncate(COMPILED_MAX);
         Ok(compilation)
     }
 }
 
-/// A process, which ends with this.
+/// A sandbox process. It is killed on drop.
 #[derive(Debug)]
 struct Process {
     child: Child,
     orders: ChildStdin,
     answers: Receiver<io::Result<Vec<u8>>>,
-    /// What it has been given.
+    /// The programs that the process has loaded.
     programs: BTreeSet<Digest>,
 }
 
@@ -199,7 +201,7 @@ impl Process {
         self.programs.insert(order.digest);
         match self.ask(order, &|| true)? {
             Answer::Compiled(code) => Ok(code),
-            Answer::Done(_) => Err(NotRun::Failed(format!("{NAME} is of another version"))),
+            Answer::Done(_) => Err(NotRun::Failed(format!("{NAME} has an incompatible version"))),
             Answer::Failed(reason) => Err(NotRun::Failed(reason)),
         }
     }
@@ -217,7 +219,7 @@ impl Process {
     fn ask(&mut self, order: &Order, is_wanted: &dyn Fn() -> bool) -> Result<Answer, NotRun> {
         let ended = |error: &io::Error| {
             NotRun::Failed(format!(
-                "{NAME} ended while it ran the program, perhaps for want of memory: {error}"
+                "{NAME} ended while it ran the program, perhaps for lack of memory: {error}"
             ))
         };
         let bytes = codec::encode(order);
@@ -244,13 +246,13 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Hands on answers until there are no more.
+/// Forwards the sandbox's responses until a read fails or the receiver is gone.
 fn read(mut output: ChildStdout, answers: &SyncSender<io::Result<Vec<u8>>>) {
     loop {
         let answer = next(&mut output);
