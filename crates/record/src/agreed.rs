@@ -1,4 +1,4 @@
-//! Small values that a cluster agrees on: what may be proposed, and what stands under each key.
+//! Validates proposals for agreed values and stores the current value of each key.
 
 use std::collections::BTreeMap;
 
@@ -9,51 +9,45 @@ use wire::{
     limits::{AGREED_BYTES_MAX, AGREED_KEY_BYTES_MAX, AGREED_VALUE_BYTES_MAX},
 };
 
-/// Keys that begin so are settings of the cluster. They are few, and there is always room for them.
+/// The prefix of the keys that hold cluster settings. There are few of them, and the total size limit never
+/// rejects them.
 pub const SETTINGS: &str = "cluster/";
 
-/// What a value takes in memory beside its text, in bytes.
+/// The memory charged for each value in addition to its key and text.
 const BESIDE_BYTES: usize = 256;
-/// About so many bytes of values are given at a time.
+/// The approximate size of one page of values.
 const PAGE_BYTES: usize = 64 * 1024;
 
-/// A value that a cluster agreed on, as it is written down.
+/// The ledger record of an agreed value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agreed {
-    /// Its name.
     pub key: String,
-    /// What stands there from now on.
     pub value: String,
-    /// Counts the values that the key has had, from 1.
+    /// 1 for the key's first value, incremented with each later one.
     pub version: u64,
-    /// Who proposed it.
+    /// The node that proposed the value.
     pub by: NodeId,
 }
 
-/// Why a value is not agreed on.
+/// Why a proposal is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAgreed {
-    /// Its key.
     #[error("a key has from 1 to {AGREED_KEY_BYTES_MAX} bytes, and no space or control character")]
     Key,
-    /// The value.
     #[error(
         "a value has at most {AGREED_VALUE_BYTES_MAX} bytes, and no control character but line ends and tabs"
     )]
     Value,
-    /// Somebody else was first.
-    #[error("`{key}` has {}, and not version {expected}; look at what it is now, and propose again", held(*.version))]
+    /// The key's current version is not the expected one.
+    #[error("`{key}` has {}, and not version {expected}; read its current value and propose again", held(*.version))]
     Version {
         key: String,
-        /// What it has.
         version: u64,
-        /// What was expected.
         expected: u64,
     },
-    /// There are too many.
     #[error(
-        "all agreed values together may have {AGREED_BYTES_MAX} bytes, each with {BESIDE_BYTES} for itself, and would have \
-         more; propose shorter ones"
+        "the agreed values would exceed their total limit of {AGREED_BYTES_MAX} bytes, which includes \
+         {BESIDE_BYTES} bytes of overhead per value; propose shorter ones"
     )]
     Full,
 }
@@ -62,19 +56,20 @@ fn held(version: u64) -> String {
     if version == 0 { "no value".to_owned() } else { format!("version {version}") }
 }
 
-/// What stands under each key.
+/// The current value of each key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgreedValues {
     values: BTreeMap<String, AgreedValue>,
-    /// How many bytes all of them take together.
+    /// The total size, including `BESIDE_BYTES` per value.
     bytes: usize,
 }
 
 impl AgreedValues {
-    /// What a proposal makes, where it may be; with `if_version` only where the key has that version now, 0 being none.
+    /// Validates a proposal and returns the record to append. If `if_version` is set, the key must have that
+    /// version, where 0 means no value.
     ///
     /// # Errors
-    /// [`NotAgreed`].
+    /// [`NotAgreed`] if the key, the value or the version is invalid, or the store is full.
     pub fn propose(
         &self,
         (key, value): (String, String),
@@ -90,10 +85,10 @@ impl AgreedValues {
         Ok(agreed)
     }
 
-    /// Takes in what was written down at a position of the ledger.
+    /// Applies the record at this position of the ledger.
     ///
     /// # Errors
-    /// [`NotAgreed`] where that could not be; then nothing has changed.
+    /// [`NotAgreed`] if the record is invalid. The store is then unchanged.
     pub fn take(&mut self, agreed: &Agreed, position: u64, at_ms: u64) -> Result<(), NotAgreed> {
         self.bytes = self.check(agreed)?;
         let Agreed { key, value, version, by } = agreed.clone();
@@ -101,13 +96,12 @@ impl AgreedValues {
         Ok(())
     }
 
-    /// What stands under a key.
     pub fn get(&self, key: &str) -> Option<&AgreedValue> {
         self.values.get(key)
     }
 
-    /// The first of what stands under the keys that begin so, from a position of the ledger on, in the order in which it was
-    /// agreed; nothing where there is no more.
+    /// Returns one page of the values whose keys start with `prefix` and that were recorded at `position` or
+    /// later, in ledger order. An empty page marks the end.
     pub fn from(&self, prefix: &str, position: u64) -> Vec<AgreedValue> {
         let values = self.values.range(prefix.to_owned()..).map(|(_, value)| value);
         let begin_so = values.take_while(|value| value.key.starts_with(prefix));
@@ -122,7 +116,7 @@ impl AgreedValues {
         found.into_iter().take_while(fits).cloned().collect()
     }
 
-    /// The keys of the settings that have a value.
+    /// Returns the keys of the settings that have a non-empty value.
     pub fn settings(&self) -> impl Iterator<Item = &str> {
         let settings =
             self.values.range(SETTINGS.to_owned()..).take_while(|(key, _)| key.starts_with(SETTINGS));
@@ -133,7 +127,8 @@ impl AgreedValues {
         self.get(key).map_or(0, |value| value.version)
     }
 
-    /// Whether this may be the next value of its key; returns how many bytes there are with it.
+    /// Checks that the record is a valid next value for its key, and returns the total size after applying
+    /// it.
     fn check(&self, Agreed { key, value, version, .. }: &Agreed) -> Result<usize, NotAgreed> {
         check_text(key, value)?;
         let held = self.version(key);
@@ -155,7 +150,7 @@ fn size_of(key: &str, value: &str) -> usize {
     key.len() + value.len() + BESIDE_BYTES
 }
 
-/// Whether these can be a key and its value.
+/// Checks the length and the characters of a key and its value.
 ///
 /// # Errors
 /// [`NotAgreed::Key`] and [`NotAgreed::Value`].
@@ -165,7 +160,7 @@ pub fn check_text(key: &str, value: &str) -> Result<(), NotAgreed> {
         return Err(NotAgreed::Key);
     }
     let is_no_text = |character: char| character.is_control() && !"\n\t".contains(character);
-    // A carriage return by itself would hide what stands before it.
+    // Reject a lone carriage return, which would overwrite the preceding text on a terminal.
     if value.len() > AGREED_VALUE_BYTES_MAX || value.replace("\r\n", "\n").contains(is_no_text) {
         return Err(NotAgreed::Value);
     }
@@ -196,9 +191,9 @@ mod tests {
         assert_eq!(propose(&mut values, "a", "x", Some(0)), Ok(1));
         assert_eq!(propose(&mut values, "a", "y", Some(1)), Ok(2));
         assert_eq!(propose(&mut values, "b", "", None), Ok(1));
-        let late = propose(&mut values, "a", "z", Some(1)).expect_err("somebody was first");
+        let late = propose(&mut values, "a", "z", Some(1)).expect_err("the version is stale");
         assert!(late.to_string().contains("`a` has version 2, and not version 1"), "{late}");
-        let absent = propose(&mut values, "c", "z", Some(1)).expect_err("there is none");
+        let absent = propose(&mut values, "c", "z", Some(1)).expect_err("the key has no value");
         assert!(absent.to_string().contains("`c` has no value"), "{absent}");
         assert_eq!(values.get("a").map(|value| (value.value.as_str(), value.version)), Some(("y", 2)));
         let again = Agreed { key: "a".to_owned(), value: "z".to_owned(), version: 2, by: BY };
@@ -209,7 +204,7 @@ mod tests {
     fn keys_are_found_by_how_they_begin_in_the_order_of_their_last_change() {
         let mut values = AgreedValues::default();
         for key in ["ab/1", "a", "ab/2", "b", "ab/1"] {
-            propose(&mut values, key, "x", None).expect("room");
+            propose(&mut values, key, "x", None).expect("within the limit");
         }
         let found = |prefix: &str, position| -> Vec<String> {
             values.from(prefix, position).into_iter().map(|value| value.key).collect()
@@ -242,16 +237,16 @@ mod tests {
         };
         assert_eq!(full, NotAgreed::Full);
         assert!((1000..=AGREED_BYTES_MAX / AGREED_VALUE_BYTES_MAX).contains(&number), "{number}");
-        assert_eq!(propose(&mut values, "cluster/keep", &long, None), Ok(1), "there is room for settings");
+        assert_eq!(propose(&mut values, "cluster/keep", &long, None), Ok(1), "settings always fit");
         for shorter in ["1", "2"] {
-            assert_eq!(propose(&mut values, shorter, "short", None), Ok(2), "a shorter one makes room");
+            assert_eq!(propose(&mut values, shorter, "short", None), Ok(2), "a shorter value fits");
         }
         assert_eq!(propose(&mut values, &number.to_string(), &long, None), Ok(1));
         let mut pages = vec![values.from("", 0)];
         while let Some(last) = pages.last().and_then(|page| page.last()) {
             pages.push(values.from("", last.position + 1));
         }
-        assert!(pages.len() > 200 && pages.iter().all(|page| page.len() < 10), "a few at a time");
+        assert!(pages.len() > 200 && pages.iter().all(|page| page.len() < 10), "pages are small");
         assert_eq!(pages.iter().map(Vec::len).sum::<usize>(), values.values.len());
     }
 }

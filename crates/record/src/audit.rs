@@ -1,19 +1,22 @@
-//! Audits: an outcome that somebody computed is tested by others at a small part of its cost, and what they find counts.
+//! Counts the audits of a task. An audit tests another worker's outcome at a fraction of the cost of
+//! computing it.
 //!
-//! A rejection is about a prover, not about an outcome: whoever computed rightly and gave a bad proof takes nobody along.
-//! [`Hearing`] counts what audits come to, and says who is struck out; [`crate::rule`] says what follows for the vote.
+//! A rejection applies to a prover, not to an outcome, so a worker with a correct outcome and a bad witness
+//! does not discredit the other workers with that outcome. [`Hearing`] counts passes and rejections and
+//! determines which provers are disqualified. [`crate::rule`] applies the result to the vote.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use job::policy::AuditRule;
 use wire::{ballot::Ballot, digest::Digest, identity::NodeId};
 
-/// log2 of a bound on the probability that wrong digits pass one audit, whatever outcome and witness are.
+/// Returns log2 of an upper bound on the probability that wrong digits pass one audit, for any outcome and
+/// witness.
 ///
-/// The auditor draws two primes of 61 bits, of which there are more than 2^54. Wrong digits break an equation between whole
-/// numbers, all of them together of at most `2^12 (decimals + 2048)` bits, as witnesses are bounded; a number of so many
-/// bits that is not zero has at most a sixtieth as many prime divisors of that size, and both primes must be among them.
-/// `crates/compute/src/kinds/digits/audit/mod.rs` has the equations.
+/// The auditor draws two of the more than 2^54 primes of 61 bits. Wrong digits violate an equation between
+/// integers. Because witnesses are bounded, these integers have at most B = `2^12 (decimals + 2048)` bits in
+/// total. A nonzero integer of B bits has at most B / 60 prime divisors of 61 bits, and the audit passes only
+/// if both primes are among them. The equations are in `crates/compute/src/kinds/digits/audit/mod.rs`.
 #[must_use]
 pub fn error_log2(decimals: u64) -> i32 {
     let bits = u128::from(decimals.saturating_add(2048)) << 12;
@@ -21,7 +24,7 @@ pub fn error_log2(decimals: u64) -> i32 {
     2 * (divisors_log2 - PRIMES_LOG2).min(0)
 }
 
-/// There are more than two to this power primes of 61 bits.
+/// log2 of a lower bound on the number of 61-bit primes.
 const PRIMES_LOG2: i32 = 54;
 
 /// The audits of one prover's outcome.
@@ -46,16 +49,15 @@ impl Heard {
     }
 }
 
-/// What ballots and audits on one task come to.
+/// The audit results of one task, by prover.
 #[derive(Debug, Clone)]
 pub struct Hearing {
     rule: AuditRule,
-    /// By whoever computed.
     provers: BTreeMap<NodeId, Heard>,
 }
 
 impl Hearing {
-    /// Counts the ballots of those who computed, and of those who audited.
+    /// Counts the `audits` of the outcomes that `ballots` vote for.
     #[must_use]
     pub fn new<'b>(
         rule: AuditRule,
@@ -69,7 +71,7 @@ impl Hearing {
         for ballot in audits {
             let Some(audited) = ballot.audit else { continue };
             let Some(heard) = provers.get_mut(&audited.prover) else { continue };
-            // Nobody vouches for itself, and an audit of something else says nothing.
+            // Ignore audits of a different outcome, and self-audits.
             if heard.outcome != audited.outcome || ballot.worker == audited.prover {
                 continue;
             }
@@ -82,31 +84,31 @@ impl Hearing {
         Self { rule, provers }
     }
 
-    /// Whether enough audits reject what this worker computed: its ballot counts for nothing.
+    /// Returns whether enough audits rejected this prover's outcome to disqualify its ballot.
     #[must_use]
     pub fn is_struck(&self, prover: &NodeId) -> bool {
         self.provers.get(prover).is_some_and(|heard| heard.is_struck(&self.rule))
     }
 
-    /// Whether anybody was struck out.
+    /// Returns whether any prover is disqualified.
     #[must_use]
     pub fn has_struck(&self) -> bool {
         self.provers.values().any(|heard| heard.is_struck(&self.rule))
     }
 
-    /// Whether an outcome with this digest passed its audits, by a prover that stands.
+    /// Returns whether a prover of this outcome passed its audits and is not disqualified.
     #[must_use]
     pub fn has_passed(&self, outcome: &Digest) -> bool {
         self.standing(outcome).any(|(_, heard)| heard.has_passed(&self.rule))
     }
 
-    /// How many audits an outcome with this digest passed, by the prover that stands with the most.
+    /// Returns the largest number of passed audits among this outcome's provers that are not disqualified.
     #[must_use]
     pub fn passes(&self, outcome: &Digest) -> u32 {
         self.standing(outcome).map(|(_, heard)| count(&heard.passes)).max().unwrap_or(0)
     }
 
-    /// Those who signed for this digest: whoever computed it and stands, and whoever audited it and found it right.
+    /// Returns this outcome's provers that are not disqualified, and the auditors that passed them.
     #[must_use]
     pub fn supporters(&self, outcome: &Digest) -> BTreeSet<NodeId> {
         self.standing(outcome)
@@ -114,8 +116,8 @@ impl Hearing {
             .collect()
     }
 
-    /// Whether a digest needs a quorum of workers who computed it; otherwise whoever passes wins, as a minority that
-    /// passes beats a majority that fails.
+    /// Returns whether a digest needs a quorum of workers that computed it. Otherwise the audits decide, and
+    /// a minority that passes them beats a majority that fails.
     #[must_use]
     pub fn asks_for_majority(&self) -> bool {
         !self.rule.is_alone && !self.has_struck()

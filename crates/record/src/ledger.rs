@@ -1,8 +1,9 @@
-//! What a coordinator writes down before it tells anybody: the entries of an append-only log, and its signed head.
+//! Defines the entries of the ledger, the append-only log in which a coordinator records each event before it
+//! reports the event.
 //!
-//! Entries are the leaves of a Merkle tree ([`wire::merkle`]), so a head names everything that was ever written, and two
-//! heads show whether one log continues the other. An entry is what happened, with the signatures that prove it; what
-//! follows from it is in [`crate::state`].
+//! Entries are the leaves of a Merkle tree ([`wire::merkle`]). A head therefore commits to all entries so
+//! far, and two heads can be checked for consistency. An entry holds an event and the signatures that prove
+//! it. [`crate::state`] derives the state from the entries.
 
 use std::sync::Arc;
 
@@ -33,95 +34,94 @@ use crate::{
     verdict::{Certificate, Verdict},
 };
 
-/// Version of the entries; a program that does not know it does not touch the log.
+/// The version of the entry format. A program refuses a ledger whose version it does not know.
 pub const LEDGER_VERSION: u32 = 1;
 
-/// A clock that is set back by as much as this was wrong before.
+/// A backward step of at least this size is taken to correct a wrong clock.
 const SET_RIGHT_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// Whether an entry of this time may follow one of an earlier time. Small steps back are a clock that is being adjusted, and do not
-/// show in a ledger; a clock that was far ahead and set right does.
+/// Returns whether an entry dated `at_ms` may follow one dated `earlier_ms`. Small backward steps are clock
+/// adjustments and must not appear in the ledger. A large one is allowed, because it corrects a clock that
+/// was far ahead.
 #[must_use]
 pub fn may_follow(earlier_ms: u64, at_ms: u64) -> bool {
     at_ms >= earlier_ms || earlier_ms - at_ms >= SET_RIGHT_MS
 }
 
-/// One leaf of the log.
+/// One leaf of the ledger's Merkle tree.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// When, in milliseconds since 1970, by the coordinator's clock; not before the entry above, unless [`may_follow`].
+    /// The coordinator's time, in milliseconds since the Unix epoch. It never decreases, except as
+    /// [`may_follow`] allows.
     pub at_ms: u64,
-    /// What happened.
     pub record: Record,
 }
 
-/// Something that happened and must not be forgotten.
+/// An event that the ledger records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Record {
-    /// The log begins. Always the first entry, and no other.
+    /// The first entry of every ledger. It appears nowhere else.
     Founded {
-        /// Whose log it is.
+        /// The ledger's key.
         coordinator: NodeId,
         /// [`LEDGER_VERSION`].
         version: u32,
     },
-    /// A worker was let in for the first time, or came back with another operator, other engines or another build, or after
-    /// it was taken off the list.
+    /// A worker was admitted for the first time, or rejoined with a different operator, engines or build, or
+    /// rejoined after it was removed.
     Enrolled(Enrolment),
-    /// A job was taken.
+    /// A job was admitted.
     Submitted(Submitted),
-    /// A task's tally ended.
+    /// A task reached its verdict.
     Decided(Decided),
-    /// A ballot that came after the verdict.
+    /// A ballot arrived after the verdict.
     Late(CountedBallot),
-    /// A dissenter replaced its outcome by the accepted one and said so.
+    /// A dissenter acknowledged that it replaced its outcome with the accepted one.
     Corrected {
         job: JobId,
         index: u64,
         worker: NodeId,
-        /// What it holds now.
         accepted: Digest,
     },
-    /// A job was over.
+    /// A job finished.
     Over {
         job: JobId,
         state: JobState,
     },
-    /// A key will never be let in again.
+    /// A key was banned permanently.
     Revoked {
         node: NodeId,
     },
-    /// An engine of a worker gets no leases for a while.
+    /// A worker's engine was put in quarantine.
     Quarantined(Quarantined),
-    /// An engine is let back, as a new one.
+    /// An engine was released from quarantine, and its run of wrong answers was reset.
     Readmitted {
         worker: NodeId,
-        /// Which of its engines.
         engine: Engine,
     },
-    /// A client was let in for the first time, or with a token of another operator.
+    /// A client was admitted for the first time, or with a token of a different operator.
     ClientEnrolled {
         client: NodeId,
-        /// Who runs it.
         operator: String,
     },
-    /// A worker that was gone was taken off the list of workers. It may come back.
+    /// A disconnected worker was removed from the list of workers. It may rejoin.
     Removed {
         worker: NodeId,
     },
-    /// The value of a job that is over was removed, with its expression file.
+    /// The value and the expression file of a finished job were deleted.
     Forgotten {
         job: JobId,
-        /// Who asked for it; none where it made room for newer ones.
+        /// The node that requested the deletion, or `None` for an eviction that freed space for newer
+        /// results.
         by: Option<NodeId>,
     },
-    /// These three are found in old ledgers only.
+    /// This variant and the next two occur only in old ledgers.
     Tested(Tested),
     Located(Box<LocatedFault>),
     SealBroken(Box<BrokenSeal>),
-    /// A small value was agreed on.
+    /// A key got a new agreed value.
     Agreed(Agreed),
-    /// A detail for the report of a job. It decides nothing, and no certificate holds it.
+    /// A detail for a job's report. It affects no verdict and is not part of any certificate.
     Noted {
         job: JobId,
         index: u64,
@@ -131,53 +131,48 @@ pub enum Record {
     },
 }
 
-/// What the text of a [`Record::Noted`] says.
+/// The subject of a [`Record::Noted`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Topic {
     /// Where the worker's outcome differs from the accepted one.
     Difference,
     /// Why the worker could not compute the task.
     Failure,
-    /// The end of the standard error of the run at this position in the task.
+    /// The tail of the standard error of the run at this position in the task.
     Stderr(u32),
 }
 
-/// Who a worker is.
+/// A worker's identity and capabilities.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Enrolment {
     pub worker: NodeId,
-    /// Its name for people.
+    /// The display name.
     pub name: String,
-    /// Who runs it.
     pub operator: String,
-    /// What it computes with.
     pub engines: Vec<EngineIntroduction>,
-    /// Version of its program.
+    /// The version of the worker program.
     pub build: String,
 }
 
-/// A job as it was taken.
+/// A job as it was submitted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Submitted {
-    /// Its id: [`JobId::of_submission`] of the text, the file's digest and the nonce.
+    /// [`JobId::of_submission`] of the text, the file's digest and the nonce.
     pub job: JobId,
-    /// The random bytes in the id.
     pub nonce: [u8; 16],
-    /// Who submitted it.
     pub submitter: NodeId,
-    /// The rules of its vote.
     pub policy: Policy,
     /// The job file's text.
     pub text: String,
-    /// The digest of the expression file, where the job names one; the file itself is kept beside the log.
+    /// The digest of the expression file, if the job has one. The file is stored outside the ledger.
     pub file: Option<Digest>,
-    /// By which version its tasks are answered. (Left out of the canonical bytes of the first.)
+    /// The answer version of the job's tasks. The canonical encoding omits the first version.
     #[serde(default, skip_serializing_if = "Version::is_first")]
     pub answers: Version,
 }
 
 impl Submitted {
-    /// The name in the job file; none if the text is not a job.
+    /// Returns the name from the job file, or `None` if the text does not parse.
     pub fn name(&self) -> Option<String> {
         // Most jobs are questions, which need no parsing.
         if job::is_question(&self.text) {
@@ -186,16 +181,16 @@ impl Submitted {
         JobSpec::parse_recorded(&self.text).ok().map(|spec| spec.name)
     }
 
-    /// Whether the id is that of the text, the file and the nonce.
+    /// Returns whether the job id matches the text, the file and the nonce.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.job == JobId::of_submission(&self.text, self.file, self.nonce)
     }
 
-    /// The job and its tasks, as they were when it was taken. `file` is the text of the expression file.
+    /// Returns the job and its plan as of the time of submission. `file` is the text of the expression file.
     ///
     /// # Errors
-    /// [`JobFileErrors`] where the text is no job, or the file is not there.
+    /// [`JobFileErrors`] if the job file is invalid or the expression file is missing.
     pub fn plan(&self, file: Option<Arc<str>>) -> Result<(JobSpec, Plan), JobFileErrors> {
         let spec = JobSpec::parse_recorded(&self.text)?;
         let plan = Plan::of_version(&spec, file, self.answers)?;
@@ -203,45 +198,43 @@ impl Submitted {
     }
 }
 
-/// The end of a task's tally, with every ballot that was counted.
+/// A task's verdict, with every ballot that was counted.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Decided {
     pub job: JobId,
     pub index: u64,
     pub task: TaskId,
-    /// How it ended.
     pub verdict: Verdict,
-    /// How many agreeing ballots it needed.
+    /// The number of agreeing ballots that were required.
     pub quorum: u32,
-    /// When its first replica was leased, in milliseconds since 1970.
+    /// The time of the task's first lease, in milliseconds since the Unix epoch.
     pub opened_ms: u64,
-    /// Whether two different digests were ever there.
+    /// Whether the tally ever held two different digests.
     pub disputed: bool,
-    /// The counted ballots, in the order of their workers' keys.
+    /// The counted ballots, ordered by worker key.
     pub ballots: Vec<CountedBallot>,
-    /// Pairs of different ballots of one worker for one replica.
+    /// Pairs of different ballots that one worker signed for one replica.
     pub equivocations: Vec<[SignedBallot; 2]>,
-    /// The audits that were counted, in the order in which they came. (Left out of the canonical bytes where there are neither
-    /// these nor ways.)
+    /// The counted audits, in order of arrival. The canonical encoding omits this field if it is empty and
+    /// `ways` is `None`.
     #[serde(default)]
     pub audits: Vec<CountedBallot>,
-    /// In how many ways the task could be computed, where the policy's rule rests on that. (Left out of the canonical bytes where
-    /// there are none, as in the records of earlier versions.)
+    /// Set if the policy depends on how many formulas or engines could compute the task. The canonical
+    /// encoding omits `None`, which also matches the records of earlier versions.
     #[serde(default)]
     pub ways: Option<WaysThen>,
 }
 
-/// In how many ways a task could be computed when it was decided: later versions may know more.
+/// The numbers of formulas and engines that could compute a task when it was decided. Later versions may have
+/// more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WaysThen {
-    /// By how many formulas.
     pub formulas: usize,
-    /// On how many engines.
     pub engines: usize,
 }
 
 impl WaysThen {
-    /// Whether there are more today.
+    /// Returns whether the current version has more formulas or more engines.
     #[must_use]
     pub fn are_fewer_than(self, today: Ways) -> bool {
         self.formulas < today.formulas || self.engines < today.engines
@@ -255,7 +248,7 @@ impl From<Ways> for WaysThen {
 }
 
 impl Decided {
-    /// The ballots that prove the verdict, if it accepts a digest.
+    /// Returns the ballots that prove the verdict, or `None` if no digest was accepted.
     pub fn certificate(&self) -> Option<Certificate> {
         let [ballots, audits] =
             [&self.ballots, &self.audits].map(|list| list.iter().map(|counted| counted.ballot.clone()));
@@ -267,7 +260,8 @@ impl Decided {
         ))
     }
 
-    /// What a digest needed to be accepted, by the policy of the job; `today` are the ways that are known now.
+    /// Returns the rule that a digest had to meet under the job's policy. `today` is the current version's
+    /// count of formulas and engines, which is used if the record has none.
     #[must_use]
     pub fn bar(&self, policy: &Policy, today: Ways) -> Bar {
         let WaysThen { formulas, engines } = self.ways.unwrap_or_else(|| today.into());
@@ -275,7 +269,7 @@ impl Decided {
     }
 }
 
-/// In canonical bytes fields are known by their places, so that one may be left out only if none follows.
+/// The canonical encoding identifies fields by position, so only trailing fields can be omitted.
 impl Serialize for Decided {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self { job, index, task, verdict, quorum, opened_ms, disputed, .. } = self;
@@ -303,7 +297,7 @@ impl Serialize for Decided {
 }
 
 impl Entry {
-    /// The canonical bytes, which are the leaf.
+    /// Returns the canonical encoding, which is the Merkle leaf.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         // A ballot with its path takes about 600 bytes.
@@ -311,17 +305,16 @@ impl Entry {
         codec::encode_with_room(self, 128 + 640 * ballots)
     }
 
-    /// Reads the canonical bytes.
-    ///
     /// # Errors
-    /// [`DecodeError`] when they are not exactly an entry, or over [`LEDGER_ENTRY_BYTES_MAX`].
+    /// [`DecodeError`] if the input is not the canonical encoding of an entry, or is longer than
+    /// [`LEDGER_ENTRY_BYTES_MAX`].
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         codec::decode_canonical("ledger entry", bytes, LEDGER_ENTRY_BYTES_MAX)
     }
 }
 
 impl Record {
-    /// All ballots in it, audits and equivocations included.
+    /// Returns all ballots in the record, including audits and equivocations.
     pub fn ballots(&self) -> Vec<&SignedBallot> {
         match self {
             Self::Decided(decided) => {
@@ -335,8 +328,8 @@ impl Record {
         }
     }
 
-    /// The job that it is about, as far as a certificate tells of it: that a value was removed changes nothing that was
-    /// decided.
+    /// Returns the job in whose certificate this record belongs. Records that affect no verdict, such as the
+    /// deletion of a value, belong in none.
     #[must_use]
     pub fn job(&self) -> Option<JobId> {
         match self {

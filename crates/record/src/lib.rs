@@ -1,6 +1,7 @@
-//! What is written down and proven: the entries of a ledger, its signed head, and certificates that anybody can check offline.
+//! Defines the ledger's entries, the state that results from applying them, and certificates that can be
+//! verified offline.
 //!
-//! [`rule`] says who wins. The tally that decides, and whoever checks what was decided, ask it alike.
+//! [`rule`] decides which digest wins a vote. The leader's tally and the certificate verifier both use it.
 #![forbid(unsafe_code)]
 
 pub mod agreed;

@@ -1,6 +1,6 @@
-//! What people and their programs are told about a job: progress while it runs, a report when it is over.
+//! Defines the report of a finished job, as users and their scripts read it.
 //!
-//! These are the shapes of `report.json` and of `--json`; internals never leak into them.
+//! These types are the schema of `report.json` and of `--json` output, and must not expose internal types.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -10,145 +10,128 @@ use wire::{audited::Audited, domain::FailureDomain, names::JobId, status::JobSta
 
 use crate::state::{Members, Notes, TaskSet};
 
-/// `report.json`.
+/// The content of `report.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct JobReport {
-    /// Name from the job file.
+    /// The name from the job file.
     pub job: String,
-    /// Id in the coordinator, hexadecimal.
+    /// The job id, in hexadecimal.
     pub job_id: String,
-    /// Where it ended.
     pub status: JobState,
-    /// How much the verdicts are worth: who could be wrong together.
+    /// Describes how trustworthy the verdicts are: which workers could be wrong together.
     pub worth: String,
-    /// The rules of the vote.
     pub policy: Policy,
-    /// How many tasks.
     pub tasks: u64,
-    /// How many accepted.
+    /// The number of accepted tasks.
     pub accepted: u64,
-    /// How many were ever disputed.
+    /// The number of tasks that were disputed at any time.
     pub disputes: u64,
-    /// Workers with a ballot against an accepted digest.
+    /// The workers that voted against an accepted digest.
     pub dissenters: Vec<DissenterReport>,
-    /// Corrections acknowledged.
+    /// The number of acknowledged corrections.
     pub corrections: u64,
-    /// From submission to the end, in seconds.
+    /// The time from submission to the end of the job.
     pub elapsed_s: f64,
-    /// Sum over all replicas of their computation time, in seconds; audits are not counted here.
+    /// The total computing time of all replicas, excluding audits.
     pub compute_s: f64,
-    /// What the audits came to, where there were any.
+    /// `None` if there were no audits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audits: Option<AuditsReport>,
-    /// How many runs of the job's program failed.
+    /// The number of failed runs of the job's program.
     #[serde(default)]
     pub refused_runs: u64,
-    /// The first of these runs.
+    /// The first few failed runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub first_refused: Vec<RefusedRun>,
-    /// Every task's verdict.
     pub verdicts: Vec<TaskReport>,
 }
 
-/// The audits of a job.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AuditsReport {
-    /// How many found an outcome right.
     pub passes: u64,
-    /// How many found one wrong.
     pub rejections: u64,
-    /// How long they took together, in seconds.
+    /// The total time of all audits.
     pub audit_s: f64,
-    /// How long it would have taken to compute again what was audited, each time, in seconds: by the time that its prover
-    /// took.
+    /// The total time that recomputing would have taken in place of each audit, estimated from the provers'
+    /// times.
     pub recomputing_s: f64,
 }
 
-/// Who dissented.
+/// A worker that dissented in the job.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DissenterReport {
-    /// Name of the worker.
     pub name: String,
-    /// Its key, hexadecimal.
+    /// The worker's key, in hexadecimal.
     pub worker: String,
-    /// Who runs it.
     pub operator: String,
-    /// On how many tasks.
+    /// The number of tasks on which it dissented.
     pub dissents: u64,
-    /// How many of these are corrected.
+    /// The number of these dissents that were corrected.
     pub corrected: u64,
-    /// How many times it cast two different ballots for one replica.
+    /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
     /// Always 0.
     pub broken_seals: u64,
-    /// Where, for the first few.
+    /// The details of its first few dissents.
     pub where_first: Vec<Dissent>,
-    /// Why it was put in quarantine in this job, with which engine, where it was.
+    /// The engine and the reason, if the worker was put in quarantine during this job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quarantined: Option<String>,
 }
 
-/// One dissent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Dissent {
-    /// Number of the task in the job.
     pub task_index: u64,
-    /// With which engine, formula, device and build it voted.
+    /// The failure domain of the dissenting ballot.
     pub domain: Option<FailureDomain>,
-    /// Where its outcome parts from the accepted one, in words ("decimal 317", "expression 4: …").
+    /// Where the outcome differs from the accepted one, such as "decimal 317" or "expression 4: …".
     pub place: Option<String>,
-    /// When it acknowledged the correction, in seconds after submission.
+    /// The time from the job's submission until the correction was acknowledged.
     pub corrected_after_s: Option<f64>,
 }
 
 /// One task's verdict.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TaskReport {
-    /// Number in the job.
     pub index: u64,
-    /// Id, hexadecimal.
+    /// The task id, in hexadecimal.
     pub task: String,
-    /// What it is, for people.
+    /// A description of the task.
     pub summary: String,
     /// `accepted`, `undecided` or `failed`.
     pub verdict: String,
-    /// The accepted digest, hexadecimal.
+    /// The accepted digest, in hexadecimal.
     pub digest: Option<String>,
-    /// Whether it was disputed.
     pub disputed: bool,
-    /// Why it is not accepted.
+    /// Why the task was not accepted.
     pub reason: Option<String>,
-    /// From first lease to verdict, in seconds.
+    /// The time from the first lease to the verdict.
     pub elapsed_s: f64,
-    /// Who voted what, and who audited whom; of very many tasks only where not all were in favour.
+    /// The ballots and audits. In a job with very many tasks, they are listed only if the vote was not
+    /// unanimous.
     pub ballots: Vec<BallotReport>,
 }
 
-/// One ballot.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct BallotReport {
-    /// Name of the worker.
+    /// The worker's name.
     pub name: String,
-    /// Its key, hexadecimal.
+    /// The worker's key, in hexadecimal.
     pub worker: String,
-    /// Number of the replica.
     pub replica: u32,
-    /// What the answer depends on.
     pub domain: FailureDomain,
-    /// The digest, hexadecimal.
+    /// In hexadecimal.
     pub digest: String,
-    /// How long the computation took, in seconds.
     pub compute_s: f64,
-    /// `agrees`, `dissents`, `open` or `equivocates`; of an audit `passes` or `rejects`.
+    /// `agrees`, `dissents`, `open` or `equivocates`. For an audit, `passes` or `rejects`.
     pub standing: String,
-    /// What was audited, and by which challenge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audit: Option<Audited>,
-    /// Whether it came after the verdict.
+    /// Whether the ballot arrived after the verdict.
     pub late: bool,
 }
 
-/// What a report needs beside the entries in its job's certificate.
+/// The data that a report needs in addition to the entries in the job's certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportContext {
     pub job: JobId,
@@ -156,7 +139,7 @@ pub struct ReportContext {
     pub state: JobState,
     pub submitted_ms: u64,
     pub over_ms: u64,
-    /// At least the workers that voted.
+    /// Includes at least the workers that voted.
     pub members: Arc<Members>,
     pub notes: Notes,
     /// When and why the value was removed.
@@ -164,12 +147,12 @@ pub struct ReportContext {
     pub outcomes: OutcomeFindings,
 }
 
-/// What the coordinator found by looking at outcomes.
+/// The facts that the coordinator derived from the outcomes themselves.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutcomeFindings {
-    /// The accepted tasks whose outcome nobody has.
+    /// The accepted tasks whose outcome no node has.
     pub lost: TaskSet,
-    /// Where the two strongest answers to an undecided task first differ.
+    /// For each undecided task, where its two leading outcomes first differ.
     pub partings: BTreeMap<u64, String>,
     pub refused_runs: u64,
     pub first_refused: Vec<RefusedRun>,

@@ -1,9 +1,11 @@
-//! Who wins: the rule of the vote, for the tally that decides and for whoever checks what was decided.
+//! Decides whether a digest wins the vote on a task. The leader's tally and the certificate verifier both use
+//! this rule.
 //!
-//! A digest is accepted when a quorum of different workers signed for it, when they outnumber all who voted otherwise or still
-//! may, and when they differ as the policy asks. Where the policy asks for audits, it must have passed them too; once these have
-//! struck somebody out, or where one worker computes alone, they stand in for the majority: a minority that passes beats a
-//! majority that fails. [`Hearing`] counts them.
+//! A digest is accepted if a quorum of distinct workers signed it, these workers outnumber the dissenters
+//! plus the outstanding ballots, and their failure domains differ as the policy requires. If the policy
+//! requires audits, the digest must also pass them. Audits replace the majority once they have disqualified a
+//! prover, or if one worker computes alone: a minority that passes then beats a majority that fails.
+//! [`Hearing`] counts the audits.
 
 use std::collections::BTreeSet;
 
@@ -12,21 +14,21 @@ use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId};
 
 use crate::audit::Hearing;
 
-/// What a digest needs to be accepted on one task.
+/// The conditions that a digest must meet to be accepted for one task.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Bar {
-    /// Different workers that must have signed for it.
+    /// The number of distinct workers that must sign the digest.
     pub quorum: u32,
-    /// By how many ballots it must lead where anybody contradicts it: by one, if a job of an earlier version does not ask for
-    /// more.
+    /// The number of ballots by which the digest must lead if there is dissent. It is 1 unless a retired
+    /// policy option requires more.
     pub lead: u32,
-    /// The axes on which its ballots must differ, and how many different values each must show.
+    /// The axes on which the winning ballots must differ, each with the required number of distinct values.
     pub spread: Vec<(Axis, u32)>,
-    /// How audits decide, where there are any.
+    /// `None` if the task is not audited.
     pub audit: Option<AuditRule>,
 }
 
-/// What a digest lacks to be accepted.
+/// Why a digest is not accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Shortfall {
     #[error("{agreeing} ballots agree, and the quorum is {quorum}")]
@@ -44,8 +46,8 @@ pub enum Shortfall {
 }
 
 impl Bar {
-    /// The bar that a policy sets for a task that can be computed in these ways. The quorum is at least the policy's: where
-    /// every worker is asked, it is more than half of them.
+    /// Builds the rule for a task from the job's policy. `quorum` is at least the policy's. If every worker
+    /// votes, it is more than half of them.
     #[must_use]
     pub fn new(policy: &Policy, quorum: u32, ways: Ways) -> Self {
         Self {
@@ -56,16 +58,17 @@ impl Bar {
         }
     }
 
-    /// A quorum and a majority, and nothing else.
+    /// Returns a rule that requires only a quorum and a majority.
     #[must_use]
     pub fn of_quorum(quorum: u32) -> Self {
         Self { quorum, lead: 1, spread: Vec::new(), audit: None }
     }
 
-    /// The ballots and audits by which a digest is accepted, whatever those say that are still `open`.
+    /// Returns the ballots and audits that get the digest accepted, however the `open` outstanding ballots
+    /// turn out.
     ///
     /// # Errors
-    /// What it lacks.
+    /// The condition that the digest does not meet.
     pub fn winners<'b>(
         &self,
         digest: &Digest,
@@ -94,10 +97,11 @@ impl Bar {
         Ok(winners)
     }
 
-    /// Whether those who computed decide for a digest, whatever those say that are still `open`.
+    /// Checks that the workers that computed the task decide for the digest, however the `open` outstanding
+    /// ballots turn out.
     ///
     /// # Errors
-    /// What it lacks.
+    /// The condition that the digest does not meet.
     pub fn majority<'b>(
         &self,
         digest: &Digest,
@@ -112,10 +116,10 @@ impl Bar {
         self.differ(&ballots.filter(|ballot| ballot.digest == *digest))
     }
 
-    /// Whether so many ballots suffice against so many others, and those that are still `open`.
+    /// Checks that `agreeing` ballots win against `others` dissenting and `open` outstanding ballots.
     ///
     /// # Errors
-    /// What they lack.
+    /// The condition that is not met.
     pub fn outvotes(&self, agreeing: u32, others: u32, open: u32) -> Result<(), Shortfall> {
         if agreeing >= self.needed(others, open) {
             return Ok(());
@@ -129,17 +133,18 @@ impl Bar {
         })
     }
 
-    /// How many ballots must agree against so many others, and those that are still `open`.
+    /// Returns the number of agreeing ballots that win against `others` dissenting and `open` outstanding
+    /// ballots.
     #[must_use]
     pub fn needed(&self, others: u32, open: u32) -> u32 {
         let lead = if others > 0 { self.lead } else { 1 };
         self.quorum.max(others + open + lead)
     }
 
-    /// Whether these ballots differ as the policy asks.
+    /// Checks that the ballots' failure domains differ as the policy requires.
     ///
     /// # Errors
-    /// The first axis on which they do not.
+    /// The first axis with too few distinct values.
     pub fn differ<'b>(&self, ballots: &(impl Iterator<Item = &'b Ballot> + Clone)) -> Result<(), Shortfall> {
         for &(axis, needed) in &self.spread {
             let shown: BTreeSet<String> =
@@ -153,8 +158,8 @@ impl Bar {
     }
 }
 
-/// How many different values `quorum` winners must show where a policy names this axis: as many as there are winners, or as the axis
-/// has for a task that can be computed in these ways.
+/// Returns the number of distinct values that the winners must have on an axis: one per winner, but no more
+/// than the task has engines or formulas.
 fn values_needed(axis: Axis, quorum: u32, ways: Ways) -> u32 {
     let at_most = |values: usize| quorum.min(u32::try_from(values).unwrap_or(u32::MAX));
     match axis {
@@ -164,7 +169,7 @@ fn values_needed(axis: Axis, quorum: u32, ways: Ways) -> u32 {
     }
 }
 
-/// How many different workers signed these: one may have computed what it also audited.
+/// Counts the distinct workers among the ballots. A worker may have both computed and audited an outcome.
 #[must_use]
 pub fn signers(ballots: &[&Ballot]) -> u32 {
     let workers: BTreeSet<&NodeId> = ballots.iter().map(|ballot| &ballot.worker).collect();

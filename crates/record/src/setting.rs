@@ -1,18 +1,18 @@
-//! The settings of a cluster. They are agreed values, so they outlive restarts and elections. An empty value is the default.
+//! Maps cluster settings to their keys. Settings are agreed values, so they survive restarts and elections.
+//! An empty value selects the default.
 
 use wire::{identity::NodeId, names::JobId};
 
 use crate::agreed::SETTINGS;
 
-/// The value of a setting that is switched on.
+/// The value of an enabled boolean setting.
 pub const ON: &str = "yes";
 
-/// A setting, as its key names it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Setting {
-    /// How much room the results may take.
+    /// The disk space limit for results.
     Keep,
-    /// The share of an operator's clients, by [`account_name`].
+    /// The scheduling weight of an operator's clients, keyed by [`account_name`].
     Share(String),
     /// Whether a job is paused.
     Paused(JobId),
@@ -21,7 +21,7 @@ pub enum Setting {
 }
 
 impl Setting {
-    /// The setting with this key, if there is one.
+    /// Returns `None` if the key names no setting.
     #[must_use]
     pub fn of(key: &str) -> Option<Self> {
         let name = key.strip_prefix(SETTINGS)?;
@@ -45,7 +45,7 @@ impl Setting {
     }
 }
 
-/// An operator's name as part of a key, which holds no spaces.
+/// Escapes an operator's name for use in a key, which must not contain white space.
 #[must_use]
 pub fn account_name(operator: &str) -> String {
     operator.replace(char::is_whitespace, "%20")

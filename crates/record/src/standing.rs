@@ -1,19 +1,19 @@
-//! A worker's record of correctness, as it is written down and told.
+//! Defines the ledger record of a quarantine.
 //!
-//! The words are neutral on purpose: that answers differed is known, why they did is not.
+//! The wording of its reasons is deliberately neutral: the cluster knows that answers differed, but not why.
 
 use serde::{Deserialize, Serialize};
 use wire::{domain::Engine, identity::NodeId, names::JobId};
 
 pub use wire::v1::QuarantineReason;
 
-/// An engine of a worker gets no leases for a while.
+/// Records that a worker's engine gets no leases until it is readmitted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quarantined {
     pub worker: NodeId,
-    /// Which of its engines.
     pub engine: Engine,
     pub reason: QuarantineReason,
-    /// The job after whose verdict it was; none where it was found when the log was read again.
+    /// The job whose verdict triggered the quarantine, or `None` if it was detected while replaying the
+    /// ledger.
     pub job: Option<JobId>,
 }

@@ -1,23 +1,24 @@
-//! A stretch of a ledger, as a standing backup gets it.
+//! Defines the segments in which the ledger is streamed to a standby backup.
 
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use wire::{digest::Digest, names::JobId};
 
-/// The longest stretch. Only its last item, or an older version's snapshot, takes it beyond a MiB.
+/// The maximum size of a segment. A segment exceeds 1 MiB only through its last item or an older version's
+/// snapshot.
 pub const STRETCH_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
-/// Entries that follow each other, and what has come beside the ledger.
+/// Consecutive ledger entries, with the outcomes that are stored outside the ledger.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stretch {
-    /// The canonical bytes of each [`Entry`](crate::ledger::Entry).
+    /// The canonical encoding of each [`Entry`](crate::ledger::Entry).
     pub entries: Vec<ByteBuf>,
-    /// Accepted outcomes, of these entries and of earlier ones.
+    /// Accepted outcomes of these entries and of earlier ones.
     pub outcomes: Vec<(JobId, Digest, ByteBuf)>,
-    /// The names of long ones.
+    /// The digests of long outcomes.
     pub long: Vec<Digest>,
     /// The snapshot that older versions send. It is ignored.
     pub memory: Option<ByteBuf>,
-    /// Whether nothing more was there when this was read.
+    /// Whether the segment reached the end of the ledger when it was read.
     pub is_last: bool,
 }

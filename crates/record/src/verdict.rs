@@ -1,4 +1,4 @@
-//! What was decided on a task, and the ballots that show it.
+//! Defines a task's verdict, and the certificate of ballots that proves an accepted one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,15 +15,14 @@ use wire::{
 
 use crate::rule::{Bar, Shortfall};
 
-/// The end of a task's tally.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// Enough workers agree on this digest.
     Accepted(Digest),
-    /// The replicas are exhausted, or the job was stopped, and no digest has what the policy asks for.
+    /// No digest met the policy before the replicas were exhausted or the job was stopped.
     Undecided,
-    /// No worker could run it.
+    /// No worker could run the task.
     Failed(String),
 }
 
@@ -40,48 +39,41 @@ impl Verdict {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {
     pub job: JobId,
-    /// The number of the task in the job's plan.
+    /// The task's index in the job's plan.
     pub index: u64,
     pub task: TaskId,
-    /// What was accepted.
     pub accepted: Digest,
-    /// How many agreeing ballots the policy asked for.
+    /// The number of agreeing ballots that the policy required.
     pub quorum: u32,
-    /// The ballots for it.
     pub winning: Vec<SignedBallot>,
-    /// The ballots against it.
     pub dissenting: Vec<SignedBallot>,
-    /// The audits that rejected what dissenters had computed. (Left out of the canonical bytes where there are none.)
+    /// The audits that rejected dissenters' outcomes. The canonical encoding omits an empty list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejections: Vec<SignedBallot>,
 }
 
-/// Why a certificate proves nothing.
+/// Why a task's certificate is invalid.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum CertificateError {
-    /// Not a certificate at all.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// The ballots do not suffice.
     #[error(transparent)]
     Unproven(#[from] Shortfall),
-    /// A ballot's signature is not its worker's.
     #[error("the ballot of worker {worker} does not carry its signature")]
     Signature {
-        /// The worker's short name.
+        /// The worker's short id.
         worker: String,
     },
-    /// A ballot is about something else.
     #[error("the ballot of worker {worker} is about another job, task or digest")]
     Foreign {
-        /// The worker's short name.
+        /// The worker's short id.
         worker: String,
     },
 }
 
 impl Certificate {
-    /// The ballots that were counted before the verdict, put in their places: those who computed, and those who audited.
-    /// One worker's word is taken once.
+    /// Sorts the ballots and audits that were counted before the verdict into winning, dissenting and
+    /// rejecting ones. A passed audit is left out if its worker is already among the winners.
     #[must_use]
     pub fn of(
         (job, index, task): (JobId, u64, TaskId),
@@ -102,24 +94,24 @@ impl Certificate {
         Self { job, index, task, accepted, quorum, winning, dissenting, rejections }
     }
 
-    /// The encoded bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// Reads and checks a certificate: every signature, that each ballot is about this job and task, that at least
-    /// `quorum_min` different workers agree, and that they are more than half.
+    /// Decodes and verifies a certificate. Every ballot must be validly signed and be about this job and
+    /// task. At least `quorum_min` distinct workers must agree, and they must be a majority.
     ///
     /// # Errors
-    /// [`CertificateError`] says what is missing.
+    /// [`CertificateError`] names the check that failed.
     pub fn check(bytes: &[u8], quorum_min: u32) -> Result<Self, CertificateError> {
         let certificate: Self = codec::decode("certificate", bytes, CERTIFICATE_BYTES_MAX)?;
         certificate.verify(quorum_min)?;
         Ok(certificate)
     }
 
-    /// The dissenters whose outcome so many different workers have rejected: their ballots count for nothing.
+    /// Returns the provers whose outcome was rejected by at least `needed` distinct workers. Their ballots do
+    /// not count.
     fn struck(&self, needed: u32) -> Result<BTreeSet<NodeId>, CertificateError> {
         let mut rejected: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
         for signed in &self.rejections {
@@ -138,10 +130,10 @@ impl Certificate {
         Ok(rejected.into_keys().collect())
     }
 
-    /// As [`Certificate::check`], for one that is already decoded.
+    /// Like [`Certificate::check`], for a decoded certificate.
     ///
     /// # Errors
-    /// [`CertificateError`] says what is missing.
+    /// [`CertificateError`] names the check that failed.
     pub fn verify(&self, quorum_min: u32) -> Result<(), CertificateError> {
         let mut agreeing = BTreeSet::new();
         let mut against = BTreeSet::new();

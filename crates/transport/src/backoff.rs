@@ -1,15 +1,15 @@
-//! Paces retries: the waits double within bounds, and are spread at random.
+//! Computes retry delays by bounded exponential backoff with jitter.
 //!
-//! The randomness keeps a thousand workers that lost the same coordinator from coming back in the same millisecond.
+//! The jitter prevents a thousand workers that lost the same coordinator from reconnecting at the same
+//! moment.
 
 use std::time::Duration;
 
-/// The shortest wait.
 pub const DELAY_MIN: Duration = Duration::from_millis(100);
-/// The longest wait.
 pub const DELAY_MAX: Duration = Duration::from_secs(10);
 
-/// The waits between the attempts at one thing. [`Backoff::next_delay`] is pure; [`Backoff::wait`] sleeps.
+/// The delays between the attempts at one operation. [`Backoff::next_delay`] is pure, and [`Backoff::wait`]
+/// sleeps.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backoff {
     failures: u32,
@@ -24,13 +24,13 @@ impl Default for Backoff {
 }
 
 impl Backoff {
-    /// Before the first attempt.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A backoff with other bounds than [`DELAY_MIN`] and [`DELAY_MAX`]. The longest wait must be at least twice the shortest.
+    /// Returns a backoff with custom bounds instead of [`DELAY_MIN`] and [`DELAY_MAX`]. `longest` must be at
+    /// least twice `shortest`.
     #[must_use]
     pub fn between_ms(shortest: u64, longest: u64) -> Self {
         Self {
@@ -46,8 +46,8 @@ impl Backoff {
         self.failures
     }
 
-    /// The wait after one more failure, given a random number: after the n-th one it is spread evenly over the upper
-    /// half of `shortest * 2^n`, and always within the bounds.
+    /// Counts a failure and returns the delay before the next attempt. After the n-th failure, `random` picks
+    /// the delay uniformly from the upper half of `shortest * 2^n`, capped at `longest`.
     pub fn next_delay(&mut self, random: u64) -> Duration {
         self.failures = self.failures.saturating_add(1);
         let factor = 1_u32.checked_shl(self.failures).unwrap_or(u32::MAX);
@@ -56,19 +56,19 @@ impl Backoff {
         half + Duration::from_micros(random % (half_us + 1))
     }
 
-    /// Sleeps for the next delay, with randomness of the operating system.
+    /// Sleeps for the next delay, with jitter from the operating system's RNG.
     pub async fn wait(&mut self) {
-        // Without randomness the waits are still right, only not spread.
+        // If the RNG fails, the delays only lose their jitter.
         let delay = self.next_delay(getrandom::u64().unwrap_or(0));
         tokio::time::sleep(delay).await;
     }
 
-    /// Somebody answered that coming back soon is of no use: from now on the waits are the longest ones.
+    /// Jumps to the longest delays. Call this when the peer reports that an early retry is pointless.
     pub fn slow_down(&mut self) {
         self.failures = u32::MAX;
     }
 
-    /// An attempt succeeded: the next failure waits briefly again.
+    /// Returns to the shortest delays after a success.
     pub fn reset(&mut self) {
         self.failures = 0;
     }

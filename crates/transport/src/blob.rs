@@ -1,8 +1,9 @@
-//! Blobs: bytes too long for a frame, asked for by name on a stream of their own.
+//! Transfers blobs: values that are too long for a frame and are requested by name on their own stream.
 //!
-//! The asker opens a stream with a `BlobRequest` and an offset; the answer is a `BlobReply` and the bytes from the
-//! offset on. A task or an outcome is named by its digest, so [`fetch`] checks it while it arrives, and what was held
-//! when a connection broke is still good on the next one ([`PartialBlob`]). [`serve`] answers from memory or a file.
+//! The requester opens a stream with a `BlobRequest` that includes an offset. The response is a `BlobReply`
+//! followed by the bytes from that offset. Tasks and outcomes are named by their digests, so [`fetch`] hashes
+//! them as they arrive, and an interrupted transfer can resume on a new connection ([`PartialBlob`]).
+//! [`serve`] sends a blob from memory or from a file.
 
 mod fetch;
 mod head;
@@ -20,10 +21,10 @@ pub use self::{
     store::BlobStore,
 };
 
-/// How long either side waits for the other to move a piece before it gives the blob up.
+/// Either side abandons a transfer that makes no progress for this time.
 pub const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A blob's name for people.
+/// Describes a blob for messages.
 pub(crate) fn describe(name: &BlobName) -> String {
     match name {
         BlobName::Task(digest) => format!("task {}", digest.short()),

@@ -1,6 +1,7 @@
-//! One state directory, one process: two that share a key would take each other's place at the coordinator for ever.
+//! Locks a state directory for one process. Two processes with the same key would displace each other at the
+//! coordinator endlessly.
 //!
-//! The system gives a lock back when its holder ends, however it ends, so nothing is left to be cleaned up.
+//! The operating system releases the lock however the process exits, so no cleanup is needed.
 
 use std::{
     fs::{File, OpenOptions, TryLockError},
@@ -11,17 +12,17 @@ use std::{
 
 use tracing::warn;
 
-/// Name of the locked file in the state directory. It holds the process id of whoever locked it last.
+/// The name of the lock file in the state directory. It holds the id of the last process that locked it.
 pub const LOCK_FILE: &str = "in-use";
 
-/// A state directory that nobody else uses while this is held.
+/// An exclusive lock on a state directory, released on drop.
 #[derive(Debug)]
 pub struct Claim {
-    /// `None` where the file system knows no locks.
+    /// `None` if the file system does not support locks.
     _locked: Option<File>,
 }
 
-/// Another process has the state directory.
+/// The error for a state directory that another process has locked.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "the state directory {} is in use by {holder}; stop that one first, or give this one a directory of its own with \
@@ -30,20 +31,20 @@ pub struct Claim {
 )]
 pub struct InUse {
     state_dir: PathBuf,
-    /// In words.
+    /// A description of that process.
     holder: String,
 }
 
-/// Takes a state directory that exists for this process. Where the file system cannot lock, that costs a line in the log.
+/// Locks an existing state directory. If the file system cannot lock it, this logs a warning and succeeds.
 ///
 /// # Errors
-/// [`InUse`] while another one has it.
+/// [`InUse`] if another process holds the lock.
 pub fn claim(state_dir: &Path) -> Result<Claim, InUse> {
     let path = state_dir.join(LOCK_FILE);
     let locked = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path).and_then(
         |mut file| match file.try_lock() {
             Ok(()) => {
-                // Without the id the lock is as good, and only its message poorer.
+                // The process id only improves the error message, so a failed write is ignored.
                 let _ = file.set_len(0).and_then(|()| writeln!(file, "{}", process::id()));
                 Ok(Ok(file))
             }
@@ -55,7 +56,7 @@ pub fn claim(state_dir: &Path) -> Result<Claim, InUse> {
         Ok(Ok(file)) => Ok(Claim { _locked: Some(file) }),
         Ok(Err(holder)) => Err(InUse { state_dir: state_dir.to_owned(), holder }),
         Err(error) => {
-            warn!(path = %path.display(), %error, "cannot lock the state directory: see to it that no other process uses it");
+            warn!(path = %path.display(), %error, "cannot lock the state directory: make sure that no other process uses it");
             Ok(Claim { _locked: None })
         }
     }

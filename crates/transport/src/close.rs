@@ -1,26 +1,27 @@
-//! Why a connection ended: what one side says when it closes, and what the other side can show to its user.
+//! Defines the codes and errors that explain why a connection or a stream ended.
 //!
-//! A code tells a program what to do next (come back, come back later, never), the text tells a person why. Text
-//! from a peer is cut and stripped of control characters, because it ends up on terminals.
+//! A close code lets the program decide whether to reconnect, and the accompanying text explains the cause to
+//! the user. Text from a peer is truncated and stripped of control characters, because it is printed on
+//! terminals.
 
 use quinn::VarInt;
 use quinn::{ReadError, WriteError};
 use wire::limits::TEXT_BYTES_MAX;
 
-/// Why a connection was closed, for programs.
+/// The application error code with which a connection is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum CloseCode {
-    /// The peer's program dropped the connection without a word.
+    /// The connection was dropped without an explicit close.
     Dropped,
-    /// Everything is done.
+    /// A normal close.
     Finished,
-    /// The peer is not let in, or no longer.
+    /// The node was not admitted, or its admission was withdrawn.
     Refused,
-    /// The peer sent what it must not send.
+    /// The node violated the protocol.
     BadInput,
-    /// There is no room now; coming back later helps.
+    /// The peer is at capacity. A later retry can succeed.
     Full,
-    /// The program stops; coming back helps.
+    /// The peer is shutting down. A retry can succeed.
     ShuttingDown,
     /// A code that this version does not know.
     Unknown(u32),
@@ -52,33 +53,30 @@ impl CloseCode {
     }
 }
 
-/// Why there is no connection any more.
+/// Why a connection ended.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConnectionLost {
-    /// The other side closed it.
     #[error("the peer closed the connection: {}", if reason.is_empty() { "it gave no reason" } else { reason })]
     ClosedByPeer {
-        /// What to do about it.
         code: CloseCode,
-        /// In words; may be empty.
+        /// May be empty.
         reason: String,
     },
-    /// This side closed it.
     #[error("the connection was closed on this side")]
     ClosedHere,
-    /// Nothing was heard for the idle timeout.
+    /// The idle timeout expired.
     #[error("nothing was heard from the peer for too long")]
     TimedOut,
-    /// The other side does not know the connection: it was restarted.
+    /// The peer sent a stateless reset.
     #[error("the peer no longer knows this connection; it was probably restarted")]
     Restarted,
-    /// QUIC or TLS ended it.
+    /// A QUIC or TLS error.
     #[error("the connection broke: {0}")]
     Broken(String),
 }
 
 impl ConnectionLost {
-    /// Whether connecting again, without anybody changing anything, can help.
+    /// Returns whether reconnecting can succeed without any change in configuration.
     #[must_use]
     pub fn is_temporary(&self) -> bool {
         match self {
@@ -106,39 +104,36 @@ impl From<quinn::ConnectionError> for ConnectionLost {
     }
 }
 
-/// At most [`TEXT_BYTES_MAX`] bytes of `text`, ending at a character's end.
+/// Truncates `text` to at most [`TEXT_BYTES_MAX`] bytes at a character boundary.
 pub(crate) fn shortened(text: &str) -> &str {
     &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]
 }
 
-/// Bytes of a peer as text for a terminal or a log.
+/// Converts a peer's bytes to a string that is safe for a terminal or a log.
 pub(crate) fn printable(bytes: &[u8]) -> String {
     let bytes = &bytes[..bytes.len().min(TEXT_BYTES_MAX)];
     String::from_utf8_lossy(bytes).chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
-/// Why nothing more can be sent or received on a stream.
+/// Why a stream can no longer be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StreamError {
-    /// The whole connection is gone.
     #[error(transparent)]
     Connection(#[from] ConnectionLost),
-    /// The peer gave up sending.
+    /// The peer reset its sending side.
     #[error("the peer broke off the stream (code {0})")]
     AbandonedByPeer(u64),
-    /// The peer does not want to receive more.
     #[error("the peer stopped reading the stream (code {0})")]
     StoppedByPeer(u64),
-    /// This side has finished or abandoned the stream before.
+    /// This side has already finished or reset the stream.
     #[error("the stream was already finished on this side")]
     Finished,
-    /// This side was about to send a frame that no peer accepts.
+    /// This side tried to send a frame above the size limit.
     #[error(
         "a frame of {length_bytes} bytes cannot be sent, the limit is {} bytes; send it as a blob",
         wire::limits::FRAME_BYTES_MAX
     )]
     OwnFrameTooLong {
-        /// How long it would have been.
         length_bytes: usize,
     },
 }

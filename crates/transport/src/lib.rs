@@ -1,13 +1,14 @@
-//! How it travels: QUIC between nodes that are their Ed25519 keys, framed streams on it, and blobs.
+//! Connects nodes over QUIC, authenticates them by their Ed25519 keys, and carries framed streams and blobs.
 //!
-//! A [`Listener`] accepts and [`connect()`] reaches; both give a [`Connection`] whose other side has proven its
-//! [`NodeId`](wire::identity::NodeId). On it run bidirectional [`Stream`]s. The first frame of each is an
-//! [`Opening`] that says what the stream is for: the control stream (a hello, then messages both ways), one request
-//! of a client, or one blob. A connection says hello before anything else; who is let in is decided above this crate.
+//! A [`Listener`] accepts connections and [`connect()`] opens them. Both yield a [`Connection`] whose peer
+//! has proven its [`NodeId`](wire::identity::NodeId). A connection carries bidirectional [`Stream`]s. The
+//! first frame of each is an [`Opening`] that states its purpose: the control stream (a hello, then messages
+//! in both directions), one client request, or one blob. The hello comes first on every connection. Higher
+//! layers decide which nodes are admitted.
 //!
-//! Whatever a peer sends is bounded before it costs memory: a frame by
+//! All input from a peer is bounded before memory is allocated for it: a frame by
 //! [`FRAME_BYTES_MAX`](wire::limits::FRAME_BYTES_MAX), a blob by the length that the fetcher allows, a
-//! connection by its receive window, a listener by its handshakes and connections.
+//! connection by its receive window, and a listener by its limits on handshakes and connections.
 #![forbid(unsafe_code)]
 
 pub mod backoff;

@@ -1,22 +1,20 @@
-//! Small values that a cluster agrees on, each under a key.
+//! Defines agreed values, the entries of the cluster's small replicated key-value store.
 
 use serde::{Deserialize, Serialize};
 
 use crate::identity::NodeId;
 
-/// What stands under a key.
+/// The value that is stored under a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgreedValue {
-    /// Its name.
     pub key: String,
-    /// What was agreed.
     pub value: String,
-    /// Counts the values that the key has had, from 1.
+    /// 1 for the key's first value, incremented with each later one.
     pub version: u64,
-    /// Who proposed it.
+    /// The node that proposed the value.
     pub by: NodeId,
-    /// When, in milliseconds since 1970.
+    /// The time of the ledger entry, in milliseconds since the Unix epoch.
     pub at_ms: u64,
-    /// Where it stands in the ledger, counted from 0.
+    /// The zero-based position of the ledger entry.
     pub position: u64,
 }

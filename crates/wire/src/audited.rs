@@ -1,8 +1,9 @@
-//! What an audit was about: an outcome that somebody else computed, and a challenge that nobody could prepare for.
+//! Identifies the subject of an audit: another worker's outcome and the random challenge that tested it.
 //!
-//! A worker that audits draws the challenge once it holds the outcome, and what its *prover* gave along with it. Its ballot names
-//! prover, outcome and challenge. One that finds the outcome right votes for the outcome's digest; one that finds it wrong votes
-//! for a digest that stands for this rejection, and for nothing else.
+//! The *prover* is the worker that computed the outcome. The auditor draws the challenge only after it has
+//! received the outcome and the witness, so the prover cannot prepare for it. The auditor's ballot names the
+//! prover, the outcome and the challenge. If the audit passes, the ballot votes for the outcome's digest.
+//! Otherwise it votes for a digest that is unique to this rejection.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,27 +13,27 @@ use crate::{
     identity::NodeId,
 };
 
-/// What an audit was about, as its ballot says.
+/// The subject of an audit, as stated in the auditor's ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Audited {
     /// The digest of the outcome that was tested.
     pub outcome: Digest,
-    /// Whose it is.
+    /// The worker that computed the outcome.
     pub prover: NodeId,
-    /// What the challenge follows from: bytes that the auditor drew when it held everything else.
+    /// The seed of the challenge, drawn by the auditor after it received all other inputs.
     #[serde(with = "crate::hexadecimal")]
     pub seed: [u8; 32],
 }
 
 impl Audited {
-    /// The digest of a ballot that rejects the outcome.
+    /// Returns the digest that an auditor votes for to reject the outcome.
     #[must_use]
     pub fn rejection(&self) -> Digest {
         rejection(self.outcome, self.prover)
     }
 }
 
-/// The digest that stands for "the outcome with this digest, as this prover gave it, fails its audit".
+/// Returns the digest that means "this prover's outcome failed its audit".
 #[must_use]
 pub fn rejection(outcome: Digest, prover: NodeId) -> Digest {
     Digest::of(Domain::Rejection, &codec::encode(&(outcome, prover)))

@@ -1,8 +1,9 @@
-//! A worker's signed word on one replica of one task.
+//! Defines ballots, a worker's signed vote on one replica of a task, and signs and verifies them.
 //!
-//! A ballot names the job, the task and the replica, so it cannot be replayed elsewhere, and the failure domain, so it
-//! says what else might be wrong together with it. The signature is over the ballot's digest, in a domain of its own, or
-//! over the root of a bundle of ballots: then the ballot brings its path to that root.
+//! A ballot names the job, the task and the replica, so it cannot be replayed elsewhere. It also names its
+//! failure domain, so that correlated ballots can be recognised. The signature covers either the ballot's
+//! digest, which has its own hash domain, or the Merkle root of a bundle of ballots. In the second case the
+//! ballot carries its audit path to that root.
 
 use std::{cmp::Ordering, sync::Arc};
 
@@ -19,20 +20,20 @@ use crate::{
     names::{JobId, TaskId},
 };
 
-/// Which execution of which task of which job.
+/// Identifies one execution of one task of a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ReplicaId {
     pub job: JobId,
-    /// The number of the task in the job's plan, from 0.
+    /// The task's zero-based index in the job's plan.
     pub index: u64,
     pub task: TaskId,
-    /// Counts the leases of this task in this job, from 0.
+    /// The zero-based sequence number among the leases of this task.
     pub number: u32,
 }
 
 impl Ord for ReplicaId {
-    /// By job, task number and replica number. They are looked up all the time, mostly among those of one job, so what
-    /// differs is looked at first; the task's id, which follows from job and number, is looked at last.
+    /// Orders by job, task index and replica number. Lookups are frequent and mostly within one job, so the
+    /// task id, which follows from the job and the index, is compared last.
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         if self.job != other.job {
@@ -50,27 +51,24 @@ impl PartialOrd for ReplicaId {
     }
 }
 
-/// What a worker says that a task yields.
+/// A worker's vote on the outcome of a task.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Ballot {
-    /// The execution that it speaks of.
     pub replica: ReplicaId,
-    /// Who speaks.
     pub worker: NodeId,
     /// The digest of the outcome.
     pub digest: Digest,
-    /// What the answer depends on.
     pub domain: FailureDomain,
-    /// What was tested, where nothing was computed. (Left out of the canonical bytes where there is neither this nor a
-    /// trace.)
+    /// Set if the worker audited an outcome instead of computing one. The canonical encoding omits this field
+    /// if both it and `trace` are `None`.
     #[serde(default)]
     pub audit: Option<Audited>,
-    /// Only ballots of earlier versions have one, and it says nothing today. (Left out of the canonical bytes where there is none.)
+    /// Set only in ballots of earlier versions, and ignored. The canonical encoding omits `None`.
     #[serde(default)]
     pub trace: Option<Box<Digest>>,
 }
 
-/// In canonical bytes fields are known by their places, so that one may be left out only if none follows.
+/// The canonical encoding identifies fields by position, so only trailing fields can be omitted.
 impl Serialize for Ballot {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self { replica, worker, digest, domain, audit, trace } = self;
@@ -92,28 +90,27 @@ impl Serialize for Ballot {
 }
 
 impl Ballot {
-    /// Whether it is no audit, or an audit that found the outcome right.
+    /// Returns `false` only for an audit that rejected the outcome.
     #[must_use]
     pub fn is_for_its_outcome(&self) -> bool {
         self.audit.is_none_or(|audited| audited.outcome == self.digest)
     }
 
-    /// The digest that is signed.
     #[must_use]
     pub fn signing_digest(&self) -> Digest {
         const USUAL_BYTES_MAX: usize = 256;
         Digest::of(Domain::Ballot, &codec::encode_with_room(self, USUAL_BYTES_MAX))
     }
 
-    /// Signs with the worker's own key.
+    /// `key` must be the key of the worker that the ballot names.
     #[must_use]
     pub fn sign(self, key: &SecretKey) -> SignedBallot {
         let signature = key.sign(&self.signing_digest());
         SignedBallot { ballot: self, bundle: None, signature }
     }
 
-    /// Signs many ballots at once: one signature, over the root of the tree whose leaves are their digests. Each of them
-    /// can be checked alone. A single ballot is signed as by [`Ballot::sign`].
+    /// Signs all ballots with one signature over the Merkle root of their digests. Each signed ballot can be
+    /// verified on its own. A single ballot is signed as by [`Ballot::sign`].
     #[must_use]
     pub fn sign_bundle(ballots: Vec<Self>, key: &SecretKey) -> Vec<SignedBallot> {
         let signature = sign_together(&ballots, key);
@@ -121,7 +118,7 @@ impl Ballot {
     }
 }
 
-/// One signature for many ballots, of the key's own worker: over the digest of a single one, else over the root.
+/// Signs the Merkle root of one worker's ballots or, if there is only one ballot, its digest.
 pub(crate) fn sign_together<'a>(ballots: impl IntoIterator<Item = &'a Ballot>, key: &SecretKey) -> Signature {
     let mut digests = ballots.into_iter().map(Ballot::signing_digest);
     match (digests.next(), digests.next()) {
@@ -134,10 +131,10 @@ pub(crate) fn sign_together<'a>(ballots: impl IntoIterator<Item = &'a Ballot>, k
     }
 }
 
-/// Checks the signature that stands under many ballots of one worker, once, and gives each its own way to it.
+/// Verifies the shared signature of one worker's ballots once, and attaches an audit path to each ballot.
 ///
 /// # Errors
-/// [`Forged`] when the worker has not signed these ballots together, in this order.
+/// [`Forged`] if the worker did not sign exactly these ballots in this order.
 pub(crate) fn authenticate_together(
     ballots: Vec<Ballot>,
     worker: NodeId,
@@ -153,7 +150,8 @@ pub(crate) fn authenticate_together(
     }
 }
 
-/// The ballots of one signature, each with its path, and the digest that is signed; none for no ballots or too many.
+/// Attaches the signature and an audit path to each ballot. Also returns the digest that the signature must
+/// cover, or `None` if there are no ballots or too many.
 fn with_paths(mut ballots: Vec<Ballot>, signature: Signature) -> (Vec<SignedBallot>, Option<Digest>) {
     if ballots.len() < 2 {
         let Some(ballot) = ballots.pop() else { return (Vec::new(), None) };
@@ -170,34 +168,32 @@ fn with_paths(mut ballots: Vec<Ballot>, signature: Signature) -> (Vec<SignedBall
     (signed, (root.size <= BUNDLE_BALLOTS_MAX).then(|| bundle_digest(&root)))
 }
 
-/// What is signed for a whole bundle: the root over the ballots' digests, and how many they are.
+/// Returns the digest that is signed for a bundle. It covers the Merkle root and the number of ballots.
 fn bundle_digest(root: &TreeRoot) -> Digest {
     Digest::of(Domain::Bundle, &codec::encode(root))
 }
 
-/// The place of a ballot in the bundle with which it was signed.
+/// Proves that a ballot belongs to the bundle with which it was signed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bundled {
-    /// The root over the digests of the bundle's ballots.
+    /// The Merkle root of the digests of the bundle's ballots.
     pub root: TreeRoot,
-    /// The way from this ballot's digest to the root.
     pub path: AuditPath,
 }
 
-/// A ballot and its signature, not yet checked.
+/// A ballot with a signature that has not been verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedBallot {
-    /// What is said.
     pub ballot: Ballot,
-    /// Where it stands among the ballots that were signed with it; none where it was signed alone.
+    /// `None` if the ballot was signed on its own.
     pub bundle: Option<Arc<Bundled>>,
-    /// By the worker that the ballot names: over the ballot's digest, or over the bundle's root.
+    /// The worker's signature over the ballot's digest or the bundle's root.
     pub signature: Signature,
 }
 
 impl SignedBallot {
-    /// The digest under which the signature stands: the ballot's own, or that of its bundle; none where the ballot is not
-    /// in the bundle.
+    /// Returns the digest that the signature must cover: the ballot's or its bundle's. Returns `None` if the
+    /// inclusion proof is invalid.
     #[must_use]
     pub fn signed_digest(&self) -> Option<Digest> {
         let digest = self.ballot.signing_digest();
@@ -207,16 +203,16 @@ impl SignedBallot {
         is_inside.then(|| bundle_digest(root))
     }
 
-    /// Whether the worker that the ballot names has signed it.
+    /// Returns whether the signature is that of the worker that the ballot names.
     #[must_use]
     pub fn is_authentic(&self) -> bool {
         self.signed_digest().is_some_and(|digest| self.ballot.worker.has_signed(&digest, &self.signature))
     }
 
-    /// Checks the signature once and for all.
+    /// Verifies the signature.
     ///
     /// # Errors
-    /// [`Forged`] when the worker that the ballot names has not signed it.
+    /// [`Forged`] if the worker that the ballot names did not sign it.
     pub fn authenticate(self) -> Result<AuthenticBallot, Forged> {
         if self.is_authentic() {
             Ok(AuthenticBallot(self))
@@ -226,45 +222,42 @@ impl SignedBallot {
     }
 }
 
-/// A ballot that was counted.
+/// A ballot that a tally has counted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountedBallot {
-    /// The ballot.
     pub ballot: SignedBallot,
-    /// How long the worker computed, in microseconds, as it says.
+    /// The computing time that the worker reported.
     pub compute_us: u64,
 }
 
-/// A ballot whose signature was checked: the only kind that a tally takes.
+/// A ballot with a verified signature. A tally accepts only this type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuthenticBallot(SignedBallot);
 
 impl AuthenticBallot {
-    /// Takes the caller's word for it that the worker which the ballot names has said it: for the replay of a ledger, whose
-    /// hashes vouch for what was checked before it was written, and for the simulator, which knows who speaks in its
-    /// network and could not afford a million signatures. A test of the house sees to it that nobody else calls this.
+    /// Skips the signature check. There are two legitimate callers. Ledger replay reads ballots that were
+    /// verified before they were written and are protected by the ledger's hashes. The simulator knows the
+    /// sender of every message and cannot afford a million signatures. A repository test checks that there
+    /// are no other callers.
     #[must_use]
     pub fn assume_authentic(signed: SignedBallot) -> Self {
         Self(signed)
     }
 
-    /// What is said.
     #[must_use]
     pub fn ballot(&self) -> &Ballot {
         &self.0.ballot
     }
 
-    /// The ballot with its signature, for certificates and reports.
     #[must_use]
     pub fn signed(&self) -> &SignedBallot {
         &self.0
     }
 }
 
-/// A ballot does not carry the signature of the worker that it names.
+/// The error for a ballot that was not signed by the worker that it names.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the ballot of worker {} does not carry its signature", worker.short())]
 pub struct Forged {
-    /// Whom the ballot names.
     pub worker: NodeId,
 }

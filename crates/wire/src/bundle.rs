@@ -1,8 +1,9 @@
-//! Many ballots as they travel: one signature for all of them, and each failure domain once.
+//! Packs a worker's ballots into a bundle for sending. A bundle has one signature and lists each failure
+//! domain once.
 //!
-//! The signature is over the root of the tree whose leaves are the ballots' digests, so whoever opens the bundle checks it
-//! once and can hand on each ballot with its own path. A single ballot is signed for itself. Neither a root nor a path
-//! travels: both follow from the ballots.
+//! The signature covers the Merkle root of the ballots' digests. The receiver verifies it once and can then
+//! forward each ballot with its own audit path. A bundle with a single ballot has that ballot's own
+//! signature. The root and the paths are not sent, because the receiver can compute them from the ballots.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,14 +16,13 @@ use crate::{
     limits::NAME_BYTES_MAX,
 };
 
-/// A ballot with what comes along: `B` is a [`Ballot`] where it is said, and an [`AuthenticBallot`] where it is heard.
+/// A ballot with its outcome and computing time. `B` is [`Ballot`] at the sender and [`AuthenticBallot`] at
+/// the receiver.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Said<B> {
-    /// The ballot.
     pub ballot: B,
-    /// The outcome's canonical bytes if at most [`crate::limits::INLINE_OUTCOME_BYTES_MAX`].
+    /// The outcome's canonical bytes, if there are at most [`crate::limits::INLINE_OUTCOME_BYTES_MAX`].
     pub outcome: Option<Vec<u8>>,
-    /// How long the computation took, in microseconds.
     pub compute_us: u64,
 }
 
@@ -34,12 +34,12 @@ pub struct BallotBundle {
     signature: Signature,
 }
 
-/// A ballot without what all of a bundle have in common.
+/// A ballot without the fields that the whole bundle shares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Packed {
     replica: ReplicaId,
     digest: Digest,
-    /// Which of the bundle's domains.
+    /// An index into the bundle's `domains`.
     domain: u32,
     #[serde(with = "serde_bytes")]
     outcome: Option<Vec<u8>>,
@@ -47,38 +47,31 @@ struct Packed {
     audit: Option<Audited>,
 }
 
-/// Why a bundle says nothing.
+/// Why a bundle is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
-    /// There is no ballot in it.
     #[error("the bundle has no ballot")]
     Empty,
-    /// There are more failure domains than ballots.
     #[error("the bundle has {domains} failure domains for {ballots} ballots")]
     Domains {
-        /// How many domains.
         domains: usize,
-        /// How many ballots.
         ballots: usize,
     },
-    /// A name in a failure domain is too long: each ballot would get a copy of it.
+    /// A name in a failure domain is too long. The length is limited because every ballot repeats the name.
     #[error(
         "a name in its ballot is too long: it has {length_bytes} bytes, and the limit is {NAME_BYTES_MAX}"
     )]
     LongName {
-        /// In bytes.
         length_bytes: usize,
     },
-    /// A ballot names a domain that is not there.
     #[error("a ballot in the bundle names failure domain {domain} of {domains}")]
     NoDomain { domain: u32, domains: usize },
-    /// The signature is not the worker's.
     #[error(transparent)]
     Forged(#[from] Forged),
 }
 
 impl BallotBundle {
-    /// Signs ballots of the key's own worker.
+    /// Signs and packs ballots. They must all name the worker that owns `key`.
     #[must_use]
     pub fn sign(said: Vec<Said<Ballot>>, key: &SecretKey) -> Self {
         let signature = sign_together(said.iter().map(|said| &said.ballot), key);
@@ -86,7 +79,7 @@ impl BallotBundle {
         let pack = |said: Said<Ballot>| {
             let Said { ballot, outcome, compute_us } = said;
             let Ballot { replica, digest, domain, audit, .. } = ballot;
-            // Almost always the last one.
+            // Search from the end, because the match is almost always the last domain.
             let place = domains.iter().rposition(|known| *known == domain).unwrap_or_else(|| {
                 domains.push(domain);
                 domains.len() - 1
@@ -98,22 +91,21 @@ impl BallotBundle {
         Self { domains, ballots, signature }
     }
 
-    /// How many ballots it has.
     #[must_use]
     pub fn len(&self) -> usize {
         self.ballots.len()
     }
 
-    /// Whether it has none; such a bundle cannot be opened.
+    /// An empty bundle cannot be opened.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.ballots.is_empty()
     }
 
-    /// The ballots, as `worker` has signed them, in their order.
+    /// Verifies that `worker` signed the bundle, and returns its ballots in order.
     ///
     /// # Errors
-    /// [`BundleError`] when they do not fit together, or the worker has not signed them.
+    /// [`BundleError`] if the bundle is inconsistent or the signature is invalid.
     pub fn open(self, worker: NodeId) -> Result<Vec<Said<AuthenticBallot>>, BundleError> {
         let Self { domains, ballots, signature } = self;
         if ballots.is_empty() {
@@ -140,7 +132,6 @@ impl BallotBundle {
         Ok(said.collect())
     }
 
-    /// The failure domains that its ballots name.
     #[must_use]
     pub fn domains(&self) -> &[FailureDomain] {
         &self.domains

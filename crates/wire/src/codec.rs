@@ -1,4 +1,5 @@
-//! The one way bytes become values: MessagePack, bounded before it allocates, and nothing may trail.
+//! Encodes and decodes MessagePack for all crates. Decoding checks the size limit before it allocates, and
+//! rejects trailing bytes.
 //!
 //! The generic functions are `#[inline(never)]`: rustc then reuses a dependency's copy for a type instead of compiling another.
 
@@ -15,59 +16,47 @@ use serde::{
 
 use crate::limits::DECODE_DEPTH_MAX;
 
-/// The initial capacity of an encoding, which spares short values their first reallocations.
+/// The initial buffer capacity, which saves short values their first reallocations.
 const INITIAL_ROOM_BYTES: usize = 64;
 const ALWAYS_ENCODES: &str = "our own types always encode: no map with unknown length, no failing serializer";
 
-/// Reads values from bytes that stand in memory.
+/// A deserializer that borrows from a byte slice.
 type FromSlice<'b> = Deserializer<ReadRefReader<'b, [u8]>>;
 
-/// Why bytes were not a value.
+/// Why decoding failed. In each variant, `what` names the kind of value that was expected.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum DecodeError {
-    /// More bytes than the limit for this kind of value.
     #[error("{what} of {actual_bytes} bytes exceeds the limit of {limit_bytes} bytes")]
     TooLong {
-        /// What was decoded.
         what: &'static str,
-        /// How many bytes there were.
         actual_bytes: usize,
-        /// How many there may be.
         limit_bytes: usize,
     },
-    /// Bytes follow the value.
     #[error("{extra_bytes} bytes trail the {what}")]
     Trailing {
-        /// What was decoded.
         what: &'static str,
-        /// How many bytes follow.
         extra_bytes: usize,
     },
-    /// The bytes are not the canonical encoding of the value that they hold.
     #[error("the {what} is not in its canonical encoding")]
     NotCanonical {
-        /// What was decoded.
         what: &'static str,
     },
-    /// The bytes are not such a value.
     #[error("not a {what}: {reason}")]
     Malformed {
-        /// What was decoded.
         what: &'static str,
-        /// What the decoder said.
         reason: String,
     },
 }
 
-/// The canonical bytes of a value: MessagePack with structs as arrays.
+/// Returns the canonical encoding of a value: MessagePack with structs as arrays.
 #[must_use]
 #[inline(never)]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     encode_with_room(value, INITIAL_ROOM_BYTES)
 }
 
-/// The bytes of a message: MessagePack with structs as maps from the names of their fields. Whoever does not know a name passes
-/// over it, so a message may gain fields; whoever may miss one gives it a default.
+/// Encodes a message as MessagePack with structs as maps keyed by field name. Decoders skip unknown fields,
+/// so a message may gain a field if that field has a default.
 #[must_use]
 #[inline(never)]
 pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
@@ -76,7 +65,7 @@ pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// As [`encode`], with room at first for so many bytes: a long list is not moved again and again while it grows.
+/// Like [`encode`], but with the given initial capacity, which avoids repeated reallocation for long lists.
 #[must_use]
 #[inline(never)]
 pub fn encode_with_room<T: Serialize>(value: &T, room_bytes: usize) -> Vec<u8> {
@@ -85,10 +74,11 @@ pub fn encode_with_room<T: Serialize>(value: &T, room_bytes: usize) -> Vec<u8> {
     bytes
 }
 
-/// Decodes a value of at most `limit_bytes`, with nothing after it.
+/// Decodes a value that fills `bytes` exactly.
 ///
 /// # Errors
-/// [`DecodeError`] when the bytes are too many, not such a value, nested too deeply or followed by others.
+/// [`DecodeError`] if the input is longer than `limit_bytes`, is malformed, is nested too deeply or has
+/// trailing bytes.
 #[inline(never)]
 pub fn decode<T: DeserializeOwned>(
     what: &'static str,
@@ -119,14 +109,14 @@ fn trailing(what: &'static str, bytes: &[u8]) -> DecodeError {
     }
 }
 
-/// Whether no byte is left. If there is one, it is the marker of a value, which is read before anything else, and of what is
-/// no truth nothing more is read: only at the end is a marker missing.
+/// Returns whether the input is exhausted. Decoding a `bool` reads one marker byte first, and reading that
+/// marker fails only at the end of the input.
 fn is_at_end(reader: &mut FromSlice<'_>) -> bool {
     let next = bool::deserialize(reader);
     matches!(next, Err(Error::InvalidMarkerRead(error)) if error.kind() == io::ErrorKind::UnexpectedEof)
 }
 
-/// Decodes a value whose bytes carry a digest: they must be exactly what [`encode`] makes of the value.
+/// Decodes a value whose bytes are hashed. The input must be exactly what [`encode`] returns for the value.
 ///
 /// # Errors
 /// As [`decode`], and [`DecodeError::NotCanonical`].
@@ -144,7 +134,7 @@ pub fn decode_canonical<T: DeserializeOwned + Serialize>(
     }
 }
 
-/// Takes in bytes as long as they are those that are expected, so that nothing is encoded just to be compared.
+/// A writer that compares its input with the expected bytes, so that the canonical check needs no buffer.
 struct Same<'b>(&'b [u8]);
 
 impl io::Write for Same<'_> {
@@ -154,7 +144,7 @@ impl io::Write for Same<'_> {
         Ok(bytes.len())
     }
 
-    // Most pieces are a marker of one byte.
+    // Fast path: most writes are a single marker byte.
     #[inline]
     fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.0 = match (bytes, self.0.split_first()) {
@@ -175,10 +165,11 @@ mod tests {
 
     use super::*;
 
-    /// A value with a list, a text, bytes, a choice and something that may be missing.
+    /// Covers a list, a string, bytes, an option and an enum.
     type Sample = (Vec<u64>, String, serde_bytes::ByteBuf, Option<bool>, Result<u8, Option<String>>);
 
-    /// The same by a reader that copies everything, and tells how far it came.
+    /// The reference decoder, which uses a copying reader. The error holds the number of trailing bytes, or
+    /// `None` for malformed input.
     fn plainly<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Option<usize>> {
         let mut reader = Deserializer::new(bytes);
         reader.set_max_depth(DECODE_DEPTH_MAX);

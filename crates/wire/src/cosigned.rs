@@ -1,8 +1,9 @@
-//! What several coordinators vouch for together: the ledger that they share, signed by each with a key of its own.
+//! Defines cosignatures, with which each coordinator of a group signs the shared ledger using its own key.
 //!
-//! The key of the ledger is known to all of them, so that any one could sign any history with it. With its own key an honest
-//! coordinator signs only what its own copy of the ledger holds, and that never changes. So one that lies finds too few for a
-//! second history, or others that lie as well, whose signatures under both convict them.
+//! All members hold the ledger's key, so any one of them could sign an arbitrary history with it. An honest
+//! coordinator uses its own key only for a tree that its own copy of the ledger contains, and that copy is
+//! append-only. A dishonest coordinator therefore cannot collect enough cosignatures for a second history,
+//! unless other members sign both histories, which proves their fault.
 
 use std::collections::BTreeSet;
 
@@ -20,20 +21,21 @@ use crate::{
 pub struct Cosignature {
     /// The coordinator's own key.
     pub signer: NodeId,
-    /// Over the ledger's key, its tree, and the members.
+    /// Covers the ledger's key, its tree and the set of members.
     pub signature: Signature,
 }
 
-/// The signatures of several coordinators under one tree.
+/// The cosignatures of several coordinators on one tree.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cosigned {
-    /// The numbers of all that shared the ledger, whether they signed or not: see [`NodeId::number`].
+    /// The numbers ([`NodeId::number`]) of all members that shared the ledger, including members that did not
+    /// sign.
     pub members: BTreeSet<u64>,
-    /// Those that are there, in the order of their keys.
+    /// Ordered by the signers' keys.
     pub signatures: BTreeSet<Cosignature>,
 }
 
-/// What each of them signs.
+/// The value that each coordinator signs.
 #[derive(Serialize)]
 struct Statement<'s> {
     /// The key of the ledger.
@@ -49,14 +51,15 @@ impl Statement<'_> {
 }
 
 impl Cosignature {
-    /// Signs with the key of one member that the ledger of this coordinator has this tree, and is shared by these members.
+    /// Signs, with a member's `key`, that the ledger of `coordinator` has this tree and is shared by
+    /// `members`.
     #[must_use]
     pub fn new(key: &SecretKey, coordinator: NodeId, tree: TreeRoot, members: &BTreeSet<u64>) -> Self {
         let digest = Statement { coordinator, tree, members }.digest();
         Self { signer: key.node_id(), signature: key.sign(&digest) }
     }
 
-    /// Whether a member has signed just that.
+    /// Returns whether the signer is a member and signed exactly this statement.
     #[must_use]
     pub fn is_authentic(&self, coordinator: NodeId, tree: TreeRoot, members: &BTreeSet<u64>) -> bool {
         members.contains(&self.signer.number())
@@ -65,7 +68,8 @@ impl Cosignature {
 }
 
 impl Cosigned {
-    /// Whether there are signatures, each of another member, and over this tree of the ledger of this coordinator.
+    /// Returns whether there is at least one signature, and all signatures are valid for this tree and come
+    /// from distinct members.
     #[must_use]
     pub fn is_authentic(&self, coordinator: NodeId, tree: TreeRoot) -> bool {
         let numbers: BTreeSet<u64> = self.signers().map(|signer| signer.number()).collect();
@@ -74,7 +78,6 @@ impl Cosigned {
             && self.signatures.iter().all(|one| one.is_authentic(coordinator, tree, &self.members))
     }
 
-    /// Who has signed.
     pub fn signers(&self) -> impl Iterator<Item = NodeId> {
         self.signatures.iter().map(|one| one.signer)
     }
@@ -101,17 +104,17 @@ mod tests {
                 .collect(),
         };
         assert!(signed(&[1, 2, 3], 1).is_authentic(ledger, tree(1)));
-        assert!(!signed(&[1, 2], 1).is_authentic(ledger, tree(2)), "of another tree");
-        assert!(!signed(&[1, 2], 1).is_authentic(key(8).node_id(), tree(1)), "of another ledger");
-        assert!(!signed(&[], 1).is_authentic(ledger, tree(1)), "by nobody");
-        assert!(!signed(&[1, 4], 1).is_authentic(ledger, tree(1)), "by a stranger");
+        assert!(!signed(&[1, 2], 1).is_authentic(ledger, tree(2)), "wrong tree");
+        assert!(!signed(&[1, 2], 1).is_authentic(key(8).node_id(), tree(1)), "wrong ledger");
+        assert!(!signed(&[], 1).is_authentic(ledger, tree(1)), "no signatures");
+        assert!(!signed(&[1, 4], 1).is_authentic(ledger, tree(1)), "signer is not a member");
         let mut twice = signed(&[1], 1);
         let mut again = *twice.signatures.first().expect("one");
         again.signature.0[0] ^= 1;
         twice.signatures.insert(again);
-        assert!(!twice.is_authentic(ledger, tree(1)), "by one, twice");
+        assert!(!twice.is_authentic(ledger, tree(1)), "duplicate signer");
         let mut fewer = signed(&[1, 2], 1);
         fewer.members.pop_last();
-        assert!(!fewer.is_authentic(ledger, tree(1)), "of fewer members than there are");
+        assert!(!fewer.is_authentic(ledger, tree(1)), "incomplete member set");
     }
 }

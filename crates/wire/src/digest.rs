@@ -1,4 +1,5 @@
-//! Digests: BLAKE3, separated by domain so that the bytes of one kind of thing never pass for another kind.
+//! Computes domain-separated BLAKE3 digests, so that the digest of one kind of data is never valid for
+//! another kind.
 
 use std::{cmp::Ordering, fmt, sync::LazyLock};
 
@@ -6,7 +7,7 @@ use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
-/// What a digest is taken of. Each domain is a BLAKE3 key-derivation context of its own.
+/// The kind of data that is hashed. Each domain has its own BLAKE3 key-derivation context.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Domain {
     /// The canonical encoding of a task.
@@ -15,7 +16,7 @@ pub enum Domain {
     Outcome,
     /// The canonical encoding of a ballot, which is what a worker signs.
     Ballot,
-    /// The root over a bundle of ballots, which is what a worker signs in their place.
+    /// The Merkle root of a bundle, which a worker signs instead of each ballot.
     Bundle,
     /// The head of a ledger, which is what a coordinator signs.
     LedgerHead,
@@ -31,28 +32,29 @@ pub enum Domain {
     Values,
     /// The secret in a join token.
     Token,
-    /// What primes are drawn from.
+    /// The seed from which random primes are drawn.
     Primes,
-    /// The outcome that an audit rejects, and whose it is.
+    /// The outcome that an audit rejects, together with its prover.
     Rejection,
-    /// What a long computation has finished so far, kept for the case that it is interrupted.
+    /// The saved partial result of a long computation.
     Checkpoint,
-    /// What a node's connections are recognised by after it was restarted.
+    /// The keys by which a node recognises its connections after a restart.
     Connection,
-    /// What a node signs to prove who it is on a connection.
+    /// The statement that a node signs to prove its identity on a connection.
     Node,
-    /// The tree of a ledger that several coordinators share, which is what each of them signs.
+    /// The tree of a shared ledger, which each coordinator of the group signs.
     SharedLedger,
-    /// From what the random numbers of a user's program are made.
+    /// The seed of the random numbers of a user's program.
     Randomness,
 }
 
-/// The key that BLAKE3 makes of each context: half the work of the digest of a few bytes, done once.
+/// The BLAKE3 key of each context. They are cached because deriving the key is half the work of hashing a
+/// short input.
 static CONTEXT_KEYS: LazyLock<[ContextKey; Domain::ALL.len()]> =
     LazyLock::new(|| Domain::ALL.map(|domain| hash_derive_key_context(domain.context())));
 
 impl Domain {
-    /// Every domain, in the order of their declaration.
+    /// All domains, in declaration order.
     const ALL: [Self; 18] = [
         Self::Task,
         Self::Outcome,
@@ -103,7 +105,6 @@ impl Domain {
 pub struct Digest(#[serde(with = "crate::hexadecimal")] pub [u8; 32]);
 
 impl Digest {
-    /// The digest of `bytes` in `domain`.
     #[must_use]
     pub fn of(domain: Domain, bytes: &[u8]) -> Self {
         // Wrapping the state in a `Hasher` would copy its 2 KB.
@@ -111,13 +112,13 @@ impl Digest {
         Self(*hasher.update(bytes).finalize().as_bytes())
     }
 
-    /// The first eight hexadecimal digits, for people.
+    /// Returns the first eight hexadecimal digits, for display.
     #[must_use]
     pub fn short(&self) -> String {
         HEXLOWER.encode(&self.0[..4])
     }
 
-    /// Reads 64 lowercase hexadecimal digits.
+    /// Parses 64 lowercase hexadecimal digits.
     #[must_use]
     pub fn from_hex(text: &str) -> Option<Self> {
         let bytes = HEXLOWER.decode(text.as_bytes()).ok()?;
@@ -126,7 +127,6 @@ impl Digest {
 }
 
 impl Ord for Digest {
-    /// As the bytes are ordered.
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         compare_bytes(&self.0, &other.0)
@@ -140,8 +140,8 @@ impl PartialOrd for Digest {
     }
 }
 
-/// The order of the bytes of two names. Names are looked up all the time: mostly they differ in their first eight bytes, or are the
-/// same.
+/// Compares two ids lexicographically. This is a hot path, and most pairs either differ in their first eight
+/// bytes or are equal.
 #[inline]
 pub(crate) fn compare_bytes(left: &[u8; 32], right: &[u8; 32]) -> Ordering {
     let first = |bytes: &[u8; 32]| bytes.first_chunk().map(|first| u64::from_be_bytes(*first));
@@ -164,23 +164,20 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// A digest taken of bytes as they arrive.
+/// Computes a [`Digest`] incrementally.
 #[derive(Debug, Clone)]
 pub struct Hasher(blake3::Hasher);
 
 impl Hasher {
-    /// A hasher for `domain`.
     #[must_use]
     pub fn new(domain: Domain) -> Self {
         Self(blake3::Hasher::new_from_context_key(&CONTEXT_KEYS[domain as usize]))
     }
 
-    /// Takes in more bytes.
     pub fn update(&mut self, bytes: &[u8]) {
         self.0.update(bytes);
     }
 
-    /// The digest of everything taken in.
     #[must_use]
     pub fn finish(&self) -> Digest {
         Digest(*self.0.finalize().as_bytes())
@@ -211,7 +208,7 @@ mod tests {
                 let with = |byte: u8| {
                     let mut bytes = [7; 32];
                     bytes[place] = byte;
-                    // What comes after the first difference does not matter.
+                    // Bytes after the first difference must not affect the order.
                     bytes[place + 1..].fill(255 - byte);
                     Digest(bytes)
                 };

@@ -1,7 +1,7 @@
-//! Failure domains: what could make several workers wrong together.
+//! Defines failure domains: the properties that can make several workers fail in the same way.
 //!
-//! Three ballots from one broken driver agree perfectly. So each ballot states where it comes from, and a policy can
-//! ask that winning ballots differ on named axes.
+//! Three ballots from the same broken driver agree perfectly. Each ballot therefore states its failure
+//! domain, and a policy can require the winning ballots to differ on chosen axes.
 
 use std::{fmt, sync::Arc};
 
@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::formula::Formula;
 
-/// How a task is computed.
+/// The kind of hardware that computes a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Engine {
-    /// On the processor, by GMP and MPFR.
+    /// The CPU, using GMP and MPFR.
     Cpu,
-    /// On a GPU, by integer-only compute shaders.
+    /// A GPU, using integer-only compute shaders.
     Gpu,
 }
 
@@ -28,40 +28,34 @@ impl fmt::Display for Engine {
     }
 }
 
-/// What one ballot depends on. The ballots of a bundle share their texts.
+/// The people, hardware and software that a ballot depends on. The ballots of a bundle share the strings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureDomain {
-    /// Who runs the worker, as its join token says.
+    /// The worker's operator, as named in its join token.
     pub operator: Arc<str>,
-    /// What computed.
     pub engine: Engine,
-    /// By which method.
     pub formula: Formula,
-    /// Processor, or GPU and driver.
+    /// The CPU, or the GPU and its driver.
     pub device: Arc<str>,
-    /// Version of the worker.
+    /// The version of the worker program.
     pub build: Arc<str>,
 }
 
-/// An axis of the failure domain on which a policy can ask winners to differ.
+/// An axis of the failure domain on which a policy can require the winning ballots to differ.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Axis {
-    /// Who runs the worker.
     Operator,
-    /// CPU or GPU.
     Engine,
-    /// The method.
     Formula,
-    /// The processor or GPU.
     Device,
 }
 
 impl Axis {
-    /// All axes, in the order of their names in messages.
+    /// All axes, in the order in which messages list them.
     pub const ALL: [Self; 4] = [Self::Operator, Self::Engine, Self::Formula, Self::Device];
 
-    /// The name in files and reports.
+    /// Returns the name used in files and reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -72,7 +66,6 @@ impl Axis {
         }
     }
 
-    /// This axis' value in a domain.
     #[must_use]
     pub fn value_in(self, domain: &FailureDomain) -> String {
         match self {

@@ -1,14 +1,15 @@
-//! The methods by which something is computed: a ballot names its own, so that a policy can ask for two that share nothing.
+//! Lists the formulas by which a value can be computed. Each ballot names its formula, so that a policy can
+//! require independent ones.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A way to compute something. `Direct` stands where only one way exists.
+/// A method of computing a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Formula {
-    /// The only way this kind of task is computed.
+    /// Used for kinds of task that have only one method.
     Direct,
     /// pi: the Chudnovsky brothers' series (1988), by binary splitting.
     Chudnovsky,
@@ -20,18 +21,18 @@ pub enum Formula {
     ContinuedFraction,
     /// sqrt(n), golden ratio: one integer square root.
     IntegerRoot,
-    /// sqrt(n), golden ratio: a convergent p/q of the continued fraction, p^2 - n q^2 = m small (Pell), then the
-    /// binomial series of sqrt(1 - m/p^2) by binary splitting; no long root is taken.
+    /// sqrt(n), golden ratio: a convergent p/q of the continued fraction with p^2 - n q^2 = m small (Pell),
+    /// then the binomial series of sqrt(1 - m/p^2) by binary splitting. It takes no long square root.
     PellSeries,
     /// ln 2: 18 artanh(1/26) - 2 artanh(1/4801) + 8 artanh(1/8749).
     MachinThreeTerm,
-    /// ln n: artanh of 1/251, 1/449, 1/4801 and 1/8749, which give the logarithms of the primes to 7.
+    /// ln n: artanh of 1/251, 1/449, 1/4801 and 1/8749, which give the logarithms of the primes up to 7.
     MachinFourTerm,
     /// pi: Ramanujan's series of 1914 with 396^4, by binary splitting.
     Ramanujan,
     /// pi: Stormer's sum of arc tangents of 1/57, 1/239, 1/682 and 1/12943 (1896).
     ArcTangents,
-    /// ln 2, ln n: artanh of 1/31, 1/49 and 1/161, which give the logarithms of the primes to 5.
+    /// ln 2, ln n: artanh of 1/31, 1/49 and 1/161, which give the logarithms of the primes up to 5.
     MachinSmall,
     /// zeta(3): Wedeniwski's series (1998).
     Wedeniwski,
@@ -55,13 +56,12 @@ pub enum Formula {
     FirstSeries,
     /// The second formula of a job of kind `series`.
     SecondSeries,
-    /// None: what another worker computed was tested by a random challenge.
+    /// No computation: the worker tested another worker's outcome with a random challenge.
     Audit,
     /// ln 2, zeta(3): Zuniga's series (2024 and 2023).
     Zuniga,
 }
 
-/// Every formula and its name.
 const NAMES: [(Formula, &str); 25] = [
     (Formula::Direct, "direct"),
     (Formula::Chudnovsky, "chudnovsky"),
@@ -91,7 +91,6 @@ const NAMES: [(Formula, &str); 25] = [
 ];
 
 impl Formula {
-    /// All of them.
     pub const ALL: [Self; NAMES.len()] = {
         let mut all = [Self::Direct; NAMES.len()];
         let mut place = 0;
@@ -102,8 +101,8 @@ impl Formula {
         all
     };
 
-    /// Whether what this formula yields can be audited: it sums series, whose terms anybody can look at through primes.
-    /// Means, continued fractions and roots cannot.
+    /// Returns whether the formula sums series, which makes its outcome auditable: an auditor can evaluate
+    /// the terms modulo primes. Means, continued fractions and roots cannot be audited.
     #[must_use]
     pub fn sums_series(self) -> bool {
         match self {
@@ -135,7 +134,8 @@ impl Formula {
         }
     }
 
-    /// The name in files and for people. Ballots have the same, but for `brent-mc-millan`, which signatures have fixed.
+    /// Returns the name used in files and messages. Ballots encode the same name, except for
+    /// `brent-mc-millan`, whose spelling is fixed by existing signatures.
     #[must_use]
     pub fn name(self) -> &'static str {
         NAMES.iter().find(|(formula, _)| *formula == self).map_or("direct", |(_, name)| name)

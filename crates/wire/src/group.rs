@@ -1,74 +1,79 @@
-//! What coordinators that share a ledger say to each other, and what each tells whoever looks for the one that leads.
+//! Defines the messages between the coordinators of a group, and the leader status that each coordinator
+//! reports to nodes that look for the leader.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{cosigned::Cosignature, digest::Digest, merkle::TreeRoot, message::BlobName};
 
-/// Who leads, as one coordinator sees it.
+/// One coordinator's view of the leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Standing {
-    /// Whether it leads, and serves workers and clients.
+    /// Whether this coordinator is the leader and serves workers and clients.
     pub leads: bool,
-    /// The number of the last election that it knows of.
+    /// The latest Raft term that this coordinator knows.
     pub term: u64,
-    /// Where the coordinators of its group are reached; none where it is alone.
+    /// The addresses of the group's coordinators. Empty for a single coordinator.
     pub coordinators: Vec<String>,
 }
 
 /// The first frame of a stream between two coordinators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GroupRequest {
-    /// A word about the log that they share; so many bytes follow. The answer is a [`GroupResponse::Log`].
+    /// A Raft message of `length_bytes` follows. The response is [`GroupResponse::Log`].
     Log { length_bytes: u64 },
-    /// Of one that comes with a token: the key of the group, a [`GroupResponse::Key`].
+    /// A coordinator that joins with a token requests the group's key. The response is
+    /// [`GroupResponse::Key`].
     Key,
-    /// Of one that wants to be the member with this number, which nobody else had, and has the ledger as far as this.
+    /// Requests membership under a number that no member has used before. `ledger` is the tree of the
+    /// sender's copy.
     Admit {
         member: u64,
         address: String,
         ledger: TreeRoot,
-        /// Whether it is to vote, or only to have everything.
+        /// Whether the sender joins as a voter or only replicates the ledger.
         #[serde(default = "votes")]
         votes: bool,
     },
-    /// Fetch this from the member with this number, and keep it.
+    /// Asks the receiver to fetch `file` from member `from` and store it.
     Keep { file: BlobName, from: u64 },
-    /// What long outcomes and expression files are there: a [`GroupResponse::Files`].
+    /// Requests the list of long outcomes and expression files. The response is [`GroupResponse::Files`].
     Files,
-    /// What the ledger led to, as the one that leads remembers it, unless its digest is this: a [`GroupResponse::Memory`].
+    /// Requests the leader's snapshot of the applied state, unless the snapshot has this digest. The response
+    /// is [`GroupResponse::Memory`].
     Memory(Digest),
-    /// Sign that the ledger has had this tree: a [`GroupResponse::Cosigned`].
+    /// Requests a signature that the ledger had this tree at some point. The response is
+    /// [`GroupResponse::Cosigned`].
     Cosign(TreeRoot),
-    /// Asks for a [`GroupResponse::Probed`], and names the sender and the address that it was started with.
+    /// Requests a [`GroupResponse::Probed`]. Names the sender and the address that it was started with.
     Probe { member: u64, address: String },
-    /// The leader of this term hands over: the receiver starts an election.
+    /// The leader of this term transfers the leadership: the receiver starts an election.
     Campaign { term: u64 },
 }
 
-/// Whoever does not say otherwise votes.
+/// Members are voters by default.
 fn votes() -> bool {
     true
 }
 
-/// The answer to a [`GroupRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GroupResponse {
-    /// The answer to a word about the log.
+    /// The response to a Raft message.
     Log(#[serde(with = "serde_bytes")] Vec<u8>),
-    /// The seed of the key that all of them have.
+    /// The seed of the group's shared key.
     Key([u8; 32]),
-    /// Done.
     Done,
-    /// Not yet: ask again.
+    /// The sender should retry later.
     Wait,
-    /// No, and why.
+    /// Holds the reason.
     Refused(String),
-    /// The encoded names follow, so many bytes. Whether those are all that the group has: who was just elected may lack some.
+    /// The encoded file names follow. `is_whole` is whether they are all of the group's files: a newly
+    /// elected leader may lack some.
     Files { length_bytes: u64, is_whole: bool },
-    /// So many bytes follow, none where there is nothing new. Whoever takes them over must have so many entries.
+    /// The snapshot follows, or no bytes if it is unchanged. To install it, the receiver needs `entries`
+    /// ledger entries.
     Memory { length_bytes: u64, entries: u64 },
-    /// With the member's own key.
+    /// A signature with the member's own key.
     Cosigned(Cosignature),
-    /// The receiver's clock, and where it finds the sender if that differs from the recorded address.
+    /// The receiver's clock, and the sender's actual address if it differs from the recorded one.
     Probed { now_ms: u64, moved_to: Option<String> },
 }

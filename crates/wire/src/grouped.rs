@@ -1,6 +1,6 @@
-//! Long numbers in sentences: commas between groups of three digits, as people count them.
+//! Formats numbers with thousands separators for messages.
 
-/// A number in groups of three digits.
+/// Formats `1048576` as `1,048,576`.
 #[must_use]
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();

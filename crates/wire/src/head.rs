@@ -1,4 +1,4 @@
-//! The signed head of a ledger: with it a coordinator vouches for everything that it ever wrote.
+//! Defines the signed head of a ledger, with which a coordinator commits to all entries that it has written.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,32 +10,25 @@ use crate::{
     merkle::{AuditPath, TreeRoot},
 };
 
-/// What a coordinator vouches for: its log has this size and this root.
+/// A coordinator's statement of its ledger's size and Merkle root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
-    /// Whose log.
     pub coordinator: NodeId,
-    /// Its size and root.
     pub tree: TreeRoot,
-    /// When, in milliseconds since 1970.
+    /// Milliseconds since the Unix epoch.
     pub at_ms: u64,
 }
 
-/// A head and the coordinator's signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedHead {
-    /// What is said.
     pub head: Head,
-    /// By the coordinator that the head names.
     pub signature: Signature,
 }
 
-/// An entry of a ledger, and the proof that it stands there.
+/// A ledger entry with its inclusion proof.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProvenEntry {
-    /// The ledger's head, signed by its coordinator.
     pub head: SignedHead,
-    /// The way from the entry to the head.
     pub path: AuditPath,
     /// The entry's canonical bytes.
     #[serde(with = "serde_bytes")]
@@ -43,7 +36,8 @@ pub struct ProvenEntry {
 }
 
 impl ProvenEntry {
-    /// Whether the ledger of this coordinator has the entry where the path says. (A later head may have taken the place of this one.)
+    /// Returns whether `coordinator` signed the head and the path proves the entry's inclusion. The head need
+    /// not be the latest one.
     #[must_use]
     pub fn holds(&self, coordinator: NodeId) -> bool {
         let Self { head, path, entry } = self;
@@ -58,7 +52,7 @@ impl Head {
         Digest::of(Domain::LedgerHead, &codec::encode(self))
     }
 
-    /// Signs with the coordinator's own key.
+    /// `key` must be the key of the coordinator that the head names.
     #[must_use]
     pub fn sign(self, key: &SecretKey) -> SignedHead {
         SignedHead { head: self, signature: key.sign(&self.signing_digest()) }
@@ -66,21 +60,21 @@ impl Head {
 }
 
 impl SignedHead {
-    /// The bytes that a coordinator hands out as [`crate::message::BlobName::Head`].
+    /// Returns the bytes that a coordinator serves as [`crate::message::BlobName::Head`].
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// Reads what [`SignedHead::to_bytes`] gave; whether it is authentic is another question.
+    /// Decodes the output of [`SignedHead::to_bytes`] without verifying the signature.
     ///
     /// # Errors
-    /// [`DecodeError`] when it is no head, or over [`LEDGER_HEAD_BYTES_MAX`].
+    /// [`DecodeError`] if the input is malformed or longer than [`LEDGER_HEAD_BYTES_MAX`].
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         codec::decode("ledger head", bytes, LEDGER_HEAD_BYTES_MAX)
     }
 
-    /// Whether the coordinator that the head names has signed it.
+    /// Returns whether the signature is that of the coordinator that the head names.
     #[must_use]
     pub fn is_authentic(&self) -> bool {
         self.head.coordinator.has_signed(&self.head.signing_digest(), &self.signature)

@@ -1,4 +1,5 @@
-//! A coordinator's health. Its log, `coordinator status` and the metrics all report from this.
+//! Defines a coordinator's health measurements and the warnings derived from them. The log,
+//! `coordinator status` and the metrics all report these.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,31 +7,32 @@ use serde::{Deserialize, Serialize};
 
 use crate::status::roughly;
 
-/// Smaller differences may be the round trip of the probe that measured them.
+/// A smaller offset may be only the round-trip time of the probe that measured it.
 const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
 const FREE_DISK_BYTES_MIN: u64 = 1_000_000_000;
 const QUESTION_MS_MAX: u64 = 60_000;
 
-/// The latest measurements of one coordinator. Members are named by their addresses.
+/// The latest measurements of one coordinator. Members are identified by their addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Health {
-    /// Whether half of the voters or more are away.
+    /// Whether at least half of the voters are unreachable.
     pub majority_lost: bool,
-    /// The members that do not answer its probes.
+    /// The members that do not respond to probes.
     pub away: BTreeSet<String>,
-    /// How far each member's clock is ahead of its own.
+    /// How far each member's clock is ahead of the local clock.
     pub clock_offsets_ms: BTreeMap<String, i64>,
-    /// How far the newest entry is dated ahead of its clock.
+    /// How far the newest entry's timestamp is ahead of the local clock.
     pub ledger_ahead_ms: u64,
-    /// The free space in its state directory.
+    /// The free space in the state directory.
     pub free_disk_bytes: Option<u64>,
     /// The age of the oldest unanswered question; 0 on a follower.
     pub oldest_question_ms: u64,
 }
 
 impl Health {
-    /// The conditions that need an operator: a title that stays the same while one lasts, and its details.
+    /// Returns the conditions that need an operator's attention. Each key is a title that stays the same
+    /// while the condition lasts, and its value gives the details.
     #[must_use]
     pub fn warnings(&self) -> BTreeMap<String, String> {
         let mut warnings = BTreeMap::new();

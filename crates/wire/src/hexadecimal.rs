@@ -1,4 +1,4 @@
-//! How keys, digests and signatures are written: bytes on the wire, hexadecimal in JSON.
+//! Serializes keys, digests and signatures as raw bytes on the wire and as hexadecimal in JSON.
 
 use std::fmt;
 
@@ -8,10 +8,10 @@ use serde::{
     de::{Error, SeqAccess, Visitor},
 };
 
-/// Writes bytes, or lowercase hexadecimal where a person may read it.
+/// Writes lowercase hexadecimal in human-readable formats and raw bytes in all others.
 ///
 /// # Errors
-/// Whatever the serializer reports.
+/// Any error of the serializer.
 pub fn serialize<S: Serializer, const N: usize>(bytes: &[u8; N], serializer: S) -> Result<S::Ok, S::Error> {
     if serializer.is_human_readable() {
         serializer.serialize_str(&HEXLOWER.encode(bytes))
@@ -23,7 +23,7 @@ pub fn serialize<S: Serializer, const N: usize>(bytes: &[u8; N], serializer: S) 
 /// Reads what [`serialize`] wrote.
 ///
 /// # Errors
-/// When it is not `N` bytes.
+/// If the input does not decode to exactly `N` bytes.
 pub fn deserialize<'de, D: Deserializer<'de>, const N: usize>(deserializer: D) -> Result<[u8; N], D::Error> {
     if deserializer.is_human_readable() {
         let text = String::deserialize(deserializer)?;
@@ -40,7 +40,7 @@ fn wrong_size<E: Error>(bytes: usize, needed: usize) -> E {
     E::custom(format_args!("{bytes} bytes where {needed} are needed"))
 }
 
-/// Copies the bytes from where they stand: a bundle has thousands of digests.
+/// Copies directly into the array without allocating, because a bundle has thousands of digests.
 struct Exactly<const N: usize>;
 
 impl<'de, const N: usize> Visitor<'de> for Exactly<N> {

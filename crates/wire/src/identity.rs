@@ -1,6 +1,6 @@
-//! Who speaks: a node is its Ed25519 key, and a statement counts when that key signed it.
+//! Defines node identities and signatures. A node is identified by its Ed25519 public key.
 //!
-//! Keys are made from 32 random bytes that the caller brings (this crate has no randomness of its own).
+//! The caller supplies the 32 random bytes of a key, because this crate uses no randomness.
 
 use std::{cmp::Ordering, fmt};
 
@@ -10,37 +10,39 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::{Digest, compare_bytes};
 
-/// A node's public key, which is its name in every record.
+/// A node's public key, which identifies it in every record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct NodeId(#[serde(with = "crate::hexadecimal")] pub [u8; 32]);
 
 impl NodeId {
-    /// The first eight hexadecimal digits, for people.
+    /// Returns the first eight hexadecimal digits, for display.
     #[must_use]
     pub fn short(&self) -> String {
         HEXLOWER.encode(&self.0[..4])
     }
 
-    /// Its first eight bytes: the number of a coordinator in its group.
+    /// Returns the first eight bytes, which are a coordinator's member number in its group.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.0.first_chunk().map_or(0, |first| u64::from_be_bytes(*first))
     }
 
-    /// Reads 64 lowercase hexadecimal digits.
+    /// Parses 64 lowercase hexadecimal digits.
     #[must_use]
     pub fn from_hex(text: &str) -> Option<Self> {
         let bytes = HEXLOWER.decode(text.as_bytes()).ok()?;
         Some(Self(bytes.try_into().ok()?))
     }
 
-    /// Whether the bytes are a public key that only its owner can sign for: a point of the curve, of large order.
+    /// Returns whether the bytes are a curve point of large order, so that only the key's owner can sign for
+    /// it.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         VerifyingKey::from_bytes(&self.0).is_ok_and(|key| !key.is_weak())
     }
 
-    /// Whether `signature` is this node's over `digest` (strict RFC 8032: no points of small order, canonical encodings).
+    /// Returns whether `signature` is this node's signature over `digest`. The check is strict RFC 8032: it
+    /// rejects points of small order and non-canonical encodings.
     #[must_use]
     pub fn has_signed(&self, digest: &Digest, signature: &Signature) -> bool {
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
@@ -49,7 +51,6 @@ impl NodeId {
 }
 
 impl Ord for NodeId {
-    /// As the bytes are ordered.
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         compare_bytes(&self.0, &other.0)
@@ -85,30 +86,27 @@ impl fmt::Debug for Signature {
     }
 }
 
-/// A node's secret key. It never travels and is wiped when dropped.
+/// A node's secret key. It is zeroed when dropped.
 #[derive(Clone)]
 pub struct SecretKey(SigningKey);
 
 impl SecretKey {
-    /// The key made from 32 random bytes.
     #[must_use]
     pub fn from_seed(seed: &[u8; 32]) -> Self {
         Self(SigningKey::from_bytes(seed))
     }
 
-    /// The 32 bytes that the key was made from, for its file and for TLS.
+    /// Returns the key's 32-byte seed, for the key file and for TLS.
     #[must_use]
     pub fn seed(&self) -> [u8; 32] {
         self.0.to_bytes()
     }
 
-    /// The public half.
     #[must_use]
     pub fn node_id(&self) -> NodeId {
         NodeId(self.0.verifying_key().to_bytes())
     }
 
-    /// Signs a digest.
     #[must_use]
     pub fn sign(&self, digest: &Digest) -> Signature {
         Signature(self.0.sign(&digest.0).to_bytes())
@@ -127,8 +125,9 @@ mod tests {
 
     use super::*;
 
-    /// A key with a part of small order, whose owner signs with points of small order: digests of 32 equal bytes, and the
-    /// signatures, one with each such point. RFC 8032's equation holds for them.
+    /// A key with a small-order component. `SMALL_ORDER_SIGNATURES` has one signature of this key for each
+    /// point of small order, paired with the byte that fills the signed digest. All of them satisfy the
+    /// equation of RFC 8032.
     const MIXED_KEY: &str = "1f4f580e73ac208f06760190e9edc6f5916775dabd9c1cdca393175c2d6d1083";
     const SMALL_ORDER_SIGNATURES: [(u8, &str); 8] = [
         (
@@ -181,7 +180,7 @@ mod tests {
 
     #[test]
     fn a_weak_key_has_signed_nothing() {
-        // With the key (0, 1) the zero signature holds for every digest.
+        // For the key (0, 1), the zero signature satisfies the equation with every digest.
         let mut point = [0; 32];
         point[0] = 1;
         let mut zero = [0; 64];

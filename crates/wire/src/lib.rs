@@ -1,7 +1,8 @@
-//! In what words nodes speak: who they are, what they sign, what they say, and how much of it.
+//! Defines the wire protocol: node identities, signed statements, messages and their size limits.
 //!
-//! A worker signs a [`ballot::Ballot`] over the digest of what it computed; [`message`] has everything that travels. Whatever is
-//! decoded is bounded before it allocates ([`limits`], [`codec`]). No clock, no randomness, no I/O.
+//! A worker signs a [`ballot::Ballot`] over the digest of its outcome, and [`message`] defines the messages
+//! between nodes. Every decoder checks its bounds before it allocates ([`limits`], [`codec`]). The crate uses
+//! no clock, no randomness and no I/O.
 #![forbid(unsafe_code)]
 
 pub mod agreed;

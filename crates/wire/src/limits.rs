@@ -1,219 +1,211 @@
-//! Every bound in one place: what a file, a peer or an expression may claim before somebody says no.
+//! Defines all limits on files, messages from peers and expressions.
 //!
-//! A limit is checked before memory is taken in proportion to a claim. Error messages name the value, the limit and
-//! the remedy; tests reach each of these through a public interface.
+//! Each limit is checked before memory is allocated in proportion to the input. Error messages name the
+//! value, the limit and the remedy. Tests reach each limit through a public interface.
 
-/// Version of the wire protocol; told to the peer in words when it differs.
+/// A peer with a different version gets an error message that explains the mismatch.
 pub const PROTOCOL_VERSION: u32 = 2;
-/// ALPN of the wire protocol.
 pub const ALPN: &[u8] = b"quorate/2";
 
-/// Longest control frame in bytes; larger values travel as blobs.
+/// The maximum size of a control frame. Larger values are sent as blobs.
 pub const FRAME_BYTES_MAX: usize = 96 * 1024;
-/// Deepest nesting that a decoder follows.
+/// The maximum nesting depth that a decoder accepts.
 pub const DECODE_DEPTH_MAX: usize = 32;
-/// Longest name (worker, operator, job, device, build) in bytes.
+/// The maximum length of the name of a worker, operator, job, device or build.
 pub const NAME_BYTES_MAX: usize = 64;
-/// Longest free text (refusal reasons, failures) in bytes.
+/// The maximum length of free text, such as the reason for a refusal or a failure.
 pub const TEXT_BYTES_MAX: usize = 1024;
-/// Longest outcome in bytes that travels inside the ballot's frame.
+/// The maximum size of an outcome that is sent in the same frame as its ballot.
 pub const INLINE_OUTCOME_BYTES_MAX: usize = 4 * 1024;
-/// Largest outcome in bytes that is kept beside others: by a worker in memory, by a coordinator as a row of its database. A
-/// larger one is a file of its own.
+/// The maximum size of an outcome that a worker holds in memory and a coordinator stores as a database row. A
+/// larger outcome gets its own file.
 pub const ROW_OUTCOME_BYTES_MAX: usize = 256 * 1024;
-/// Longest task in bytes that travels inside the lease's frame.
+/// The maximum size of a task that is sent in the same frame as its lease.
 pub const INLINE_TASK_BYTES_MAX: usize = 60 * 1024;
-/// Largest canonical encoding of a task in bytes.
+/// The maximum size of a task's canonical encoding.
 pub const TASK_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Most bytes of an outcome beyond its digits, and of one answer.
+/// The maximum size of an outcome apart from its digits, and the maximum size of one answer.
 pub const OUTCOME_OVERHEAD_BYTES_MAX: u64 = 4 * 1024;
-/// Largest outcome in bytes: the most digits and their overhead.
 pub const OUTCOME_BYTES_MAX: u64 = DECIMALS_MAX + OUTCOME_OVERHEAD_BYTES_MAX;
-/// Most bytes of the long numbers that an audit of digits needs, for each digit.
+/// The maximum size of the witness for an audit of digits, per digit.
 pub const WITNESS_BYTES_PER_DIGIT_MAX: u64 = 64;
-/// And beyond those of its digits.
+/// The size that a witness may have in addition to its per-digit allowance.
 pub const WITNESS_OVERHEAD_BYTES_MAX: u64 = 256 * 1024;
-/// Most ballots under one signature.
+/// The maximum number of ballots under one signature.
 pub const BUNDLE_BALLOTS_MAX: u64 = 1 << 16;
-/// Most ballots, leases or replicas in one frame, so that a frame has room for them whatever they name.
+/// The maximum number of ballots, leases or replicas in one frame, chosen so that they fit regardless of
+/// their content.
 pub const FRAME_ITEMS_MAX: usize = 128;
-/// Most bytes of outcomes or tasks that are gathered into one frame (a longer one has a frame of its own).
+/// The maximum total size of the outcomes or tasks that are batched into one frame. A larger one gets its own
+/// frame.
 pub const FRAME_GATHERED_BYTES_MAX: usize = 24 * 1024;
-/// Longest key of an agreed value in bytes.
 pub const AGREED_KEY_BYTES_MAX: usize = 256;
-/// Longest agreed value in bytes.
 pub const AGREED_VALUE_BYTES_MAX: usize = 16 * 1024;
-/// Most bytes that all agreed values have together, with their keys: they are held in memory.
+/// The maximum total size of all agreed values and their keys, which are held in memory.
 pub const AGREED_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Largest entry of the ledger in bytes: a job file, or the ballots of one task.
+/// The maximum size of a ledger entry, which may hold a job file or all ballots of one task.
 pub const LEDGER_ENTRY_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Largest signed head of a ledger in bytes.
 pub const LEDGER_HEAD_BYTES_MAX: usize = 512;
-/// Largest certificate of one task in bytes.
+/// The maximum size of the certificate of one task.
 pub const CERTIFICATE_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Largest job file in bytes.
 pub const JOB_FILE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Largest broken job file in bytes that is searched for more than its first TOML error.
+/// The maximum size of an invalid job file in which the parser continues after the first TOML error.
 pub const FILE_RECOVERY_BYTES_MAX: usize = 256 * 1024;
-/// Most errors of a job file, an expression file or a configuration file that are shown; the rest are counted.
+/// The maximum number of errors shown for a job file, an expression file or a configuration file. Further
+/// errors are only counted.
 pub const FILE_ERRORS_MAX: usize = 20;
-/// Largest configuration file in bytes.
 pub const CONFIG_FILE_BYTES_MAX: u64 = 64 * 1024;
-/// Largest file with one expression a line, in bytes.
 pub const EXPRESSION_FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// Most expressions in one job.
+/// The maximum number of expressions in one job.
 pub const EXPRESSIONS_MAX: usize = 10_000_000;
-/// Most tasks in one job.
+/// The maximum number of tasks in one job.
 pub const TASKS_MAX: u64 = 1_000_000_000;
-/// Most expressions in one task, unless they are quick.
+/// The maximum number of expressions in one task. Quick expressions count for less: see
+/// [`QUICK_PER_EXPRESSION`].
 pub const TASK_EXPRESSIONS_MAX: u16 = 1024;
-/// Most bytes of expression text gathered into one task (a longer expression is a task of its own), unless they are quick.
+/// The maximum total length of the expressions that are batched into one task. A longer expression gets its
+/// own task. Quick expressions count for less.
 pub const TASK_TEXT_BYTES_MAX: usize = 48 * 1024;
-/// So many quick expressions, or bytes of them, take the place of one in a task whose size the job leaves open.
+/// If the job sets no batch size, this many quick expressions count as one expression, and this many of their
+/// bytes as one byte.
 pub const QUICK_PER_EXPRESSION: u16 = 8;
-/// Longest quick expression in bytes.
 pub const QUICK_EXPRESSION_BYTES_MAX: usize = 64;
-/// Most values of the variable in one range task.
+/// The maximum number of values of the variable in one range task.
 pub const TASK_RANGE_VALUES_MAX: u64 = 1 << 18;
-/// Most values of the variable of a range in one task whose body a GPU kernel takes: a second of a core for a short
-/// one, and not too little for a GPU.
+/// Replaces [`TASK_RANGE_VALUES_MAX`] if a GPU kernel supports the range's body. For a short body this is
+/// about a second on one core, and enough work for a GPU.
 pub const TASK_KERNEL_RANGE_VALUES_MAX: u64 = 1 << 22;
 
-/// Most decimals of a constant.
+/// The maximum number of decimals of a constant.
 pub const DECIMALS_MAX: u64 = 1_000_000_000;
-/// Largest n of sqrt(n).
 pub const SQRT_RADICAND_MAX: u64 = u32::MAX as u64;
-/// Largest n of ln(n).
 pub const LN_ARGUMENT_MAX: u64 = u32::MAX as u64;
-/// Most decimals of a series that a job file brings.
+/// The maximum number of decimals of a series that is defined in a job file.
 pub const SERIES_DECIMALS_MAX: u64 = 10_000_000;
-/// Highest degree of a polynomial of a series.
+/// The maximum degree of a polynomial in a series.
 pub const SERIES_DEGREE_MAX: u32 = 14;
-/// Most factors in which a polynomial of a series is written.
+/// The maximum number of factors in which such a polynomial is written.
 pub const SERIES_FACTORS_MAX: usize = 16;
-/// Longest text of a polynomial of a series, in bytes.
+/// The maximum length of such a polynomial's source text.
 pub const SERIES_POLYNOMIAL_BYTES_MAX: usize = 1024;
-/// Most bits of a coefficient of a polynomial of a series.
 pub const SERIES_COEFFICIENT_BITS_MAX: u32 = 96;
-/// Largest first index of a series.
+/// The largest index at which a series may start.
 pub const SERIES_FIRST_MAX: u64 = 1 << 16;
-/// Denominators are looked at one by one for zeros at most up to two to this.
+/// The search for zeros of a denominator evaluates it at each index up to at most 2 to this power.
 pub const SERIES_ZEROS_LOG2_MAX: u32 = 16;
-/// Least proven gain of a series in units of 2^-16 bits a term: a quarter of a bit.
+/// The minimum proven convergence rate of a series, in units of 2^-16 bits per term: a quarter of a bit.
 pub const SERIES_GAIN_MIN: i64 = 1 << 14;
-/// Most terms of a series that are summed.
+/// The maximum number of terms that are summed for a series.
 pub const SERIES_TERMS_MAX: u64 = 1 << 34;
-/// Most series in one formula of a job file.
+/// The maximum number of series in one formula of a job file.
 pub const SERIES_SUMMANDS_MAX: usize = 8;
-/// Most hexadecimal digits that a window skips.
+/// The maximum number of hexadecimal digits before a window.
 pub const HEX_AFTER_MAX: u64 = 10_000_000_000_000_000;
-/// Most hexadecimal digits in a window.
+/// The maximum number of hexadecimal digits in a window.
 pub const HEX_DIGITS_MAX: u32 = 32;
-/// Fewest and most bits to spare beyond what truncation can spoil.
+/// The minimum number of guard bits, which are computed in addition to the bits that truncation can affect.
 pub const HEX_GUARD_BITS_MIN: u32 = 8;
 /// See [`HEX_GUARD_BITS_MIN`].
 pub const HEX_GUARD_BITS_MAX: u32 = 64;
-/// Largest number of a term of a series.
+/// The largest index of a term in a series.
 pub const HEX_TERMS_MAX: u64 = 1 << 56;
-/// Into how many tasks a series is cut, unless they would be too small or too large.
+/// The number of tasks into which a series is split, unless they would be too small or too large.
 pub const HEX_TASKS_AIMED_AT: u64 = 64;
-/// Fewest terms that a task evaluates: about a second of one core.
+/// The minimum number of terms that a task evaluates: about a second on one core.
 pub const HEX_TASK_EVALUATIONS_MIN: u64 = 1 << 25;
-/// Most terms that a task evaluates, unless the job would have too many tasks: about a minute of one core.
+/// The maximum number of terms that a task evaluates, unless the job would have too many tasks: about a
+/// minute on one core.
 pub const HEX_TASK_EVALUATIONS_MAX: u64 = 1 << 32;
 
-/// Largest program of a user in bytes, as WebAssembly or as its text.
+/// The maximum size of a user's program, in WebAssembly's binary or text format.
 pub const PROGRAM_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// Most arguments that a job gives to its program, and their longest text together in bytes.
+/// The maximum number of arguments that a job passes to its program.
 pub const PROGRAM_ARGUMENTS_MAX: usize = 64;
-/// See [`PROGRAM_ARGUMENTS_MAX`].
+/// The maximum total length of a program's arguments.
 pub const PROGRAM_ARGUMENT_BYTES_MAX: usize = 4096;
-/// Most instructions of one run.
+/// The maximum number of instructions in one run.
 pub const PROGRAM_INSTRUCTIONS_MAX: u64 = 100_000_000_000_000;
-/// Most memory of a run, in MiB: all that 32 bits can address.
+/// The maximum memory of one run: the whole 32-bit address space.
 pub const PROGRAM_MEMORY_MIB_MAX: u32 = 4096;
-/// Longest output of a run, in KiB.
+/// The maximum output of one run.
 pub const PROGRAM_OUTPUT_KIB_MAX: u32 = 16 * 1024;
-/// Most refused runs that a report names.
+/// The maximum number of refused runs that a report lists.
 pub const REFUSED_RUNS_NAMED_MAX: usize = 8;
-/// Most runs in one task.
+/// The maximum number of runs in one task.
 pub const PROGRAM_BATCH_MAX: u32 = 1024;
-/// Longest outputs of the runs of one task together, in KiB.
+/// The maximum total output of the runs of one task.
 pub const PROGRAM_TASK_OUTPUT_KIB_MAX: u32 = 256 * 1024;
-/// So many tasks have their outputs folded into one.
+/// The number of tasks whose outputs one fold task combines.
 pub const PROGRAM_FOLD_TASKS: u64 = 256;
-/// Longest standard input of a run in bytes.
+/// The maximum size of a run's standard input.
 pub const PROGRAM_INPUT_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Most digits to which the two sides of a comparison are compared before "agrees to D digits" is the answer.
+/// The maximum number of digits to which two sides are compared before the answer is "agrees to D digits".
 pub const AGREE_DIGITS_MAX: u32 = 10_000;
-/// Largest size in bits of any exact value inside an expression.
+/// The maximum size of any exact value in an expression.
 pub const EXACT_BITS_MAX: u64 = 32 * 1024 * 1024;
-/// Largest exact values in bits that one term may hold at once beside values that are not exact.
+/// The maximum total size of the exact values that one term may hold at once alongside inexact values.
 pub const EXACT_HELD_BITS_MAX: u64 = 4 * EXACT_BITS_MAX;
-/// Most units of work (each about a nanosecond on one core of an ordinary machine) for one expression.
+/// The work limit for one expression. A unit is about a nanosecond on one core of an ordinary machine.
 pub const WORK_UNITS_MAX: u64 = 2_000_000_000;
-/// Most units of work for the residues of an equation that is over the other bounds.
+/// The work limit for checking an equation by residues when it exceeds the other limits.
 pub const RESIDUE_WORK_UNITS_MAX: u64 = 200_000_000;
-/// Most units of work for one value of a range's variable.
+/// The work limit for one value of a range's variable.
 pub const RANGE_VALUE_WORK_UNITS_MAX: u64 = 20_000_000;
-/// Largest argument in bits of a sine, cosine or tangent.
+/// The maximum size of the argument of a sine, cosine or tangent.
 pub const TRIGONOMETRIC_BITS_MAX: u32 = 1024;
-/// Largest magnitude of the power of two of a value that is not exact.
+/// The maximum magnitude of the binary exponent of an inexact value.
 pub const ENCLOSED_EXPONENT_MAX: i32 = 1 << 28;
-/// Most bits, behind the point, by which a value that is not exact is told from another, or from an integer. Most have cost too
-/// much work before.
+/// The maximum number of fractional bits used to distinguish an inexact value from another value or from an
+/// integer. Most evaluations reach the work limit first.
 pub const SETTLED_BITS_MAX: u32 = 1 << 20;
-/// Largest degree of a root.
 pub const ROOT_DEGREE_MAX: u32 = 1_000_000;
-/// Largest integer in bits that is tested for being prime.
+/// The maximum size of an integer that is tested for primality.
 pub const PRIME_BITS_MAX: u32 = 4096;
-/// Most digits of an exact value, or of the leading part of any value, in an answer.
+/// The maximum number of digits that an answer shows of an exact value, or of the leading part of any value.
 pub const VALUE_DIGITS_MAX: u32 = 1000;
 
-/// Most replicas of one task.
+/// The maximum number of replicas of one task.
 pub const REPLICAS_MAX: u32 = 1000;
-/// Shortest and longest lease, in milliseconds.
 pub const LEASE_MS_MIN: u64 = 1_000;
-/// See [`LEASE_MS_MIN`].
 pub const LEASE_MS_MAX: u64 = 24 * 3600 * 1000;
-/// How often a lease may be renewed by progress.
+/// The maximum number of times that progress can renew a lease.
 pub const LEASE_RENEWALS_MAX: u32 = 1_000_000;
 
-/// Shortest and longest pause between two heartbeats of a worker, in milliseconds.
+/// The minimum interval between two heartbeats of a worker.
 pub const HEARTBEAT_MS_MIN: u64 = 100;
 /// See [`HEARTBEAT_MS_MIN`].
 pub const HEARTBEAT_MS_MAX: u64 = 60_000;
-/// Highest phi at which a silent worker may be said to be suspect.
+/// The highest allowed phi threshold of the failure detector that marks silent workers as suspect.
 pub const SUSPICION_THRESHOLD_MAX: u8 = 16;
-/// How many intervals between a worker's messages are remembered.
+/// The number of intervals between a worker's messages that the failure detector retains.
 pub const LIVENESS_WINDOW_MAX: usize = 64;
 
-/// Most workers connected to one coordinator.
+/// The maximum number of workers connected to one coordinator.
 pub const WORKERS_MAX: usize = 4096;
-/// How many words of a worker may be rejected before it loses its connection: twice what a worker with the most slots
-/// may have under way, and so may say too late through no fault of its own.
+/// The number of a worker's messages that may be rejected before it is disconnected. This is twice the number
+/// of replicas that a worker with the most slots can have in flight, all of which it may report late through
+/// no fault of its own.
 pub const REJECTED_WORDS_MAX: u32 = 8192;
-/// Most client connections to one coordinator.
+/// The maximum number of client connections to one coordinator.
 pub const CLIENTS_MAX: usize = 256;
-/// Most coordinators of a group, those that are gone among them.
+/// The maximum number of coordinators in a group, including unreachable ones.
 pub const GROUP_MEMBERS_MAX: usize = 32;
-/// Most bytes of expression files that a coordinator holds in memory, for all jobs that are open.
+/// The maximum total size of the expression files that a coordinator holds in memory for open jobs.
 pub const JOB_FILES_HELD_BYTES_MAX: usize = 1024 * 1024 * 1024;
-/// Most jobs that a coordinator keeps open.
+/// The maximum number of open jobs on one coordinator.
 pub const JOBS_OPEN_MAX: usize = 1024;
-/// Largest share of a client; the default is 1.
+/// The maximum scheduling weight of a client. The default is 1.
 pub const SHARE_MAX: u32 = 1000;
-/// Most replicas that a worker names when it comes back.
+/// The maximum number of replicas that a worker may resume when it reconnects.
 pub const RESUMES_MAX: usize = 512;
-/// Most heavy tasks that a worker computes at once.
+/// The maximum number of heavy tasks that a worker computes at once.
 pub const SLOTS_MAX: u32 = 64;
-/// Longest join token in characters.
 pub const TOKEN_CHARS_MAX: usize = 1024;
-/// Most bytes of addresses in a join token.
+/// The maximum total length of the addresses in a join token.
 pub const TOKEN_ADDRESS_BYTES_MAX: usize = 255;
-/// Most inputs that wait for the owner of a state machine.
+/// The capacity of a state machine's input queue.
 pub const INPUT_QUEUE_MAX: usize = 4096;
-/// Most messages that wait to be written to one peer.
+/// The capacity of the outgoing message queue for one peer.
 pub const PEER_QUEUE_MAX: usize = 4096;

@@ -1,29 +1,29 @@
-//! What a worker says of a task that is too large for it.
+//! Formats and recognises the failure that a worker reports when a task exceeds its memory.
 //!
-//! A reason for a failure is a text on the wire. This one is written and recognised here, because it is no failure of the
-//! task: a worker with more memory computes it.
+//! Failure reasons are plain strings on the wire. The coordinator must recognise this one because the task
+//! itself is not at fault: a worker with more memory can compute it.
 
 use std::fmt;
 
-/// A task needs more memory than there is.
+/// The error for a task that needs more memory than the worker has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("it needs {} of memory and this worker has {}", Size(*needed_bytes), Size(*available_bytes))]
 pub struct TooLarge {
-    /// What it may take, in bytes.
+    /// The most memory that the task may use.
     pub needed_bytes: u64,
-    /// What there is for tasks, in bytes, when no other is under way.
+    /// The memory available for tasks when the worker is idle.
     pub available_bytes: u64,
 }
 
 impl TooLarge {
-    /// Whether a worker that failed for this reason is too small for the task.
+    /// Returns whether a failure reason is the message of this error.
     #[must_use]
     pub fn is_told_by(reason: &str) -> bool {
         reason.starts_with("it needs ") && reason.contains(" of memory and this worker has ")
     }
 }
 
-/// So many bytes, for people.
+/// Displays a number of bytes in MB or GB, rounded up.
 struct Size(u64);
 
 impl fmt::Display for Size {

@@ -1,9 +1,9 @@
-//! Merkle trees in the structure of RFC 6962, over BLAKE3: a short path shows that something is among many.
+//! Implements RFC 6962 Merkle trees over BLAKE3, with inclusion and consistency proofs.
 //!
-//! The leaf of some bytes is BLAKE3(0x00 ‖ bytes), a node is BLAKE3(0x01 ‖ left ‖ right), and a tree of n > 1 leaves has
-//! the largest power of two below n on its left. The same trees stand under a bundle of ballots, which is small and built
-//! at once, and under the ledger, which only grows and keeps its nodes on disk ([`NodeStore`]). The crate `ct-merkle`
-//! verifies all paths, after this module has checked their bounds.
+//! A leaf is BLAKE3(0x00 ‖ bytes) and an inner node is BLAKE3(0x01 ‖ left ‖ right). In a tree of n > 1
+//! leaves, the size of the left subtree is the largest power of two below n. A bundle of ballots uses a small
+//! tree that is built at once. The ledger uses an append-only tree whose nodes are on disk ([`NodeStore`]).
+//! This module checks the bounds of a proof, and the `ct-merkle` crate then verifies it.
 
 use std::ops::Range;
 
@@ -17,68 +17,60 @@ use crate::digest::Digest;
 
 type Blake3 = blake3::Hasher;
 
-/// Most leaves of a tree.
 pub const LEAVES_MAX: u64 = 1 << 48;
 
-/// The root of a tree and the number of its leaves, which only together say what the tree is.
+/// The root digest and the size of a tree. Both are needed to identify the tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TreeRoot {
-    /// How many leaves it has.
+    /// The number of leaves.
     pub size: u64,
-    /// The digest at the root; of no leaves BLAKE3 of nothing.
+    /// For an empty tree, the BLAKE3 hash of the empty string.
     pub root: Digest,
 }
 
-/// The way from a leaf to the root: RFC 6962's audit path.
+/// An inclusion proof: the audit path of RFC 6962.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditPath {
-    /// The number of the leaf, from 0.
+    /// The zero-based index of the leaf.
     pub position: u64,
-    /// The digests beside the way, from the leaf up.
+    /// The sibling digests, from the leaf up to the root.
     pub siblings: Vec<Digest>,
 }
 
-/// The proof that a tree is the beginning of a later one: RFC 6962's consistency proof.
+/// Proves that a tree is a prefix of a later one: the consistency proof of RFC 6962.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsistencyPath {
-    /// The nodes of the later tree that are needed.
+    /// The nodes of the later tree that the proof needs.
     pub nodes: Vec<Digest>,
 }
 
-/// Why a path proves nothing.
+/// Why a proof is invalid or cannot be built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MerkleError {
-    /// The leaf's number is not below the number of leaves.
     #[error("leaf {position} is not in a tree of {size} leaves")]
     OutOfRange {
-        /// The leaf's number.
         position: u64,
-        /// The tree's leaves.
         size: u64,
     },
-    /// More leaves than a tree may have, or a tree that shrank.
+    /// The tree has too many leaves, or fewer than the earlier tree.
     #[error(
-        "a tree of {size} leaves cannot be the end of one of {old_size} (a tree has at most 2^48 leaves)"
+        "a tree of {size} leaves cannot extend one of {old_size} (a tree has at most 2^48 leaves)"
     )]
     Size {
-        /// The earlier tree's leaves.
         old_size: u64,
-        /// The later tree's leaves.
         size: u64,
     },
-    /// The path leads to another root.
     #[error("the path does not lead to the root")]
     Mismatch,
-    /// A node that the path needs is not there.
     #[error("node {0} of the tree is missing")]
     MissingNode(u64),
 }
 
 impl TreeRoot {
-    /// Checks that `leaf` stands in the tree where `path` says.
+    /// Checks that the tree contains `leaf` at the position given in `path`.
     ///
     /// # Errors
-    /// [`MerkleError`] when it does not.
+    /// [`MerkleError`] if the proof is invalid.
     pub fn check_inclusion(&self, leaf: &[u8], path: &AuditPath) -> Result<(), MerkleError> {
         let AuditPath { position, siblings } = path;
         if *position >= self.size || self.size > LEAVES_MAX {
@@ -89,14 +81,14 @@ impl TreeRoot {
         self.hash().verify_inclusion(&leaf, *position, &proof).map_err(|_| MerkleError::Mismatch)
     }
 
-    /// Checks that the tree begins with the leaves of `old`.
+    /// Checks that `old` is a prefix of this tree.
     ///
     /// # Errors
-    /// [`MerkleError`] when it does not.
+    /// [`MerkleError`] if the proof is invalid.
     pub fn check_consistency(&self, old: &Self, path: &ConsistencyPath) -> Result<(), MerkleError> {
         check_sizes(old.size, self.size)?;
         if old.size == 0 {
-            // Every tree begins with nothing.
+            // The empty tree is a prefix of every tree.
             let is_nothing = *old == Self::empty() && path.nodes.is_empty();
             return if is_nothing { Ok(()) } else { Err(MerkleError::Mismatch) };
         }
@@ -105,7 +97,6 @@ impl TreeRoot {
         self.hash().verify_consistency(&old.hash(), &proof).map_err(|_| MerkleError::Mismatch)
     }
 
-    /// The tree without leaves.
     #[must_use]
     pub fn empty() -> Self {
         Self { size: 0, root: Digest(*blake3::hash(&[]).as_bytes()) }
@@ -131,7 +122,7 @@ pub struct MerkleTree {
 }
 
 impl MerkleTree {
-    /// The tree over these leaves. Each node is hashed once.
+    /// Builds the tree, hashing each node once.
     #[must_use]
     pub fn new(leaves: impl IntoIterator<Item = Vec<u8>>) -> Self {
         let mut levels: Vec<Vec<Digest>> = vec![leaves.into_iter().map(|leaf| leaf_digest(&leaf)).collect()];
@@ -143,14 +134,13 @@ impl MerkleTree {
         Self { levels }
     }
 
-    /// Its root.
     #[must_use]
     pub fn root(&self) -> TreeRoot {
         let root = self.levels.last().and_then(|top| top.first());
         root.map_or_else(TreeRoot::empty, |&root| TreeRoot { size: self.levels[0].len() as u64, root })
     }
 
-    /// The path of a leaf; none where there is no such leaf.
+    /// Returns the audit path of a leaf, or `None` if `position` is out of range.
     #[must_use]
     pub fn path(&self, position: u64) -> Option<AuditPath> {
         let leaf = usize::try_from(position).ok().filter(|leaf| *leaf < self.levels[0].len())?;
@@ -162,22 +152,20 @@ impl MerkleTree {
     }
 }
 
-/// The nodes of a tree that only grows, somewhere else: on disk, for the ledger.
+/// External storage for the nodes of an append-only tree. The ledger stores them on disk.
 ///
-/// Nodes are numbered as in RFC 6962's trees laid flat: leaf k is node 2 k, and the node above the leaves from a to b is
-/// in the middle between them. A node is written once, when all leaves below it are there, and never changes.
+/// Nodes are numbered in order: leaf k is node 2 k, and an inner node's number is midway between the numbers
+/// of its first and last leaf. A node is written once, when its subtree is full, and never changes.
 pub trait NodeStore {
-    /// Why a node could not be read.
     type Error: From<MerkleError>;
 
-    /// A node that was written; [`MerkleError::MissingNode`] where it was not.
+    /// Reads a node.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// [`MerkleError::MissingNode`] if the node was never written, or an error of the storage.
     fn node(&self, number: u64) -> Result<Digest, Self::Error>;
 }
 
-/// The digest of a leaf.
 #[must_use]
 pub fn leaf_digest(leaf: &[u8]) -> Digest {
     let mut hasher = Blake3::new();
@@ -186,7 +174,6 @@ pub fn leaf_digest(leaf: &[u8]) -> Digest {
     Digest(*hasher.finalize().as_bytes())
 }
 
-/// The digest of the node above two others.
 #[must_use]
 pub fn node_digest(left: &Digest, right: &Digest) -> Digest {
     let mut node = [1; 65];
@@ -195,9 +182,9 @@ pub fn node_digest(left: &Digest, right: &Digest) -> Digest {
     Digest(*blake3::hash(&node).as_bytes())
 }
 
-/// The right edge of a tree that grows: the roots of the full subtrees from the left, one for each bit of its size.
+/// The right edge of an append-only tree: the roots of its full subtrees, one for each set bit of its size.
 ///
-/// It is all that is needed to append leaves and to name the root; at most 48 digests.
+/// These digests, at most 48, are enough to append leaves and to compute the root.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Frontier {
     size: u64,
@@ -206,38 +193,38 @@ pub struct Frontier {
 }
 
 impl Frontier {
-    /// The frontier of a tree of `size` leaves whose nodes are in `store`.
+    /// Loads the frontier of the first `size` leaves from `store`.
     ///
     /// # Errors
-    /// When a node cannot be read, or the size is over the bound.
+    /// If a node cannot be read or `size` exceeds [`LEAVES_MAX`].
     pub fn load<S: NodeStore>(size: u64, store: &S) -> Result<Self, S::Error> {
         check_sizes(0, size)?;
         let mut peaks = Vec::new();
         let mut first = 0;
         for bit in (0..u64::BITS).rev().filter(|bit| size >> bit & 1 == 1) {
-            // The middle of the flat numbers 2 first ..= 2 (first + 2^bit - 1).
+            // The subtree's root is the middle of the node numbers 2 first ..= 2 (first + 2^bit - 1).
             peaks.push(store.node(2 * first + (1 << bit) - 1)?);
             first += 1 << bit;
         }
         Ok(Self { size, peaks })
     }
 
-    /// How many leaves there are.
+    /// Returns the number of leaves.
     #[must_use]
     pub fn size(&self) -> u64 {
         self.size
     }
 
-    /// Appends a leaf by its digest, and tells `write` every node that is complete now, with its number.
+    /// Appends a leaf digest, and calls `write` with the number and digest of each node that this completes.
     ///
     /// # Errors
-    /// [`MerkleError::Size`] at the bound of [`LEAVES_MAX`]; nothing has changed then.
+    /// [`MerkleError::Size`] if the tree already has [`LEAVES_MAX`] leaves. The frontier is then unchanged.
     pub fn push(&mut self, leaf: Digest, mut write: impl FnMut(u64, Digest)) -> Result<(), MerkleError> {
         check_sizes(self.size, self.size + 1)?;
         let mut number = 2 * self.size;
         let mut digest = leaf;
         write(number, digest);
-        // As many full subtrees join as the size has ones at its end.
+        // Each trailing one bit of the size is a full subtree to merge with.
         for level in 0..self.size.trailing_ones() {
             let Some(left) = self.peaks.pop() else { break };
             digest = node_digest(&left, &digest);
@@ -249,7 +236,6 @@ impl Frontier {
         Ok(())
     }
 
-    /// The root.
     #[must_use]
     pub fn root(&self) -> TreeRoot {
         let mut peaks = self.peaks.iter().rev();
@@ -259,10 +245,10 @@ impl Frontier {
     }
 }
 
-/// The path of a leaf in the first `size` leaves of a stored tree.
+/// Returns the audit path of a leaf within the first `size` leaves of a stored tree.
 ///
 /// # Errors
-/// When a node cannot be read, or there is no such leaf.
+/// If a node cannot be read or `position` is out of range.
 pub fn audit_path<S: NodeStore>(position: u64, size: u64, store: &S) -> Result<AuditPath, S::Error> {
     if position >= size || size > LEAVES_MAX {
         return Err(MerkleError::OutOfRange { position, size }.into());
@@ -272,10 +258,11 @@ pub fn audit_path<S: NodeStore>(position: u64, size: u64, store: &S) -> Result<A
     Ok(AuditPath { position, siblings: siblings? })
 }
 
-/// The proof that the first `size` leaves of a stored tree begin with the first `old_size`.
+/// Returns the proof that the first `old_size` leaves of a stored tree are a prefix of its first `size`
+/// leaves.
 ///
 /// # Errors
-/// When a node cannot be read, or there are not so many leaves.
+/// If a node cannot be read or a size is out of range.
 pub fn consistency_path<S: NodeStore>(
     old_size: u64,
     size: u64,
@@ -290,19 +277,19 @@ pub fn consistency_path<S: NodeStore>(
     Ok(ConsistencyPath { nodes: nodes? })
 }
 
-/// The node with this number in the tree of the first `size` leaves.
+/// Returns the digest of node `number` in the tree of the first `size` leaves.
 fn subtree<S: NodeStore>(number: u64, size: u64, store: &S) -> Result<Digest, S::Error> {
     let half = 1_u64 << number.trailing_ones();
-    // The leaves below it are `first .. end` in a tree that goes on; here they end with the tree.
+    // The node covers `half` leaves from `first`, unless the tree ends earlier.
     let first = (number + 1 - half) / 2;
     subtree_root(first..first.saturating_add(half).min(size), store)
 }
 
-/// The root over the leaves below one node of a stored tree: stored where they are as many as it can have, and put together from
-/// full subtrees where the tree's right edge cuts them short.
+/// Returns the root of the leaves below one node of a stored tree. A full subtree is read directly. One that
+/// is cut short by the tree's right edge is combined from full subtrees.
 ///
 /// # Errors
-/// When a node cannot be read, or there are no leaves.
+/// If a node cannot be read or the range is empty.
 pub fn subtree_root<S: NodeStore>(leaves: Range<u64>, store: &S) -> Result<Digest, S::Error> {
     let (mut start, count) = (leaves.start, leaves.end.saturating_sub(leaves.start));
     let mut peaks = Vec::new();

@@ -1,12 +1,12 @@
-//! The messages that travel: small frames on one control stream per connection, and requests for blobs.
+//! Defines the messages between a coordinator and its workers and clients, and the requests for blobs.
 //!
-//! A worker opens one stream and says a [`Hello`]; then it pulls work by granting credit, and answers
-//! with ballots. A client opens one stream per [`Request`]. Whatever is long (a task, an outcome, a certificate, a
-//! result) is named here and fetched on a stream of its own.
+//! A worker opens one control stream and sends a [`Hello`]. It then receives leases and responds with
+//! ballots. A client opens one stream per [`Request`]. Messages refer to long values (tasks, outcomes,
+//! certificates, results) by name, and each such value is fetched on its own stream.
 //!
-//! Messages are read by the names of their fields ([`crate::codec::encode_message`]). A later version may add fields, with a
-//! default for peers that lack them; a new choice in an enum needs a new [`crate::limits::PROTOCOL_VERSION`], or a peer
-//! that has said it knows it.
+//! Messages are encoded with field names ([`crate::codec::encode_message`]). A later version may add a field
+//! if it has a default for older peers. A new enum variant needs a new [`crate::limits::PROTOCOL_VERSION`],
+//! or a peer that has announced support for it.
 
 use std::ops::Not;
 
@@ -28,106 +28,103 @@ use crate::{
     token::Credential,
 };
 
-/// The first frame of a connection's first stream: who comes, and what it wants to be.
+/// The first frame on a connection's first stream, in which a node introduces itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     /// [`crate::limits::PROTOCOL_VERSION`].
     pub protocol_version: u32,
-    /// The token that lets it in. A key that was let in before, and that of the coordinator, need none.
+    /// Proof of a join token. Not needed for a key that was admitted before, or for the coordinator's own
+    /// key.
     pub credential: Option<Credential>,
-    /// As what it comes.
     pub introduction: Introduction,
 }
 
-/// As what a node comes.
+/// The role in which a node connects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Introduction {
-    /// To compute.
     Worker(WorkerIntroduction),
-    /// To submit and to ask.
+    /// Submits jobs and sends other requests.
     Client,
-    /// To hear who leads: a [`Standing`](crate::group::Standing), and another one whenever it changes.
+    /// Looks for the leader. It receives a [`Standing`](crate::group::Standing) at once and after every
+    /// change.
     Lookout,
-    /// To share the ledger: a coordinator of the same group, or one that wants to belong to it.
+    /// A coordinator that belongs to the group or wants to join it.
     Coordinator,
-    /// To ask only, also one that does not lead: it answers as far as its ledger is.
+    /// A read-only client. Followers serve it too, from their own copy of the ledger.
     Reader,
 }
 
-/// What a worker says of itself.
+/// A worker's name and capabilities.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WorkerIntroduction {
-    /// Its name for people.
+    /// The display name.
     pub name: String,
-    /// The engines that it has in service.
+    /// The engines that are in service.
     pub engines: Vec<EngineIntroduction>,
-    /// Version of the program.
+    /// The version of the worker program.
     pub build: String,
-    /// How many heavy tasks it computes at once.
+    /// The number of heavy tasks that the worker computes at once.
     pub slots: u32,
-    /// Replicas that it still computes, or whose ballots were not acknowledged and follow now; at most
-    /// [`crate::limits::RESUMES_MAX`].
+    /// The replicas that the worker is still computing, or whose unacknowledged ballots it is about to
+    /// resend. At most [`crate::limits::RESUMES_MAX`].
     pub resumes: Vec<ReplicaId>,
-    /// How many bytes of memory it has for tasks; none where its system does not tell.
+    /// The memory available for tasks, or `None` if the operating system does not report it.
     #[serde(default)]
     pub memory_bytes: Option<u64>,
-    /// The newest version of answers that it knows; it gets no tasks that are answered by a later one.
+    /// The newest answer version that the worker supports. It gets no tasks that need a later one.
     #[serde(default = "first_answers")]
     pub answers: u32,
-    /// By which rules it runs programs that jobs bring; 0 where it runs none.
+    /// The version of the rules by which the worker runs users' programs, or 0 if it cannot run them.
     #[serde(default)]
     pub programs: u32,
 }
 
-/// What a worker knows that does not say it.
+/// The answer version of a worker that does not announce one.
 const fn first_answers() -> u32 {
     1
 }
 
-/// What a worker says of one engine.
+/// One of a worker's engines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngineIntroduction {
-    /// Which engine.
     pub engine: Engine,
-    /// On which device and driver.
+    /// The device and its driver.
     pub device: String,
 }
 
-/// The answer to a [`Hello`].
+/// The response to a [`Hello`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Welcome {
-    /// Come in.
     Accepted {
-        /// The operator under which the node is known.
+        /// The operator under which the node is enrolled.
         operator: String,
-        /// How often the coordinator wants to hear from a worker, in milliseconds.
+        /// The interval at which a worker must send heartbeats.
         heartbeat_ms: u64,
-        /// Where the coordinators of its group are reached; none where it is alone.
+        /// The addresses of the group's coordinators. Empty for a single coordinator.
         #[serde(default)]
         coordinators: Vec<String>,
     },
-    /// No, and why, in words for the user.
     Refused {
-        /// A sentence.
+        /// A message for the user.
         reason: String,
-        /// Whether trying again later can help.
+        /// Whether a later retry can succeed.
         temporary: bool,
-        /// Another coordinator leads: where those of the group are reached.
+        /// The addresses of the group's coordinators, if another one is the leader.
         #[serde(default)]
         coordinators: Vec<String>,
     },
 }
 
-/// From a worker, after it was welcomed.
+/// A message from an admitted worker to the coordinator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WorkerMessage {
-    /// Ballots, each with the outcome where it is short.
+    /// Ballots, with their short outcomes inline.
     Cast(BallotBundle),
-    /// It cannot run a replica.
+    /// The worker cannot run a replica.
     Failed { replica: ReplicaId, reason: String },
-    /// It is alive, and these replicas are under way.
+    /// The worker is alive.
     Heartbeat {
-        /// The replicas and how far each is, in thousandths.
+        /// The replicas in progress, each with its progress in thousandths.
         under_way: Vec<(ReplicaId, u16)>,
         /// The worker is shutting down and wants no new leases.
         #[serde(default)]
@@ -136,17 +133,17 @@ pub enum WorkerMessage {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         stderr: Vec<RunStderr>,
     },
-    /// It replaced its outcome by the accepted one.
+    /// The worker has replaced its outcome with the accepted one.
     Corrected {
         replica: ReplicaId,
-        /// The digest that it now holds.
+        /// The digest of the outcome that the worker now holds.
         digest: Digest,
     },
-    /// It leaves on purpose: its leases are free.
+    /// The worker is leaving and releases its leases.
     Goodbye,
 }
 
-/// The end of what a failed run wrote to standard error. It is not voted on.
+/// The tail of a failed run's standard error. It is not voted on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunStderr {
     pub replica: ReplicaId,
@@ -156,207 +153,212 @@ pub struct RunStderr {
     pub text: String,
 }
 
-/// From the coordinator to a worker.
+/// A message from the coordinator to a worker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CoordinatorMessage {
-    /// Compute these.
+    /// Assigns replicas to compute.
     Lease(Vec<Lease>),
-    /// Do not compute these any more; nobody waits for them.
+    /// These replicas are not needed, and the worker should stop computing them.
     Cancel { replicas: Vec<ReplicaId> },
-    /// Your ballots are recorded; you need not offer them again.
+    /// The ballots of these replicas are recorded, so the worker need not resend them.
     Counted { replicas: Vec<ReplicaId> },
-    /// Another digest was accepted. Fetch certificate and outcome, check them, replace yours, and say so.
+    /// Another digest was accepted. The worker fetches and checks the certificate and the outcome, replaces
+    /// its own outcome and responds with [`WorkerMessage::Corrected`].
     Correct {
-        /// Your replica.
         replica: ReplicaId,
-        /// What was accepted.
         accepted: Digest,
     },
 }
 
-/// A bounded right to run one replica.
+/// A time-limited right to run one replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
-    /// Which execution.
     pub replica: ReplicaId,
-    /// By which engine.
     pub engine: Engine,
-    /// By which method.
     pub formula: Formula,
-    /// The lease ends when this long passes without a heartbeat that names the replica, in milliseconds.
+    /// The lease expires after this time without a heartbeat that names the replica.
     pub lease_ms: u64,
-    /// How many agreeing ballots a verdict on it needs; a correction with fewer is not obeyed.
+    /// The number of agreeing ballots that a verdict needs. The worker rejects a correction that has fewer.
     pub quorum: u32,
-    /// What is to be tested instead of computed; the formula is [`Formula::Audit`] then.
+    /// Set if the worker must audit an outcome instead of computing one. `formula` is then
+    /// [`Formula::Audit`].
     pub audit: Option<AuditOrder>,
-    /// Whether to keep what an audit of the outcome needs: somebody may ask for it.
+    /// Whether the worker must retain a witness, because its outcome may be audited.
     pub witness: bool,
-    /// The task's canonical bytes, or none where they are over [`crate::limits::INLINE_TASK_BYTES_MAX`] and must be
-    /// fetched as a blob.
+    /// The task's canonical bytes, or `None` if they exceed [`crate::limits::INLINE_TASK_BYTES_MAX`] and must
+    /// be fetched as a blob.
     #[serde(with = "serde_bytes")]
     pub task: Option<Vec<u8>>,
-    /// Whether the task is a light question, which waits behind no job.
+    /// Whether the task is a light question, which is never queued behind a job.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub question: bool,
 }
 
-/// What an auditor is to test. It fetches the outcome and, where there is one, the witness from the coordinator.
+/// The outcome that an auditor must test. The auditor fetches the outcome and any witness from the
+/// coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditOrder {
     /// The digest of the outcome.
     pub outcome: Digest,
-    /// Who computed it.
+    /// The worker that computed the outcome.
     pub prover: NodeId,
-    /// By which method.
+    /// The formula that the prover used.
     pub formula: Formula,
 }
 
-/// The first frame of a stream that fetches bytes by name; either side may ask.
+/// The first frame of a stream that fetches a blob. Either side of a connection may send it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlobRequest {
-    /// What is asked for.
     pub blob: BlobName,
-    /// From which byte on.
+    /// The offset of the first byte to send.
     pub offset: u64,
 }
 
-/// The name of a blob.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum BlobName {
     /// The canonical encoding of a task, by its id.
     Task(Digest),
     /// An outcome, by its digest.
     Outcome(Digest),
-    /// The certificate of a job's task, by the task's number.
+    /// The certificate of one task, by job and task index.
     Certificate(JobId, u64),
-    /// What a worker kept for audits of the outcome with this digest, as it came from this worker.
+    /// A worker's witness for audits of an outcome, by the outcome's digest and the worker.
     Witness(Digest, NodeId),
     /// The last durable head of the coordinator's ledger ([`crate::head::SignedHead`]).
     Head,
-    /// A file that a job was submitted with, by its digest.
+    /// A file that was submitted with a job, by its digest.
     ExpressionFile(Digest),
 }
 
-/// The answer to a [`BlobRequest`]; the bytes follow.
+/// The response to a [`BlobRequest`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlobReply {
-    /// The blob's whole length; the bytes from the offset on follow.
+    /// The blob's bytes follow, starting at the requested offset.
     Found {
-        /// In bytes.
+        /// The length of the whole blob.
         length_bytes: u64,
     },
-    /// Nobody here has it.
     Absent,
 }
 
-/// What a client asks, one per stream.
+/// A client's request. Each request has its own stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
-    /// Run a job. The job file's bytes follow, then those of the expression file. The answer is a
-    /// [`Response::Submitted`]; for whoever follows, what [`Request::Watch`] and then what [`Request::Result`] would tell
-    /// comes after it on the same stream.
+    /// Runs a job. The job file follows, then the expression file. The response is [`Response::Submitted`].
+    /// If `follow` is set, the responses to [`Request::Watch`] and then to [`Request::Result`] follow on the
+    /// same stream.
     Submit {
-        /// Length of the job file.
+        /// The length of the job file.
         job_bytes: u64,
-        /// Length of the expression file, where the job names one.
+        /// The length of the expression file, if the job has one.
         file_bytes: Option<u64>,
-        /// Whether the client stays to hear how it ends.
+        /// Whether the client waits for the job to finish.
         follow: bool,
-        /// Random bytes of the client's choice. With the files they make the job's id, so that a submission that is sent again is
-        /// the same job; a question is a new one.
+        /// Random bytes chosen by the client. The job id is derived from them and the files, so a resent
+        /// submission is the same job. A resent question is a new one.
         nonce: [u8; 16],
-        /// Tells apart the users of one client, such as a gateway's. They take turns within its share.
+        /// Distinguishes the users of one client, such as a gateway. They take turns within the client's
+        /// share.
         #[serde(default)]
         user: u64,
     },
-    /// Tell the progress of a job until it is over.
+    /// Streams a job's progress until the job is finished.
     Watch(JobId),
-    /// Stop a job.
+    /// Stops a job.
     Abandon(JobId),
-    /// All jobs.
+    /// Lists all jobs.
     Status,
-    /// All workers.
+    /// Lists all workers.
     Workers,
-    /// The results of a job: a [`Response::Result`], then the bytes that it names.
+    /// Fetches a job's results. The response is [`Response::Result`], followed by the bytes that it
+    /// announces.
     Result {
         job: JobId,
-        /// Whether the expression file is wanted too; whoever submitted it has it.
+        /// Whether to include the expression file, which the submitter already has.
         file: bool,
-        /// Whether the brief of a long report is wanted too.
+        /// Whether to include the brief of a long report.
         #[serde(default)]
         brief: bool,
-        /// Whether a job that runs is waited for, so that most of the answer can be written meanwhile.
+        /// Whether to wait for a running job, so that most of the response can be written while it runs.
         #[serde(default)]
         awaited: bool,
-        /// Whether the client writes the report itself. The answer then is a [`Response::Job`]; [`Response::Context`] and
-        /// [`Response::Entries`] as often as needed; the abridged [`Response::Certificate`] without its entries; and the outcomes.
+        /// Whether the client builds the report itself. The response is then a [`Response::Job`], any number
+        /// of [`Response::Context`] and [`Response::Entries`], the abridged [`Response::Certificate`] without
+        /// its entries, and the outcomes.
         #[serde(default)]
         certified: bool,
     },
-    /// The certificate of a job, as far as it is decided: a [`Response::Certificate`], then its bytes.
+    /// Fetches the certificate of a job's decided tasks. The response is [`Response::Certificate`], followed
+    /// by its bytes.
     Certificate {
         job: JobId,
-        /// Whether the expression file and the outcomes are left out, for whoever has them with the result.
+        /// Whether to omit the expression file and the outcomes, which the client already has from the
+        /// result.
         abridged: bool,
-        /// Whether a job that runs is waited for.
+        /// Whether to wait for a running job.
         #[serde(default)]
         awaited: bool,
     },
-    /// Never again let this key in; drop its connection now.
+    /// Bans this key permanently and closes its connection.
     Revoke(NodeId),
-    /// All clients that were let in and not locked out.
+    /// Lists all clients that are admitted and not revoked.
     Clients,
-    /// Take these workers, which are gone, off the list of workers; each is listed again when it comes back.
+    /// Removes these disconnected workers from the list of workers. A worker is listed again when it
+    /// reconnects.
     Remove(Vec<NodeId>),
-    /// Let the engines of this worker out of their quarantine.
+    /// Releases this worker's engines from quarantine.
     Readmit(NodeId),
-    /// Remove the value of a job that is over. What the ledger says of it stays.
+    /// Deletes the value of a finished job. Its ledger entries remain.
     Forget(JobId),
-    /// How much room the results take: a [`Response::Room`].
+    /// Requests the disk usage of the results. The response is [`Response::Room`].
     Room,
-    /// For the coordinator's operator: a copy of its ledger as it is now, a [`Response::Ledger`] and then its bytes.
+    /// Operator only: fetches a copy of the ledger. The response is [`Response::Ledger`], followed by its
+    /// bytes.
     Ledger,
-    /// Agree on a value: a [`Response::Agreed`].
+    /// Proposes an agreed value. The response is [`Response::Agreed`].
     Propose {
         key: String,
         value: String,
-        /// Only if the key has this version now; 0 where it has no value.
+        /// If set, the proposal succeeds only if the key has this version. 0 means that the key has no value.
         if_version: Option<u64>,
     },
-    /// What stands under a key, with its proof: a [`Response::Agreed`].
+    /// Fetches a key's agreed value with its proof. The response is [`Response::Agreed`].
     Agreed(String),
-    /// What stands under the keys that begin so, and from then on whatever changes there: a [`Response::Agreed`] for each.
+    /// Streams the agreed values whose keys have this prefix, and then every change to them, each as a
+    /// [`Response::Agreed`].
     FollowAgreed(String),
-    /// For the coordinator's operator: what follows the entries of a copy of the ledger, and from then on whatever comes. The names
-    /// of the accepted outcomes that the copy lacks of jobs that are not over there follow. The answer is a [`Response::Stretch`] and
-    /// its bytes, again and again.
+    /// Operator only: streams the entries that a copy of the ledger lacks, and then every new entry. The
+    /// request is followed by the names of the accepted outcomes of unfinished jobs that the copy lacks. The
+    /// response is a sequence of [`Response::Stretch`], each followed by its bytes.
     FollowLedger {
         copy: TreeRoot,
-        /// Length of the names.
+        /// The length of the encoded names.
         awaited_bytes: u64,
     },
-    /// The coordinators that share the ledger: a [`Response::Members`].
+    /// Lists the coordinators of the group. The response is [`Response::Members`].
     Members,
-    /// For the coordinator's operator: take the coordinator at this address out of the group.
+    /// Operator only: removes the coordinator at this address from the group.
     Dismiss(String),
-    /// For the coordinator's operator: give the coordinator at this address a vote.
+    /// Operator only: makes the coordinator at this address a voter.
     Promote(String),
-    /// The entry at this position of the ledger, counted from 0, or the last one: a [`Response::Entry`].
+    /// Fetches the ledger entry at this zero-based position, or the last entry for `None`. The response is
+    /// [`Response::Entry`].
     Entry(Option<u64>),
-    /// Asks for a [`Response::Health`].
+    /// Requests a [`Response::Health`].
     Health,
-    /// For the operator: start handing the leadership to the coordinator at this address.
+    /// Operator only: starts a leadership transfer to the coordinator at this address.
     HandOver(String),
-    /// For the operator: look up a job in the ledger by its name or the start of its id. The answer is a [`Response::Match`].
+    /// Operator only: looks up a job in the ledger by its name or a prefix of its id. The response is
+    /// [`Response::Match`].
     FindJob(String),
-    /// For the operator: list entries. Each [`Response::Entries`] precedes a list of positions and entries, and
-    /// [`Response::Done`] follows the last.
+    /// Operator only: lists entries. Each [`Response::Entries`] precedes a list of positions and entries, and
+    /// [`Response::Done`] follows the last list.
     List(Selection),
-    /// For the operator: move the entries older than `before_ms` to a folder of the coordinator's machine.
+    /// Operator only: moves the entries older than `before_ms` to a directory on the coordinator's machine.
     Archive { folder: String, before_ms: u64 },
 }
 
-/// What a [`Request::Archive`] has moved.
+/// Counts the data that a [`Request::Archive`] has moved.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archived {
     pub entries: u64,
@@ -371,56 +373,54 @@ pub struct Selection {
     pub job: Option<JobId>,
     /// The lowest position.
     pub from: u64,
-    /// The most entries, counted from the end.
+    /// Limits the list to the last `last` entries.
     pub last: Option<u64>,
 }
 
-/// The jobs that a text names.
+/// The jobs that match a search string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JobMatch {
     Name {
         count: u64,
         newest: JobId,
     },
-    /// No job has that name; `count` ids start with the text.
+    /// No job has that name, and `count` ids start with the string.
     IdPrefix {
         count: u64,
         first: Option<JobId>,
     },
 }
 
-/// What the coordinator answers to a client.
+/// The coordinator's response to a [`Request`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Response {
-    /// The job was taken.
     Submitted(JobId),
-    /// How a watched job stands; more follow until its state is over.
+    /// The progress of a watched job. Updates follow until the job is finished.
     Progress(JobProgress),
-    /// All jobs.
     Status(Vec<JobStatus>),
-    /// All workers.
     Workers(Vec<WorkerStatus>),
-    /// Entries of an awaited certificate or of a list follow.
+    /// Entries of an awaited certificate or of a listing follow.
     Entries {
         length_bytes: u64,
     },
-    /// The job file's text, the expression file where it is wanted, the brief (JSON), the report (JSON), the signed ballots (JSON)
-    /// and, for each task in order, a length and the outcome's bytes follow; a task without an accepted outcome has the length
-    /// [`NO_OUTCOME`], and after it stands how many tasks from it on have none, in as many bytes. A long outcome has the length
-    /// [`OUTCOME_BY_NAME`], and its digest stands there: it is a blob, to be fetched over the same connection.
+    /// These parts follow, in order: the job file, the expression file if requested, the brief (JSON), the
+    /// report (JSON), the signed ballots (JSON), and the outcome of each task, preceded by its length.
+    ///
+    /// Two lengths are special. [`NO_OUTCOME`] marks a task without an accepted outcome. It is followed by an
+    /// integer of the same width that counts the consecutive such tasks, starting with this one.
+    /// [`OUTCOME_BY_NAME`] marks a long outcome. It is followed by the outcome's digest, and the client
+    /// fetches the outcome as a blob over the same connection.
     Result {
-        /// Length of the job file's text.
+        /// The length of the job file.
         job_bytes: u64,
-        /// Length of the expression file, where the job names one and it is wanted.
+        /// The length of the expression file, if the job has one and it was requested.
         file_bytes: Option<u64>,
-        /// Length of the report.
         report_bytes: u64,
-        /// Length of the ballots.
         ballots_bytes: u64,
-        /// How many outcomes follow.
+        /// The number of outcomes that follow.
         tasks: u64,
-        /// Length of the brief, which is the report with the first few verdicts; 0 where it is not wanted, or the report is no longer
-        /// than that.
+        /// The length of the brief, which is the report cut to its first few verdicts. 0 if the brief was not
+        /// requested or the report is that short already.
         #[serde(default)]
         brief_bytes: u64,
     },
@@ -428,48 +428,44 @@ pub enum Response {
     Certificate {
         length_bytes: u64,
     },
-    /// Done.
     Done,
-    /// Not done, and why, in words for the user.
+    /// The request failed. Holds a message for the user.
     Error(String),
-    /// All clients.
     Clients(Vec<ClientStatus>),
-    /// How much room the results take.
+    /// The disk usage of the results.
     Room(ResultsRoom),
     /// The bytes of the ledger's database follow.
     Ledger {
         length_bytes: u64,
     },
-    /// What stands under a key.
     Agreed {
         value: AgreedValue,
-        /// Where it was asked for.
+        /// Present if the request asked for a proof.
         proof: Option<Box<ProvenEntry>>,
     },
-    /// The bytes of a stretch of the ledger follow.
+    /// The bytes of a segment of the ledger follow.
     Stretch {
         length_bytes: u64,
     },
-    /// The coordinators that share the ledger; none where this one is alone.
+    /// The coordinators of the group. Empty for a single coordinator.
     Members(Vec<MemberStatus>),
-    /// An entry, with its proof.
     Entry(Box<ProvenEntry>),
     Health(Health),
     Match(JobMatch),
     Archived(Archived),
-    /// The encoded submission of a job follows, and its file if that is wanted.
+    /// The job's encoded submission follows, and then its file if requested.
     Job {
         submitted_bytes: u64,
         file_bytes: Option<u64>,
     },
-    /// What a report needs beside the entries follows. It replaces the one before.
+    /// The data that a report needs in addition to the entries follows. It replaces any earlier context.
     Context {
         length_bytes: u64,
     },
 }
 
-/// The length that stands for "no accepted outcome" in a result.
+/// In a result, this length means that the task has no accepted outcome.
 pub const NO_OUTCOME: u64 = u64::MAX;
 
-/// The length that stands for "the digest of an outcome" in a result.
+/// In a result, this length means that the outcome's digest follows instead of its bytes.
 pub const OUTCOME_BY_NAME: u64 = u64::MAX - 1;

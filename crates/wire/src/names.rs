@@ -1,4 +1,4 @@
-//! What jobs and tasks are called: names that follow from what they are.
+//! Defines the ids of jobs and tasks, which are derived from their content.
 
 use std::{cmp::Ordering, fmt};
 
@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::{Digest, Domain, Hasher};
 
-/// A job's name in one coordinator: made from what was submitted and a nonce of the client.
+/// Identifies a job within one cluster. It is derived from the submitted files and the client's nonce.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct JobId(#[serde(with = "crate::hexadecimal")] pub [u8; 16]);
 
 impl JobId {
-    /// The id of a submission: the job file's text, the digest of the expression file (if any) and 16 random bytes.
+    /// Derives the id from the job file's text, the digest of the expression file (if any) and 16 random
+    /// bytes.
     #[must_use]
     pub fn of_submission(text: &str, file: Option<Digest>, nonce: [u8; 16]) -> Self {
         let mut hasher = Hasher::new(Domain::Job);
@@ -27,7 +28,7 @@ impl JobId {
         Self(id)
     }
 
-    /// Reads 32 lowercase hexadecimal digits.
+    /// Parses 32 lowercase hexadecimal digits.
     #[must_use]
     pub fn from_hex(text: &str) -> Option<Self> {
         Some(Self(HEXLOWER.decode(text.as_bytes()).ok()?.try_into().ok()?))
@@ -35,7 +36,7 @@ impl JobId {
 }
 
 impl Ord for JobId {
-    /// As the bytes are ordered, all of them compared at once.
+    /// Lexicographic byte order, computed with one 128-bit comparison.
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
@@ -61,12 +62,12 @@ impl fmt::Debug for JobId {
     }
 }
 
-/// The name of a task: the digest of its canonical encoding.
+/// The digest of a task's canonical encoding.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TaskId(pub Digest);
 
 impl TaskId {
-    /// The name of the task with this canonical encoding.
+    /// Returns the id of the task with this canonical encoding.
     #[must_use]
     pub fn of_bytes(bytes: &[u8]) -> Self {
         Self(Digest::of(Domain::Task, bytes))

@@ -1,4 +1,4 @@
-//! How jobs, workers and clients stand, as a coordinator tells it to whoever asks.
+//! Defines the status of jobs, workers, clients and group members, as a coordinator reports it to clients.
 
 use std::fmt;
 
@@ -6,31 +6,30 @@ use serde::{Deserialize, Serialize};
 
 use crate::{domain::Engine, identity::NodeId, names::JobId};
 
-/// Where a job stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JobState {
-    /// Tasks are open.
+    /// Some tasks are not decided yet.
     Running,
-    /// Every task is decided, and the result can be had; dissenters are still being corrected.
+    /// Every task is decided and the result is available, but dissenters are still being corrected.
     Correcting,
     /// Every task is accepted and every reachable dissenter is corrected.
     Reconciled,
-    /// Over, and at least one task is undecided or failed.
+    /// Finished, with at least one task undecided or failed.
     Incomplete,
     /// Stopped on request.
     Abandoned,
 }
 
 impl JobState {
-    /// Whether nothing more will happen.
+    /// Returns whether the state is final.
     #[must_use]
     pub fn is_over(self) -> bool {
         !matches!(self, Self::Running | Self::Correcting)
     }
 }
 
-/// The state as people read it; reports and the wire have their own names.
+/// The name shown to users. Reports and the wire use the serde names.
 impl fmt::Display for JobState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
@@ -43,28 +42,25 @@ impl fmt::Display for JobState {
     }
 }
 
-/// How far a job is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobProgress {
-    /// Where it stands.
     pub state: JobState,
-    /// How many tasks it has.
     pub tasks: u64,
-    /// How many are accepted.
+    /// The number of accepted tasks.
     pub accepted: u64,
-    /// How many ended undecided or failed.
+    /// The number of tasks that ended undecided or failed.
     pub unaccepted: u64,
-    /// How many were ever disputed.
+    /// The number of tasks that were disputed at any time.
     pub disputes: u64,
-    /// Ballots against an accepted digest.
+    /// The number of ballots against an accepted digest.
     pub dissenting_ballots: u64,
-    /// Corrections acknowledged.
+    /// The number of acknowledged corrections.
     pub corrections: u64,
-    /// How far the replicas under way are, in thousandths of the job's work.
+    /// The progress of the running replicas, in thousandths of the job's work.
     pub permille: u16,
-    /// Why open tasks wait, if they do.
+    /// Why open tasks are waiting, if they are.
     pub waiting: Option<String>,
-    /// Whether `coordinator pause` holds it. Its state stays `running`.
+    /// Whether `coordinator pause` has paused the job. Its state stays `running`.
     #[serde(default)]
     pub paused: bool,
 }
@@ -72,45 +68,44 @@ pub struct JobProgress {
 /// One line of `coordinator status`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobStatus {
-    /// The id.
     pub job: JobId,
     /// The name from the job file.
     pub name: String,
-    /// How far it is.
     pub progress: JobProgress,
-    /// How long since it was submitted, in milliseconds.
+    /// The time since submission.
     pub age_ms: u64,
-    /// Names of the first workers that were outvoted in it.
+    /// The names of the first few workers that were outvoted in this job.
     #[serde(default)]
     pub outvoted: Vec<String>,
 }
 
-/// How much room the results of a coordinator take on its disk.
+/// The disk usage of a coordinator's results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResultsRoom {
-    /// The bytes of all values and expression files.
+    /// The total size of all values and expression files.
     pub held_bytes: u64,
-    /// From how many on the oldest results make room for newer ones.
+    /// Above this size, the oldest results are evicted.
     pub keep_bytes: u64,
-    /// How many results were removed for that.
+    /// The number of evicted results.
     pub removed: u64,
 }
 
-/// Whether a worker is heard. It says nothing about whether what it says is right.
+/// The failure detector's view of a worker. It is independent of whether the worker's answers are correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Liveness {
-    /// It is heard: it gets leases and belongs to electorates.
+    /// The worker is responsive. It gets leases and belongs to electorates.
     Alive,
-    /// It was silent for longer than its rhythm lets expect: it gets no new leases, and keeps those that it has.
+    /// The worker has been silent for longer than its usual message intervals predict. It keeps its leases
+    /// but gets no new ones.
     Suspect,
-    /// It was silent for twice as long, or its connection is gone: its leases are free, it is outside every electorate,
-    /// and it rejoins as soon as it is heard.
+    /// The worker has been silent for twice that time, or is disconnected. Its leases are released and it
+    /// belongs to no electorate. It rejoins with its next message.
     Standby,
 }
 
 impl Liveness {
-    /// The name in reports.
+    /// Returns the name used in reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -126,44 +121,42 @@ impl Liveness {
 pub struct WorkerStatus {
     pub worker: NodeId,
     pub name: String,
-    /// Who runs it.
     pub operator: String,
-    /// `cpu (device)`, `gpu (device)`.
+    /// Each engine as `cpu (device)` or `gpu (device)`.
     pub engines: Vec<String>,
-    /// Version of its program.
+    /// The version of the worker program.
     pub build: String,
-    /// How many bytes of memory it has for tasks, while it is connected and where its system tells.
+    /// The memory available for tasks. `None` if the worker is disconnected or its operating system does not
+    /// report it.
     #[serde(default)]
     pub memory_bytes: Option<u64>,
-    /// Whether it is connected.
     pub connected: bool,
-    /// Whether it is heard.
     pub liveness: Liveness,
-    /// Replicas under lease.
+    /// The number of replicas currently leased to the worker.
     pub leases: u64,
-    /// Ballots counted.
+    /// The number of its ballots that were counted.
     pub ballots: u64,
-    /// Of those, ballots against an accepted digest.
+    /// The number of counted ballots that were against an accepted digest.
     pub dissents: u64,
-    /// Two different ballots for one replica.
+    /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
     /// Always 0.
     pub broken_seals: u64,
-    /// Frames with ballots that came over its connection.
+    /// The number of bundles received on its connection.
     pub bundles: u64,
-    /// Bytes on the wire to it, over its connection, all headers from UDP's payload on included.
+    /// The UDP payload bytes sent on its connection, including protocol headers.
     pub sent_bytes: u64,
-    /// Bytes on the wire from it, likewise.
+    /// The UDP payload bytes received on its connection.
     pub received_bytes: u64,
-    /// Its record of correctness, for each engine that it has.
+    /// The standing of each of its engines.
     pub standing: Vec<EngineStanding>,
-    /// Whether it finishes its leases and gets no new ones.
+    /// Whether the worker is finishing its leases and gets no new ones.
     #[serde(default)]
     pub draining: bool,
 }
 
 impl WorkerStatus {
-    /// Its state in tables.
+    /// Returns the state as shown in tables.
     #[must_use]
     pub fn state(&self) -> &'static str {
         match self {
@@ -178,24 +171,22 @@ impl WorkerStatus {
 /// One line of `coordinator members`: a coordinator that shares the ledger.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberStatus {
-    /// Its number, which no other member ever had.
+    /// Unique among all past and present members.
     pub number: u64,
-    /// Where it is reached.
     pub address: String,
-    /// Whether it leads.
     pub leads: bool,
-    /// Whether it votes; if not, it catches up yet, or is a standing backup.
+    /// `false` for a member that is still catching up, and for a standby backup.
     pub votes: bool,
-    /// The number of the last election.
+    /// The latest Raft term.
     pub term: u64,
-    /// How many changes of the log it is behind the one that leads.
+    /// The number of Raft log entries by which the member lags the leader.
     pub behind: u64,
-    /// Whether the one that leads reaches it.
+    /// Whether the leader can reach the member.
     pub reached: bool,
 }
 
 impl MemberStatus {
-    /// What it does now, in a word or two.
+    /// Returns the state as shown in tables.
     #[must_use]
     pub fn state(&self) -> &'static str {
         match self {
@@ -212,13 +203,11 @@ impl MemberStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientStatus {
     pub client: NodeId,
-    /// Who runs it.
     pub operator: String,
-    /// When it was let in for the first time, in milliseconds since 1970.
+    /// The time of its first admission, in milliseconds since the Unix epoch.
     pub since_ms: u64,
-    /// Whether it is connected.
     pub connected: bool,
-    /// The weight of its operator in the schedule.
+    /// The scheduling weight of its operator.
     #[serde(default = "default_share")]
     pub share: u32,
 }
@@ -228,7 +217,7 @@ const fn default_share() -> u32 {
 }
 
 impl JobProgress {
-    /// A job that nobody has counted yet.
+    /// Returns the progress of a job whose tasks have not been counted yet.
     #[must_use]
     pub fn starting() -> Self {
         Self {
@@ -246,36 +235,32 @@ impl JobProgress {
     }
 }
 
-/// The record of one engine of a worker, as it is told.
+/// The reported standing of one engine of a worker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngineStanding {
-    /// Which engine.
     pub engine: Engine,
-    /// Ballots for what was accepted.
+    /// The number of ballots for an accepted digest.
     pub confirmed: u64,
-    /// Ballots against it.
+    /// The number of ballots against an accepted digest.
     pub dissents: u64,
-    /// How often auditors rejected what it had computed, as many as it takes to strike a ballot out.
+    /// The number of its outcomes that enough auditors rejected to disqualify the ballot.
     pub failed_audits: u64,
-    /// Two different ballots for one replica.
+    /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
     /// Always 0.
     pub broken_seals: u64,
-    /// The mean of the error rate, in parts per million, by all that it answered.
+    /// The estimated mean error rate over all its answers, in parts per million.
     pub error_ppm: u32,
-    /// A bound that the error rate is below with a probability of 95 %.
+    /// An upper bound on the error rate that holds with 95 % probability.
     pub error_ppm_max: u32,
-    /// Whether it is in quarantine.
     pub quarantine: Option<QuarantineStatus>,
-    /// Always none.
+    /// Always `None`.
     #[serde(default)]
     pub awaits_test: Option<String>,
 }
 
-/// An engine in quarantine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuarantineStatus {
-    /// Why, in words.
     pub reason: String,
     /// Always 0.
     pub right_in_a_row: u32,
@@ -283,14 +268,15 @@ pub struct QuarantineStatus {
     pub needed: u32,
 }
 
-/// The time that the rest takes if `permille` of the work took `elapsed_ms`. None below one percent, and at the end.
+/// Estimates the remaining time, given that `permille` of the work took `elapsed_ms`. Returns `None` below
+/// one percent and when the work is complete.
 #[must_use]
 pub fn left_ms(elapsed_ms: u64, permille: u16) -> Option<u64> {
     let done = u64::from(permille);
     (10..1000).contains(&done).then(|| elapsed_ms.saturating_mul(1000 - done) / done)
 }
 
-/// An estimated time in one unit, as in `about 6 min`.
+/// Formats a time estimate in a single unit, as in `about 6 min`.
 #[must_use]
 pub fn roughly(ms: u64) -> String {
     match ms.div_ceil(1000).max(1) {

@@ -1,8 +1,9 @@
-//! Join tokens: one line that tells a worker or a client where the coordinator is, which key it must show, and proves
-//! that the coordinator let it in.
+//! Issues, parses and verifies join tokens. A token is one line of text that gives a node the coordinator's
+//! address and public key, and proves that the coordinator invited the node.
 //!
-//! The secret is a keyed BLAKE3 of the token's other fields under the coordinator's own secret, so the coordinator
-//! keeps no list: it recognises what it issued. The text is `quorate1.` and base32 without padding, lowercase.
+//! A token's secret is the BLAKE3 digest of the coordinator's secret key and the grant, so the coordinator
+//! can verify a token without storing a list. The text is `quorate1.` followed by lowercase base32 without
+//! padding.
 
 use std::net::SocketAddr;
 
@@ -18,20 +19,19 @@ use crate::{
 
 const PREFIX: &str = "quorate1.";
 
-/// What a token lets its bearer be.
+/// The role that a token grants to its bearer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// Compute tasks and cast ballots.
+    /// Computes tasks and casts ballots.
     Worker,
-    /// Submit jobs and read results.
+    /// Submits jobs and reads results.
     Client,
-    /// Have the ledger as well, and the key of those that have it.
+    /// Replicates the ledger and receives the group's key.
     Coordinator,
 }
 
 impl Role {
-    /// The name for people.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -42,59 +42,52 @@ impl Role {
     }
 }
 
-/// What the coordinator promises to the bearer of a token.
+/// The rights that a token gives to its bearer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
-    /// What the bearer may be.
     pub role: Role,
-    /// Who runs the bearer.
+    /// The bearer's operator.
     pub operator: String,
-    /// Until when it may be used to join, in seconds since the Unix epoch.
+    /// The token cannot be used to join after this time.
     pub expires_unix_s: u64,
 }
 
-/// A join token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Token {
-    /// Where the coordinator listens: `host:port`, a name or an address.
+    /// The coordinator's `host:port`. The host is a name or an IP address.
     pub address: String,
-    /// The key that it must show.
+    /// The key with which the coordinator must authenticate.
     pub coordinator: NodeId,
-    /// What it granted.
     pub grant: Grant,
-    /// The proof that it did.
+    /// Proves that the coordinator issued the grant.
     pub secret: Digest,
 }
 
-/// Why a text is no usable token.
+/// Why a token is rejected.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum TokenError {
-    /// Not a token of this version at all.
     #[error("this is not a join token: it must start with `{PREFIX}`; print one with `coordinator token`")]
     Prefix,
-    /// Too long.
     #[error(
         "a join token has at most {TOKEN_CHARS_MAX} characters and this one has {0}; was it pasted twice?"
     )]
     TooLong(usize),
-    /// Characters are missing or wrong.
     #[error("the join token is damaged ({0}); copy the whole line that `coordinator token` printed")]
     Damaged(String),
-    /// The coordinator did not issue it.
     #[error("the join token was not issued by this coordinator; ask its operator for a new one")]
     Foreign,
-    /// It is for the other role.
+    /// Holds the role that the token was issued for.
     #[error(
         "this token is for a {0}; `coordinator token` makes one for a worker, with --client one for a client, and with \
          --coordinator one for another coordinator"
     )]
     Role(&'static str),
-    /// Too late.
+    /// Holds the number of seconds since the token expired.
     #[error("the join token expired {} ago; ask for a new one (`coordinator token --expires 24h`)", lasting(*.0))]
     Expired(u64),
 }
 
-/// A time as people count it, rounded down.
+/// Formats a duration in a single unit, rounded down.
 fn lasting(seconds: u64) -> String {
     match seconds {
         0..120 => format!("{seconds} s"),
@@ -120,14 +113,15 @@ impl Grant {
 }
 
 impl Token {
-    /// A token for a coordinator at `address` with key `key`.
+    /// Issues a token for the coordinator that listens at `address` and owns `key`.
     #[must_use]
     pub fn issue(address: String, key: &SecretKey, grant: Grant) -> Self {
         let secret = grant.secret(key);
         Self { address, coordinator: key.node_id(), grant, secret }
     }
 
-    /// The line to paste. The last four bytes before encoding are a checksum against typing errors.
+    /// Returns the token as one line of text. The last four encoded bytes are a checksum that detects typing
+    /// errors.
     #[must_use]
     pub fn to_text(&self) -> String {
         let mut bytes = codec::encode(self);
@@ -135,7 +129,7 @@ impl Token {
         format!("{PREFIX}{}", alphabet().encode(&bytes))
     }
 
-    /// Reads a pasted line; space around it does not matter.
+    /// Parses a token, ignoring surrounding white space.
     ///
     /// # Errors
     /// [`TokenError::Prefix`], [`TokenError::TooLong`] or [`TokenError::Damaged`].
@@ -160,19 +154,17 @@ impl Token {
         Ok(token)
     }
 
-    /// Whether the address is one that needs no name look-up.
+    /// Returns the address if it can be used without a DNS lookup.
     #[must_use]
     pub fn socket_address(&self) -> Option<SocketAddr> {
         self.address.parse().ok()
     }
 }
 
-/// What a bearer shows when it joins: the grant and its proof.
+/// The part of a token that a node presents when it joins.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential {
-    /// What was granted.
     pub grant: Grant,
-    /// The proof.
     pub secret: Digest,
 }
 
@@ -183,12 +175,13 @@ impl From<&Token> for Credential {
 }
 
 impl Credential {
-    /// Checks, for the coordinator with `key`, that it issued this for `role` and that it is not too late.
+    /// Checks that the coordinator with `key` issued this credential for `role`, and that it has not expired.
     ///
     /// # Errors
     /// [`TokenError::Foreign`], [`TokenError::Role`] or [`TokenError::Expired`].
     pub fn check(&self, key: &SecretKey, role: Role, now_unix_s: u64) -> Result<(), TokenError> {
-        // Digests are compared as digests of themselves, so the time of the comparison tells nothing of the secret.
+        // Hash both secrets before comparing them, so that the comparison's timing leaks nothing about the
+        // expected secret.
         let shown = Digest::of(Domain::Token, &self.secret.0);
         let expected = Digest::of(Domain::Token, &self.grant.secret(key).0);
         if shown != expected {

@@ -1,12 +1,13 @@
-//! What earlier versions wrote and this one does not: ways to vote that are retired, as they stand in old job files, ledgers,
-//! ballots and certificates.
+//! Defines the types of retired voting features, which old job files, ledgers, ballots and certificates still
+//! contain.
 //!
-//! Old ledgers and certificates are read and verified with these types. A new job with such keys runs as an ordinary vote, which
-//! takes two numbers from here: [`Adaptive::checkers`] and [`RetiredPolicy::lead`].
+//! These types are used to read and verify old ledgers and certificates. A new job with a retired policy key
+//! runs as an ordinary vote, which takes two numbers from here: [`Adaptive::checkers`] and
+//! [`RetiredPolicy::lead`].
 //!
-//! - *Adaptive replication* let one worker answer, and drew by lot how many others checked that.
-//! - *Sealed ballots* were committed to before any of them was revealed.
-//! - *Located faults* named the terms of a series at which a dissenter's computation had gone wrong.
+//! - *Adaptive replication* let one worker answer and chose at random how many others checked the answer.
+//! - *Sealed ballots* were all committed to before any of them was revealed.
+//! - *Located faults* named the terms of a series at which a dissenter's computation went wrong.
 //! - *Tests* were tasks with known answers, given to engines in quarantine.
 
 use std::fmt;
@@ -23,8 +24,8 @@ use crate::{
     names::{JobId, TaskId},
 };
 
-/// ALPN of the wire protocol `quorate/1`. Connections of such programs are taken, and their hello is answered with the version to
-/// install.
+/// The ALPN of the first protocol version. Its connections are accepted so that the response to their hello
+/// can name the version to install.
 pub const ALPN: &[u8] = b"quorate/1";
 
 /// The warning for `sealed = true` and `--sealed`.
@@ -34,7 +35,7 @@ pub const SEALED_WARNING: &str =
 /// The keys of `[policy]` that make a [`RetiredPolicy`].
 pub const RETIRED_KEYS: [&str; 4] = ["sealed", "adaptive", "error", "faulty"];
 
-/// What an old job asks for in its policy beside what there is today.
+/// The retired options in a job's policy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RetiredPolicy {
     pub sealed: bool,
@@ -42,7 +43,8 @@ pub struct RetiredPolicy {
 }
 
 impl RetiredPolicy {
-    /// What the `[policy]` of an old job asks for: `is_on` says which keys are, and `parts` reads a number in parts of a whole.
+    /// Reads the options from an old job's `[policy]`. `is_on` returns whether a boolean key is set. `parts`
+    /// returns a numeric key multiplied by the given scale.
     pub fn recorded(is_on: impl Fn(&str) -> bool, parts: impl Fn(&str, f64) -> Option<u64>) -> Self {
         let Adaptive { faulty_ppm, error_ppt } = Adaptive::DEFAULT;
         let adaptive = Adaptive {
@@ -52,31 +54,32 @@ impl RetiredPolicy {
         Self { sealed: is_on("sealed"), adaptive: is_on("adaptive").then_some(adaptive) }
     }
 
-    /// By how many ballots what was accepted must lead all others, where there are others.
+    /// Returns the number of ballots by which the winner must lead all others if there is dissent.
     #[must_use]
     pub fn lead(&self) -> Option<u32> {
         self.adaptive.map(Adaptive::lead)
     }
 }
 
-/// The bounds that adaptive replication was to keep.
+/// The parameters of adaptive replication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Adaptive {
-    /// The share of answers that may lie together, in parts per million.
+    /// The assumed fraction of answers that may be wrong in collusion, in parts per million.
     pub faulty_ppm: u32,
-    /// The share of wrong values, in parts per million million.
+    /// The tolerated fraction of wrong values, in parts per 10^12.
     pub error_ppt: u64,
 }
 
 const MILLION: u128 = 1_000_000;
-/// A probability of one.
+/// Probability 1 in fixed point.
 const WHOLE: u128 = MILLION * MILLION * MILLION;
 
 impl Adaptive {
     pub const DEFAULT: Self = Self { faulty_ppm: 350_000, error_ppt: 1_000_000 };
 
-    /// How many others checked the answer of a worker without a record: the least c with 1 - π^c >= π / (π + 0.9 ε), where π is
-    /// the faulty share and ε the error. Every rounding is towards more checkers.
+    /// Returns the number of workers that check the answer of a worker without a track record: the least c
+    /// with 1 - π^c >= π / (π + 0.9 ε), where π is the faulty fraction and ε the tolerated error. All
+    /// rounding is towards more checkers.
     #[must_use]
     pub fn checkers(self) -> u32 {
         const CHECKERS_MAX: u32 = 64;
@@ -87,8 +90,9 @@ impl Adaptive {
         (1..CHECKERS_MAX).find(|checkers| WHOLE - all_faulty(*checkers) >= caught).unwrap_or(CHECKERS_MAX)
     }
 
-    /// The smaller of two sides with a difference of `lead` ballots is right with a probability of at most (π / (1 - π))^lead
-    /// (the gambler's ruin), where each worker is faulty with a probability of π. That is to be below a tenth of the error.
+    /// Returns the least lead for which (π / (1 - π))^lead is at most a tenth of the tolerated error. If each
+    /// worker is faulty with probability π, this expression bounds the probability that the side that trails
+    /// by `lead` ballots is right (gambler's ruin).
     fn lead(self) -> u32 {
         const LEAD_MAX: u32 = 256;
         let faulty = u128::from(self.faulty_ppm);
@@ -103,19 +107,20 @@ impl Adaptive {
     }
 }
 
-/// Fields that commands print with `--json`, as scripts may read them, and in which there is nothing any more: of the result of a
-/// job, of `bench agreement`, and of a campaign of `simulate`.
+/// Retired `--json` fields, which are still printed, without content, because scripts may read them. They
+/// belong to a job's result, `bench agreement` and a `simulate` campaign, respectively.
 pub const RETIRED_RESULT: &str = "adaptive";
 pub const RETIRED_TERM: &str = "sealed";
 pub const RETIRED_COUNTS: [&str; 3] = ["broken_seals", "tests", "faults_located"];
 
-/// Why an engine of a worker is in quarantine. Only the first two are given today.
+/// Why a worker's engine is in quarantine. Only the first two variants are still produced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum QuarantineReason {
-    /// It signed two different ballots for one replica. This is about the key, so about every engine behind it.
+    /// The worker signed two different ballots for one replica. This fault belongs to the key, so it affects
+    /// all of the worker's engines.
     Equivocated,
-    /// So many answers, one after the other, differ from what was accepted.
+    /// This many consecutive answers differed from the accepted ones.
     WrongInARow(u32),
     ErrorRate {
         wrong: u64,
@@ -158,7 +163,7 @@ impl fmt::Display for QuarantineReason {
     }
 }
 
-/// What an engine in quarantine answered to a task whose answer was known. It counted in no tally.
+/// The answer of an engine in quarantine to a task with a known answer. No tally counted it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tested {
     pub counted: CountedBallot,
@@ -174,11 +179,11 @@ impl fmt::Display for Tested {
     }
 }
 
-/// What opened a commitment, and the commitment.
+/// The salt that opened the commitment to a sealed ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Salt(#[serde(with = "crate::hexadecimal")] pub [u8; 32]);
 
-/// A ballot that was not what its worker had committed to.
+/// A revealed ballot that did not match its worker's commitment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BrokenSeal {
     pub ballot: SignedBallot,
@@ -203,7 +208,7 @@ pub struct TracePlace {
     pub to: u64,
 }
 
-/// Some terms of a formula of so many series.
+/// A range of terms in a formula that consists of `trees` series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Stretch {
     pub formula: Formula,
@@ -222,7 +227,6 @@ impl fmt::Display for Stretch {
     }
 }
 
-/// What kind of fault it was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FaultClass {
@@ -232,7 +236,7 @@ pub enum FaultClass {
     Unanswered,
 }
 
-/// Where the computations of a dissenter and of a winner part.
+/// Where a dissenter's computation diverged from a winner's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Parting {
     Node { place: TracePlace, trees: u32, digests: [Digest; 2] },

@@ -1,4 +1,4 @@
-//! The audits in a certificate: each is a worker's own signature over what it tested.
+//! Verifies the audits in a certificate. Each audit is a ballot in which the auditor signs what it tested.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,8 @@ use super::{CertificateFault, check::Checking};
 use crate::ledger::Decided;
 
 impl Checking {
-    /// Each audit is signed, is of an outcome that somebody computed here, and is its worker's only one of that prover.
+    /// Checks that each audit is signed, tests an outcome that was computed for this task, and is its
+    /// worker's only audit of that prover.
     pub(super) fn audits(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
         let index = decided.index;
         let mut numbers: BTreeSet<u32> =

@@ -1,4 +1,5 @@
-//! The checks of what the ledger says of a job, entry by entry: what a coordinator that lies would get wrong.
+//! Verifies a job's ledger entries one by one against the rules of the vote, to detect a dishonest
+//! coordinator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,20 +24,21 @@ use crate::{
     verdict::Verdict,
 };
 
-/// How many tasks that were not accepted are named.
+/// The maximum number of unaccepted tasks that the findings list.
 const UNACCEPTED_NAMED_MAX: usize = 16;
-/// What else than the axes of a policy can make winners alike.
+/// The build is reported like an axis, although a policy cannot require it to differ.
 const BUILD: &str = "build";
 
 /// A decided task.
 #[derive(Debug)]
 struct Voted {
     accepted: Option<Digest>,
-    /// Whose ballots were counted, by number, because there may be millions of tasks; and whether they agreed.
+    /// Each voter's number and whether it agreed. Numbers replace keys to save memory, as there may be
+    /// millions of tasks.
     voters: Box<[(u32, bool)]>,
 }
 
-/// What the entries have said so far.
+/// The state accumulated from the entries verified so far.
 #[derive(Debug)]
 pub(super) struct Checking {
     job: JobId,
@@ -44,11 +46,11 @@ pub(super) struct Checking {
     plan: Plan,
     pub(super) trust: BTreeSet<NodeId>,
     decided: BTreeMap<u64, Voted>,
-    /// Who signed something else than what was accepted, and was not corrected yet.
+    /// The task index and worker of each dissent or equivocation that has not been corrected yet.
     wrong: BTreeSet<(u64, NodeId)>,
-    /// A number for each worker, in the order in which they come.
+    /// Numbers the workers in order of first appearance.
     numbers: BTreeMap<NodeId, u32>,
-    /// Signatures that are good: one may stand under many ballots.
+    /// A cache of verified bundle signatures, each of which may cover many ballots.
     signed: BTreeSet<(NodeId, Digest, Signature)>,
     workers: BTreeMap<NodeId, WorkerFindings>,
     spread: BTreeMap<&'static str, u32>,
@@ -57,7 +59,7 @@ pub(super) struct Checking {
 }
 
 impl Checking {
-    /// Begins with the job's first entry, whose text gave this plan.
+    /// Starts from the job's submission and the plan derived from its text.
     pub(super) fn new(
         Preamble { head, cosigned, .. }: &Preamble,
         (submitted, at_ms): (Submitted, u64),
@@ -136,7 +138,7 @@ impl Checking {
         self.findings.outcomes += 1;
     }
 
-    /// Takes in the next entry of the job.
+    /// Verifies the job's next entry.
     pub(super) fn entry(&mut self, position: u64, entry: Entry) -> Result<(), CertificateFault> {
         if entry.record.job() != Some(self.job) {
             return Err(CertificateFault::ForeignEntry { position, job: self.job });
@@ -151,9 +153,9 @@ impl Checking {
             Record::Corrected { index, worker, accepted, .. } => self.corrected(index, worker, accepted),
             Record::Over { state, .. } => self.over(state),
             Record::Submitted(_) => Err(CertificateFault::Submission { position, first: false }),
-            // These are about a worker, on the occasion of this job: no rule looks at them.
+            // These records concern a worker and only mention the job. No rule applies to them.
             Record::Quarantined(_) | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => Ok(()),
-            // Whatever else there is belongs to no job.
+            // All other records belong to no job.
             _ => Err(CertificateFault::ForeignEntry { position, job: self.job }),
         }
     }
@@ -217,7 +219,8 @@ impl Checking {
         }
     }
 
-    /// Each counted ballot is of another worker and another replica, about this task, and signed.
+    /// Checks that the counted ballots come from distinct workers and replicas, are about this task and are
+    /// validly signed.
     fn ballots(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
         let index = decided.index;
         let mut before: Option<NodeId> = None;
@@ -240,7 +243,7 @@ impl Checking {
         Ok(())
     }
 
-    /// A ballot is about this task, and signed by whom it names.
+    /// Checks that a ballot is about this task and was signed by the worker that it names.
     pub(super) fn authentic(
         &mut self,
         signed: &SignedBallot,
@@ -254,7 +257,7 @@ impl Checking {
         let forged = CertificateFault::Forged { index, worker };
         let Some(digest) = signed.signed_digest() else { return Err(forged) };
         if signed.bundle.is_none() {
-            // Nothing else can be under this signature.
+            // This signature covers only one ballot, so it is not worth caching.
             return if worker.has_signed(&digest, &signed.signature) { Ok(()) } else { Err(forged) };
         }
         let signature = (worker, digest, signed.signature);
@@ -267,7 +270,8 @@ impl Checking {
         Ok(())
     }
 
-    /// Each accused worker really signed two different digests for one replica, and none of its ballots counts.
+    /// Checks that each accused worker signed two different digests for one replica, and that none of its
+    /// ballots was counted.
     fn equivocations(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
         let index = decided.index;
         let mut accused = BTreeSet::new();
@@ -288,7 +292,8 @@ impl Checking {
         Ok(())
     }
 
-    /// The rule of the vote; where keys are trusted, those who have them suffice by themselves.
+    /// Checks an accepted verdict against the rule of the vote. If worker keys are trusted, the trusted
+    /// workers alone must reach the quorum.
     fn accept(&mut self, decided: &Decided, accepted: Digest, task: &Task) -> Result<(), CertificateFault> {
         let (index, quorum) = (decided.index, decided.quorum);
         let unproven = |shortfall| CertificateFault::Unproven { index, shortfall };
@@ -316,7 +321,7 @@ impl Checking {
         Ok(())
     }
 
-    /// What the accepted tasks have in common.
+    /// Updates the findings' minimums over all accepted tasks.
     fn note_accepted(&mut self, task: &Task, winners: &[&Ballot], quorum: u32) {
         self.findings.accepted += 1;
         if let (Some(_), Some(decimals)) = (self.findings.audits_min, task.decimals()) {
@@ -333,7 +338,8 @@ impl Checking {
         }
     }
 
-    /// A ballot after the verdict: a worker's first, or its second, which then says something else.
+    /// Checks a ballot that arrived after the verdict. If its worker was already counted, the ballot must be
+    /// an equivocation.
     fn late(&mut self, counted: &CountedBallot) -> Result<(), CertificateFault> {
         let ballot = &counted.ballot.ballot;
         let (worker, index) = (ballot.worker, ballot.replica.index);
@@ -353,7 +359,8 @@ impl Checking {
             (None, _) => self.note(ballot, accepted),
             (Some(true), true) => return Err(CertificateFault::NoEquivocation { index, worker }),
             (Some(true), false) | (Some(false), true) => self.worker(ballot).equivocated += 1,
-            // Both are against: whether they are the same is not kept, so nobody is accused.
+            // Both ballots dissent. The first digest is not retained, so an equivocation cannot be
+            // established.
             (Some(false), false) => {}
         }
         Ok(())
@@ -364,7 +371,7 @@ impl Checking {
         *self.numbers.entry(worker).or_insert(next)
     }
 
-    /// Counts a ballot for its worker.
+    /// Adds a ballot to its worker's counts.
     fn note(&mut self, ballot: &Ballot, accepted: Option<Digest>) {
         let dissents = accepted.is_some_and(|accepted| accepted != ballot.digest);
         if dissents {
@@ -398,7 +405,7 @@ impl Checking {
     }
 
     fn corrected(&mut self, index: u64, worker: NodeId, accepted: Digest) -> Result<(), CertificateFault> {
-        // Taken out, so that no correction counts twice.
+        // Removing the dissent prevents a correction from counting twice.
         let was_wrong = self.accepted(index) == Some(accepted) && self.wrong.remove(&(index, worker));
         match self.workers.get_mut(&worker).filter(|_| was_wrong) {
             Some(found) => found.corrected += 1,
@@ -412,7 +419,7 @@ impl Checking {
         let all_accepted = self.findings.accepted == self.plan.tasks();
         let is_true = match state {
             JobState::Reconciled => all_accepted,
-            // An accepted task whose outcome was lost with its workers makes a job incomplete as well.
+            // A job is also incomplete if the outcome of an accepted task was lost with its workers.
             JobState::Incomplete => self.decided.len() as u64 == self.plan.tasks(),
             JobState::Abandoned => true,
             JobState::Running | JobState::Correcting => false,
@@ -424,7 +431,6 @@ impl Checking {
         Ok(())
     }
 
-    /// What all entries and outcomes together show.
     pub(super) fn finish(self) -> Findings {
         let mut findings = self.findings;
         findings.open = findings.tasks.saturating_sub(self.decided.len() as u64);
@@ -441,12 +447,11 @@ fn digest_of(counted: &CountedBallot) -> Digest {
     counted.ballot.ballot.digest
 }
 
-/// The smaller one, where there are two.
 fn least(before: Option<u32>, now: u32) -> u32 {
     before.map_or(now, |before| before.min(now))
 }
 
-/// How many different values these ballots show.
+/// Counts the distinct values among the ballots' failure domains.
 fn values(ballots: &[&Ballot], value: impl Fn(&FailureDomain) -> String) -> u32 {
     let values: BTreeSet<String> = ballots.iter().map(|ballot| value(&ballot.domain)).collect();
     u32::try_from(values.len()).unwrap_or(u32::MAX)

@@ -1,5 +1,6 @@
-//! A certificate whose reader has most of it already: it travels without the expression file and the outcomes, and is put
-//! together where it arrives. The signature at its end is over all of it, so what was put together wrongly shows.
+//! Rebuilds a full certificate from an abridged one, which is sent without the expression file and the
+//! outcomes because the client already has them. The final signature covers the full certificate, so it
+//! detects any error in the reassembly.
 
 use std::io::Write;
 
@@ -10,24 +11,24 @@ use super::{
     hashed::{BuildError, Hashed},
 };
 
-/// Bytes of an abridged certificate before the preamble: magic, version, and how long the preamble is. The expression file
-/// has its place behind that.
+/// The size of the header before the preamble: magic, version and preamble length. The expression file is
+/// inserted after the preamble.
 pub const ABRIDGED_LEAD_BYTES: u64 = 16;
-/// Bytes of the signature, before which the outcomes have their place.
+/// The size of the final signature. The outcomes are inserted before it.
 pub const SIGNATURE_BYTES: u64 = 64;
 
-/// Why an abridged certificate was not completed.
+/// Why an abridged certificate could not be completed.
 #[derive(Debug, thiserror::Error)]
 pub enum CompletionError {
-    /// It cannot be written.
     #[error(transparent)]
     Build(#[from] BuildError),
-    /// The coordinator signed other bytes: it had another file, or other outcomes.
-    #[error("what the certificate was completed with is not what its coordinator signed; ask for all of it")]
+    /// The expression file or the outcomes differ from those that the coordinator signed.
+    #[error("the completed certificate is not what its coordinator signed; request the full one")]
     Unsigned,
 }
 
-/// How long the preamble is, as the first [`ABRIDGED_LEAD_BYTES`] of a certificate say; none where it is no certificate.
+/// Reads the preamble's length from the first [`ABRIDGED_LEAD_BYTES`] of a certificate. Returns `None` if the
+/// header is invalid.
 #[must_use]
 pub fn preamble_bytes(lead: &[u8]) -> Option<u64> {
     let (before, length) = lead.split_last_chunk::<4>()?;
@@ -35,20 +36,19 @@ pub fn preamble_bytes(lead: &[u8]) -> Option<u64> {
     (before.starts_with(&CERTIFICATE_MAGIC) && length <= PREAMBLE_BYTES_MAX).then_some(length)
 }
 
-/// Puts an abridged certificate together with what was left out.
+/// Merges an abridged certificate with the omitted parts.
 #[derive(Debug)]
 pub struct Completion<W> {
     out: Hashed<W>,
 }
 
 impl<W: Write> Completion<W> {
-    /// Nothing of it yet.
     #[must_use]
     pub fn begin(out: W) -> Self {
         Self { out: Hashed::new(out, false) }
     }
 
-    /// Bytes as they came, or the expression file, each at its place.
+    /// Appends bytes of the abridged certificate or of the expression file.
     ///
     /// # Errors
     /// [`BuildError::Write`].
@@ -56,23 +56,24 @@ impl<W: Write> Completion<W> {
         Ok(self.out.write(bytes)?)
     }
 
-    /// The accepted outcome of the next task.
+    /// Appends the accepted outcome of the next task.
     ///
     /// # Errors
-    /// [`BuildError`] when it is too long, or cannot be written.
+    /// [`BuildError`] if the outcome is too long or the write fails.
     pub fn outcome(&mut self, bytes: &[u8]) -> Result<(), BuildError> {
         self.out.outcome(bytes)
     }
 
-    /// So many of the next tasks have no accepted outcome.
+    /// Records that the next `tasks` tasks have no accepted outcome.
     pub fn absent(&mut self, tasks: u64) {
         self.out.absent += tasks;
     }
 
-    /// Ends it with the signature as it came, which must be this coordinator's, over all of it.
+    /// Verifies the coordinator's signature over the whole certificate and appends it.
     ///
     /// # Errors
-    /// [`CompletionError::Unsigned`] when it is not, and what was written is no certificate.
+    /// [`CompletionError::Unsigned`] if the signature does not match. The output is then not a valid
+    /// certificate.
     pub fn finish(mut self, coordinator: NodeId, signature: Signature) -> Result<W, CompletionError> {
         self.out.count_absent().map_err(BuildError::from)?;
         if !coordinator.has_signed(&self.out.digest(), &signature) {

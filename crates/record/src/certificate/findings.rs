@@ -1,4 +1,5 @@
-//! What a certificate shows, as data: what is proven, by whom, and what could have made them wrong together.
+//! Defines the result of verifying a certificate: what it proves, which workers signed, and which failures
+//! could have affected them together.
 
 use std::collections::BTreeSet;
 
@@ -6,90 +7,90 @@ use job::policy::Policy;
 use serde::Serialize;
 use wire::{identity::NodeId, merkle::TreeRoot, names::JobId, status::JobState};
 
-/// What an accepted certificate shows.
+/// The facts that a valid certificate establishes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Findings {
     pub job: JobId,
-    /// Its name, from its text.
+    /// The name from the job file.
     pub name: String,
-    /// Who submitted it, as the coordinator says.
+    /// The submitter, according to the coordinator.
     pub submitter: NodeId,
-    /// Whose ledger it is.
+    /// The ledger's key.
     pub coordinator: NodeId,
-    /// The ledger's size and root.
     pub ledger: TreeRoot,
-    /// Who shares that ledger, and signed this with keys of their own; none where the coordinator has it alone.
+    /// `None` if the ledger belongs to a single coordinator.
     pub cosigned: Option<Cosigners>,
-    /// When the head was signed, in milliseconds since 1970 by the coordinator's clock.
+    /// The time of the head, in milliseconds since the Unix epoch on the coordinator's clock.
     pub head_at_ms: u64,
-    /// When the job was taken, by the same clock.
+    /// The time of submission, on the same clock.
     pub submitted_ms: u64,
-    /// How and when it ended; none where it had not.
+    /// `None` if the job had not finished.
     pub over: Option<Over>,
-    /// The rules of its vote.
     pub policy: Policy,
-    /// How many tasks the job has.
     pub tasks: u64,
-    /// How many have an accepted digest.
+    /// The number of tasks with an accepted digest.
     pub accepted: u64,
-    /// How many ended undecided.
+    /// The number of tasks that ended undecided.
     pub undecided: u64,
-    /// How many no worker could run.
+    /// The number of tasks that no worker could run.
     pub failed: u64,
-    /// How many the ledger says nothing about.
+    /// The number of tasks without a verdict.
     pub open: u64,
-    /// The first few that are decided and not accepted.
+    /// The first few tasks that ended undecided or failed.
     pub unaccepted_first: Vec<Unaccepted>,
-    /// How many were ever disputed.
+    /// The number of tasks that were disputed at any time.
     pub disputed: u64,
-    /// Ballots that were counted, and late ones; each signature was checked.
+    /// The number of counted and late ballots. All their signatures were verified.
     pub ballots: u64,
-    /// Accepted tasks, without audits, that rest on the ballot of one worker: nothing in the certificate checks it.
+    /// The number of accepted tasks that rest on a single ballot without audits. Nothing in the certificate
+    /// confirms them.
     pub alone: u64,
-    /// Accepted tasks that could be computed in fewer ways when they were decided than today, as the coordinator says: less was
-    /// asked of their winners.
+    /// The number of accepted tasks that, according to the coordinator, had fewer formulas or engines when
+    /// they were decided than they have now. Less diversity was required of their winners.
     pub fewer_ways: u64,
     /// The smallest quorum of an accepted task.
     pub quorum_min: Option<u32>,
-    /// For some accepted task, so many workers would have had to be wrong together, and in the same way, for its digest
-    /// to be wrong; for every other at least as many.
+    /// The minimum, over all accepted tasks, of the number of workers that must have made the same error for
+    /// the accepted digest to be wrong.
     pub wrong_together_min: Option<u32>,
-    /// On each axis, how many different values the winners of an accepted task showed at least.
+    /// The diversity of the winners on each axis.
     pub spread: Vec<AxisSpread>,
-    /// Everybody whose signature is there, in the order of their keys.
+    /// All workers with a signature in the certificate, ordered by key.
     pub workers: Vec<WorkerFindings>,
-    /// Audits of outcomes, late ones as well; each signature was checked.
+    /// The number of audits, including late ones. All their signatures were verified.
     pub audits: u64,
-    /// Every accepted outcome passed so many audits at least; none where the policy asks for none.
+    /// The fewest audits that any accepted outcome passed. `None` if the policy requires no audits.
     pub audits_min: Option<u32>,
-    /// Of audited digits: log2 of a bound on the probability that wrong ones pass one audit by an honest worker.
+    /// For audited digits, log2 of an upper bound on the probability that wrong digits pass one audit by an
+    /// honest worker.
     pub audit_error_log2: Option<i32>,
-    /// Corrections that dissenters acknowledged.
+    /// The number of acknowledged corrections.
     pub corrections: u64,
-    /// Accepted outcomes that the certificate holds; each has the accepted digest.
+    /// The number of outcomes in the certificate. Each was checked against the accepted digest.
     pub outcomes: u64,
-    /// Accepted tasks whose outcome it does not hold; of a job of digits the one, which is the value itself.
+    /// The number of accepted tasks whose outcome is not in the certificate. This includes the single task of
+    /// a digits job, whose outcome is the value itself.
     pub outcomes_elsewhere: u64,
-    /// What is left to the file's own word.
     pub trusted: Trusted,
 }
 
-/// Coordinators that share a ledger, and those of them that signed its size and root.
+/// The coordinators that share a ledger and cosigned its head.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Cosigners {
-    /// How many share it.
+    /// The size of the group.
     pub coordinators: usize,
-    /// The keys of those that signed.
+    /// The keys of the coordinators that signed.
     pub signed: Vec<NodeId>,
-    /// If these are the coordinators: a second history with as many signatures would take so many of them that sign both.
+    /// The number of coordinators that would have to sign both histories for a conflicting history to get as
+    /// many signatures. This assumes that the member list is genuine.
     pub liars_needed: usize,
 }
 
-/// How a job ended.
+/// How and when a job ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Over {
     pub state: JobState,
-    /// When, in milliseconds since 1970 by the coordinator's clock.
+    /// Milliseconds since the Unix epoch on the coordinator's clock.
     pub at_ms: u64,
 }
 
@@ -97,48 +98,46 @@ pub struct Over {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Unaccepted {
     pub index: u64,
-    /// Why, as the ledger has it; none where it is undecided.
+    /// The recorded reason for a failed task, or `None` for an undecided one.
     pub reason: Option<String>,
 }
 
-/// How different the winners were.
+/// The diversity of the winners on one axis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct AxisSpread {
     /// `operator`, `engine`, `formula`, `device` or `build`.
     pub axis: &'static str,
-    /// How many different values the winners of every accepted task show at least; 1 means that those of some task were
-    /// all alike.
+    /// The fewest distinct values among the winners of any accepted task. 1 means that all winners of some
+    /// task had the same value.
     pub values_min: u32,
 }
 
-/// What one worker's signatures say.
+/// Counts one worker's ballots in the certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct WorkerFindings {
     pub worker: NodeId,
-    /// Who runs it, as its ballots say; more than one where it changed hands.
+    /// The operators named in its ballots. There are several if the worker's operator changed.
     pub operators: BTreeSet<String>,
-    /// Ballots for accepted digests.
+    /// The number of ballots for accepted digests.
     pub agreed: u64,
-    /// Ballots against accepted digests, late ones as well.
+    /// The number of ballots against accepted digests, including late ones.
     pub dissented: u64,
-    /// Ballots on tasks that were not accepted.
+    /// The number of ballots on tasks that were not accepted.
     pub undecided: u64,
-    /// Of its dissents, those that it replaced by what was accepted.
+    /// The number of its dissents that were corrected.
     pub corrected: u64,
-    /// Tasks on which it signed two different digests for one replica.
+    /// The number of tasks on which it signed two different digests for one replica.
     pub equivocated: u64,
-    /// Audits that it made.
     pub audits: u64,
-    /// Whether its key is among those that were named as trusted.
+    /// Whether the caller listed its key as trusted.
     pub trusted: bool,
 }
 
-/// Which keys were known from elsewhere than the file.
+/// Which keys the caller supplied as trusted. All other keys come from the certificate alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Trusted {
-    /// Whether the coordinator's key was.
     pub coordinator: bool,
-    /// Whether workers' keys were: then on each accepted task they alone make up the quorum, with the differences that
-    /// the policy asks for.
+    /// Whether worker keys were supplied. If so, on every accepted task the trusted workers alone reach the
+    /// quorum and the diversity that the policy requires.
     pub workers: bool,
 }

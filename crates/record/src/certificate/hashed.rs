@@ -1,4 +1,4 @@
-//! The bytes of a certificate on their way out, with the digest that is signed at their end.
+//! Writes a certificate's bytes and hashes them for the final signature.
 
 use std::io::{self, Read, Write};
 
@@ -9,47 +9,39 @@ use wire::{
 
 use super::NO_OUTCOME;
 
-/// Why a certificate was not written.
+/// Why a certificate could not be written.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
-    /// Where it goes refuses.
     #[error("the certificate cannot be written: {0}")]
     Write(#[from] io::Error),
-    /// An entry stands before the one that was given before, or beyond the end of the ledger.
     #[error("entry {position} does not come after the entry before, or is not in the ledger")]
     Position {
-        /// The entry's position.
         position: u64,
     },
-    /// A part is too long for its frame.
+    /// A part is too long for its 32-bit length prefix.
     #[error("a part of {bytes} bytes is too long for a certificate")]
     Length {
-        /// Its bytes.
         bytes: usize,
     },
-    /// Fewer or more entries than were announced.
+    /// The number of entries differs from the number in the preamble.
     #[error("{given} entries were given for a certificate of {announced}")]
     Entries {
-        /// How many came.
         given: u64,
-        /// How many should have.
         announced: u64,
     },
 }
 
-/// So many bytes are hashed at a time: BLAKE3 is several times as fast where it has many of its blocks at once.
+/// Input is buffered up to this size, because BLAKE3 is several times faster on many blocks at once.
 const HASHED_TOGETHER_BYTES: usize = 64 * 1024;
 
-/// A certificate on its way out, with the digest that is signed at its end.
 #[derive(Debug)]
 pub(super) struct Hashed<W> {
     out: W,
     hasher: Hasher,
-    /// What is to be hashed next.
     unhashed: Vec<u8>,
-    /// Whether the expression file and the outcomes are hashed, and not written.
+    /// Whether the expression file and the outcomes are only hashed and not written.
     is_abridged: bool,
-    /// How many tasks without an outcome come before the next one.
+    /// The length of the current run of tasks without an outcome, which has not been written yet.
     pub(super) absent: u64,
 }
 
@@ -76,7 +68,7 @@ impl<W: Write> Hashed<W> {
         }
     }
 
-    /// The digest of everything so far.
+    /// Returns the digest of all bytes so far.
     pub(super) fn digest(&mut self) -> Digest {
         self.hasher.update(&self.unhashed);
         self.unhashed.clear();
@@ -88,7 +80,7 @@ impl<W: Write> Hashed<W> {
         self.out.write_all(bytes)
     }
 
-    /// What its reader has already.
+    /// Hashes bytes that the recipient already has, without writing them.
     pub(super) fn pass(&mut self, bytes: &mut impl Read) -> io::Result<()> {
         let mut piece = vec![0; HASHED_TOGETHER_BYTES];
         loop {
@@ -99,7 +91,7 @@ impl<W: Write> Hashed<W> {
         }
     }
 
-    /// What is left out where it is abridged.
+    /// Hashes the bytes, and writes them unless the certificate is abridged.
     pub(super) fn write_whole_only(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.hash(bytes);
         if self.is_abridged { Ok(()) } else { self.out.write_all(bytes) }
@@ -128,7 +120,7 @@ impl<W: Write> Hashed<W> {
     }
 }
 
-/// The length in front of a part.
+/// Returns a part's length prefix.
 pub(super) fn length_of(part: &[u8]) -> Result<[u8; 4], BuildError> {
     let length = u32::try_from(part.len()).ok().filter(|length| *length != NO_OUTCOME);
     Ok(length.ok_or(BuildError::Length { bytes: part.len() })?.to_be_bytes())

@@ -1,8 +1,9 @@
-//! That many entries stand in one ledger, with hardly more digests than for a single one.
+//! Builds and verifies a Merkle multiproof, which shows that a ledger includes many entries with barely more
+//! digests than one entry needs.
 //!
-//! The paths of neighbours share nearly everything. So a certificate does not repeat them: it gives, in the order of the
-//! leaves, the digest of each largest subtree without an entry of the job. With the entries themselves that is the whole
-//! tree, and one walk from left to right comes to its root or does not.
+//! The audit paths of neighbouring entries are almost identical, so a certificate does not repeat them. It
+//! lists, in leaf order, the digest of each maximal subtree that has no entry of the job. These digests and
+//! the entries cover the whole tree, so one pass from left to right recomputes the root.
 
 use std::ops::Range;
 
@@ -11,24 +12,23 @@ use wire::{
     merkle::{LEAVES_MAX, TreeRoot, leaf_digest, node_digest},
 };
 
-/// The walk over all leaves of a tree, from left to right.
+/// The state of a left-to-right pass over a tree's leaves.
 #[derive(Debug)]
 pub(super) struct Walk {
     tree: TreeRoot,
-    /// How many leaves are behind.
+    /// The number of leaves covered so far.
     done: u64,
-    /// The roots of the largest subtrees behind, from the left, with the number of their leaves.
+    /// The leaf count and root of each maximal subtree covered so far, from left to right.
     peaks: Vec<(u64, Digest)>,
 }
 
-/// Why a walk cannot go on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stray {
-    /// An entry is not behind the one before, or beyond the end.
+    /// An entry does not follow the previous one, or lies beyond the end of the tree.
     Position,
-    /// So many digests stand between two entries, and so many are needed.
+    /// The number of digests between two entries is wrong.
     Digests { given: usize, needed: usize },
-    /// The walk ends at another root.
+    /// The computed root differs from the tree's.
     Root,
 }
 
@@ -37,17 +37,17 @@ impl Walk {
         Self { tree, done: 0, peaks: Vec::new() }
     }
 
-    /// Over a tree that still grows.
+    /// Starts a pass over a tree whose final size is not known yet.
     pub(super) fn growing() -> Self {
         Self::new(TreeRoot { size: LEAVES_MAX, root: Digest([0; 32]) })
     }
 
-    /// The same walk, now that the tree is this one.
+    /// Sets the final tree of a pass that was started with `growing`.
     pub(super) fn under(self, tree: TreeRoot) -> Result<Self, Stray> {
         if self.done > tree.size { Err(Stray::Position) } else { Ok(Self { tree, ..self }) }
     }
 
-    /// The leaves of each subtree without an entry that comes before the entry at this position.
+    /// Returns the leaf ranges of the subtrees between the previous entry and the one at `position`.
     pub(super) fn before(&self, position: u64) -> Result<Vec<Range<u64>>, Stray> {
         if position < self.done || position >= self.tree.size || self.tree.size > LEAVES_MAX {
             return Err(Stray::Position);
@@ -55,12 +55,12 @@ impl Walk {
         Ok(self.subtrees(position))
     }
 
-    /// The leaves of each subtree behind the last entry.
+    /// Returns the leaf ranges of the subtrees after the last entry.
     pub(super) fn rest(&self) -> Vec<Range<u64>> {
         self.subtrees(self.tree.size)
     }
 
-    /// Goes over the subtrees without an entry, and the entry behind them.
+    /// Consumes the digests before an entry, and then the entry.
     pub(super) fn entry(&mut self, between: &[Digest], position: u64, leaf: &[u8]) -> Result<(), Stray> {
         let subtrees = self.before(position)?;
         self.skip(between, subtrees)?;
@@ -68,7 +68,7 @@ impl Walk {
         Ok(())
     }
 
-    /// Goes over the rest and compares the root.
+    /// Consumes the remaining digests and checks the root.
     pub(super) fn finish(&mut self, rest: &[Digest]) -> Result<(), Stray> {
         self.skip(rest, self.rest())?;
         let mut peaks = self.peaks.iter().rev().map(|(_, digest)| *digest);
@@ -77,7 +77,7 @@ impl Walk {
         if root == self.tree.root { Ok(()) } else { Err(Stray::Root) }
     }
 
-    /// Goes over subtrees, each with its digest.
+    /// Consumes one digest for each subtree.
     fn skip(&mut self, digests: &[Digest], subtrees: Vec<Range<u64>>) -> Result<(), Stray> {
         if subtrees.len() != digests.len() {
             return Err(Stray::Digests { given: digests.len(), needed: subtrees.len() });
@@ -88,14 +88,15 @@ impl Walk {
         Ok(())
     }
 
-    /// The largest subtrees that fill the leaves up to `end`: each has as many as where it begins allows, and as fit.
+    /// Covers the leaves up to `end` with maximal subtrees. Each is as large as the alignment of its start
+    /// and the remaining leaves allow.
     fn subtrees(&self, end: u64) -> Vec<Range<u64>> {
         let mut found = Vec::new();
         let mut start = self.done;
         while start < end {
             let aligned = if start == 0 { LEAVES_MAX } else { 1 << start.trailing_zeros() };
             let left = end - start;
-            // Only at the tree's right edge a subtree may be cut short.
+            // A subtree may be incomplete only at the right edge of the tree.
             let leaves =
                 if end == self.tree.size { aligned.min(left) } else { aligned.min(1 << left.ilog2()) };
             found.push(start..start + leaves);
@@ -125,7 +126,6 @@ mod tests {
     use super::*;
     use wire::merkle::{Frontier, MerkleError, NodeStore, subtree_root};
 
-    /// The nodes of a tree of so many leaves.
     #[derive(Default)]
     struct Nodes(RefCell<BTreeMap<u64, Digest>>);
 
@@ -139,7 +139,7 @@ mod tests {
 
     impl Nodes {
         fn roots(&self, subtrees: Vec<Range<u64>>) -> Vec<Digest> {
-            let root = |leaves| subtree_root(leaves, self).expect("it is there");
+            let root = |leaves| subtree_root(leaves, self).expect("within the tree");
             subtrees.into_iter().map(root).collect()
         }
     }
@@ -159,7 +159,7 @@ mod tests {
         (nodes, frontier.root())
     }
 
-    /// The same by recursion, as the page on the format has it.
+    /// Computes the root with the recursion in `docs/certificate.md`, as a reference.
     fn root_of(
         start: u64,
         end: u64,
@@ -191,7 +191,7 @@ mod tests {
             let mut walk = Walk::new(root);
             let mut all = Vec::new();
             for position in &entries {
-                let between = nodes.roots(walk.before(*position).expect("it is there"));
+                let between = nodes.roots(walk.before(*position).expect("within the tree"));
                 prop_assert_eq!(walk.entry(&between, *position, &leaf(*position)), Ok(()));
                 all.extend(between);
             }
@@ -210,8 +210,8 @@ mod tests {
         let mut walk = Walk::new(root);
         let mut digests = 0;
         for position in 300..700 {
-            let between = nodes.roots(walk.before(position).expect("it is there"));
-            walk.entry(&between, position, &leaf(position)).expect("it fits");
+            let between = nodes.roots(walk.before(position).expect("within the tree"));
+            walk.entry(&between, position, &leaf(position)).expect("a valid entry");
             digests += between.len();
         }
         assert!(digests + walk.rest().len() <= 2 * 10);
@@ -222,8 +222,8 @@ mod tests {
         let (nodes, root) = tree(10);
         let mut walk = Walk::new(root);
         assert_eq!(walk.before(10), Err(Stray::Position));
-        let between = nodes.roots(walk.before(5).expect("it is there"));
-        walk.entry(&between, 5, &leaf(5)).expect("it fits");
+        let between = nodes.roots(walk.before(5).expect("within the tree"));
+        walk.entry(&between, 5, &leaf(5)).expect("a valid entry");
         assert_eq!(walk.before(5), Err(Stray::Position));
     }
 }

@@ -1,12 +1,13 @@
-//! A job's certificate: one file with which anybody can check, offline, what was decided and by whom.
+//! Writes and verifies job certificates. A certificate is one file that proves, offline, a job's verdicts and
+//! which workers voted for them.
 //!
-//! It holds the ledger's entries of the job with the proof that they stand in the ledger whose head the coordinator
-//! signed, the file of expressions where there is one, and the accepted outcomes (of digits the value itself is the
-//! outcome, and stands beside the certificate). At its end the coordinator signs everything before. `docs/certificate.md`
-//! has the format and every check.
+//! It holds the job's ledger entries, a proof that the ledger with the signed head includes them, the
+//! expression file if there is one, and the accepted outcomes. For digits, the outcome is the value itself,
+//! which is stored next to the certificate. The file ends with the coordinator's signature over all preceding
+//! bytes. `docs/certificate.md` specifies the format and every check.
 //!
-//! A job may have a million tasks, so a certificate is written ([`Builder`]) and checked ([`Examination`]) piece by piece,
-//! and nothing that it claims costs memory before the bytes are there.
+//! A job may have a million tasks, so certificates are written ([`Builder`]) and verified ([`Examination`])
+//! as streams. A declared length allocates no memory before its bytes have been read.
 
 mod audits;
 mod check;
@@ -32,26 +33,26 @@ pub use write::{Beginning, Builder};
 
 /// The first bytes of every certificate.
 pub const CERTIFICATE_MAGIC: [u8; 8] = *b"QUORCERT";
-/// The newest version of the format. Its number follows them as four bytes, the most significant first.
+/// The newest format version. The version follows the magic bytes as a big-endian `u32`.
 pub const CERTIFICATE_VERSION: u32 = 2;
-/// The version of certificates without cosignatures: where one coordinator has the ledger, or none of several could sign.
+/// The version of certificates without cosignatures, used if the coordinator is alone or no member could
+/// cosign.
 const VERSION_OF_ONE: u32 = 1;
-/// The usual name of the file, in the folder of a job's results.
+/// The default file name in a job's result directory.
 pub const CERTIFICATE_FILE: &str = "certificate.quorate";
 
-/// The length that stands for "no outcome".
+/// This length means that a task has no outcome.
 const NO_OUTCOME: u32 = u32::MAX;
-/// Longest preamble in bytes.
 const PREAMBLE_BYTES_MAX: u64 = 8192;
-/// Most bytes of an entry's part beyond the entry: a position and at most 96 digests.
+/// The maximum size of an entry's part, excluding the entry itself: a position and at most 96 digests.
 const PROOF_BYTES_MAX: u64 = 4096;
 
-/// The head of the ledger, and who stands behind it.
+/// The signed head of the ledger, with its cosignatures.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heading {
-    /// Signed with the key of the coordinator whose certificate it is, which those that share a ledger have in common.
+    /// Signed with the ledger's key, which all coordinators of a group share.
     pub head: SignedHead,
-    /// What each of them signed by itself; none where the ledger belongs to one.
+    /// The members' individual signatures. `None` for a single coordinator.
     pub cosigned: Option<Cosigned>,
 }
 
@@ -61,25 +62,25 @@ impl From<SignedHead> for Heading {
     }
 }
 
-/// The first part: which ledger, and what follows.
+/// The first part of a certificate, which identifies the ledger and announces the parts that follow.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Preamble {
     head: SignedHead,
-    /// How many bytes the expression file has, which follows; none where the job names none.
+    /// The length of the expression file that follows, or `None` if the job has none.
     file_bytes: Option<u64>,
-    /// How many entries follow then.
+    /// The number of entries that follow the file.
     entries: u64,
-    /// There from version 2 on.
+    /// Present from version 2 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cosigned: Option<Cosigned>,
 }
 
-/// An entry and what is needed to find it in the ledger.
+/// An entry with its share of the inclusion proof.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct ProvenEntry {
-    /// Its number in the ledger, from 0.
+    /// The zero-based position in the ledger.
     position: u64,
-    /// The digests of the largest subtrees between the entry before and this one, from left to right.
+    /// The digests of the maximal subtrees between the previous entry and this one, from left to right.
     between: Vec<Digest>,
     /// The entry's canonical bytes.
     #[serde(with = "serde_bytes")]

@@ -1,4 +1,4 @@
-//! Reading a certificate, piece by piece, and checking each as it comes.
+//! Reads a certificate as a stream and verifies each part as it arrives.
 
 use std::{io::Read, sync::Arc};
 
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::ledger::{Entry, Record, Submitted};
 
-/// A certificate under examination: everything up to the outcomes was checked, and they come next.
+/// A certificate that has been verified up to its outcomes, which are read next.
 #[derive(Debug)]
 pub struct Examination<R> {
     input: Input<R>,
@@ -27,31 +27,33 @@ pub struct Examination<R> {
     spec: JobSpec,
     checking: Checking,
     next_outcome: u64,
-    /// How many tasks without an outcome are next.
+    /// The number of tasks left in the current run without outcomes.
     absent: u64,
 }
 
-/// Checks a whole certificate. `trust` are keys that are known from elsewhere: the coordinator's, workers', or none.
+/// Verifies a whole certificate. `trust` lists coordinator or worker keys that the caller knows
+/// independently, and may be empty.
 ///
 /// # Errors
-/// [`CertificateFault`] says what is wrong, and where.
+/// [`CertificateFault`] names the check that failed.
 pub fn verify<R: Read>(input: R, trust: &[NodeId]) -> Result<Findings, CertificateFault> {
     Examination::open(input, trust)?.finish()
 }
 
-/// Reads a certificate as far as the head of its ledger, with the signatures under that. Nothing else of it is checked.
+/// Reads a certificate's ledger head and verifies its signatures. The rest of the certificate is not checked.
 ///
 /// # Errors
-/// [`CertificateFault`] says what is wrong.
+/// [`CertificateFault`] names the check that failed.
 pub fn heading<R: Read>(input: R) -> Result<Heading, CertificateFault> {
     let Preamble { head, cosigned, .. } = Input::new(input).preamble()?;
     Ok(Heading { head, cosigned })
 }
 
-/// Takes the complete entries from the front of `parts`, which is a stretch of a certificate's entries. Nothing is verified.
+/// Removes and decodes the complete entries at the front of `parts`, which is a section of a certificate's
+/// entries. Nothing is verified.
 ///
 /// # Errors
-/// If a part is too long, or is not an entry.
+/// If a part is too long or is not an entry.
 pub fn take_entries(parts: &mut Vec<u8>) -> Result<Vec<Entry>, CertificateFault> {
     let (part, limit_bytes) = ("an entry of the ledger", LEDGER_ENTRY_BYTES_MAX as u64 + PROOF_BYTES_MAX);
     let (mut rest, mut entries) = (parts.as_slice(), Vec::new());
@@ -71,11 +73,11 @@ pub fn take_entries(parts: &mut Vec<u8>) -> Result<Vec<Entry>, CertificateFault>
 }
 
 impl<R: Read> Examination<R> {
-    /// Reads and checks a certificate as far as its outcomes. Nothing is proven before [`Examination::finish`]: the
-    /// signature stands at the end.
+    /// Reads and verifies a certificate up to its outcomes. Nothing is proven until [`Examination::finish`]
+    /// has checked the signature at the end.
     ///
     /// # Errors
-    /// [`CertificateFault`] says what is wrong, and where.
+    /// [`CertificateFault`] names the check that failed.
     pub fn open(input: R, trust: &[NodeId]) -> Result<Self, CertificateFault> {
         let mut input = Input::new(input);
         let preamble = input.preamble()?;
@@ -92,26 +94,27 @@ impl<R: Read> Examination<R> {
         &self.spec
     }
 
-    /// Its tasks, as its text gives them.
+    /// Returns the plan derived from the job's text.
     pub fn plan(&self) -> &Plan {
         self.checking.plan()
     }
 
-    /// What was accepted for a task.
+    /// Returns a task's accepted digest.
     pub fn accepted(&self, index: u64) -> Option<Digest> {
         self.checking.accepted(index)
     }
 
-    /// Whether the outcomes are here. Those of digits are not: the value is the outcome.
+    /// Returns whether the certificate includes the outcomes. For digits it does not, because the outcome is
+    /// the value itself.
     pub fn holds_outcomes(&self) -> bool {
         !self.spec.value_is_outcome()
     }
 
-    /// The accepted outcome of the next task, with the task's number; the outcome is none where none was accepted, or it
-    /// was lost. None after the last task.
+    /// Returns the next task's index and accepted outcome, or `None` after the last task. The outcome is
+    /// `None` if none was accepted or it was lost.
     ///
     /// # Errors
-    /// [`CertificateFault`] when the outcome is not the accepted one.
+    /// [`CertificateFault`] if the outcome is malformed or is not the accepted one.
     pub fn next_outcome(&mut self) -> Result<Option<(u64, Option<Outcome>)>, CertificateFault> {
         let index = self.next_outcome;
         if !self.holds_outcomes() {
@@ -146,14 +149,15 @@ impl<R: Read> Examination<R> {
         Ok(Some((index, Some(outcome))))
     }
 
-    /// How many of the next tasks are known to have no outcome; they are passed over.
+    /// Skips the rest of the current run of tasks without outcomes, and returns the number of tasks skipped.
     pub fn pass_absent(&mut self) -> u64 {
         let absent = std::mem::take(&mut self.absent);
         self.next_outcome += absent;
         absent
     }
 
-    /// How many tasks from this one on have no outcome: at least one, and no more than there are.
+    /// Reads the length of a run of tasks without outcomes that starts at `index`. The run must be non-empty
+    /// and end within the job.
     fn count_absent(&mut self, index: u64) -> Result<u64, CertificateFault> {
         let bytes = self.input.bytes("a count of outcomes", 8)?;
         let count = bytes.try_into().map_or(0, u64::from_be_bytes);
@@ -165,10 +169,10 @@ impl<R: Read> Examination<R> {
         }
     }
 
-    /// Checks the outcomes that are left and the signature at the end.
+    /// Verifies the remaining outcomes and the final signature.
     ///
     /// # Errors
-    /// [`CertificateFault`] says what is wrong, and where.
+    /// [`CertificateFault`] names the check that failed.
     pub fn finish(mut self) -> Result<Findings, CertificateFault> {
         while self.next_outcome()?.is_some() {
             self.pass_absent();
@@ -188,7 +192,7 @@ impl<R: Read> Examination<R> {
     }
 }
 
-/// The bytes as they come, and the digest of all so far.
+/// Reads a certificate's bytes and hashes them for the final signature.
 #[derive(Debug)]
 struct Input<R> {
     source: R,
@@ -200,7 +204,7 @@ impl<R: Read> Input<R> {
         Self { source, hasher: Hasher::new(Domain::JobCertificate) }
     }
 
-    /// All that comes before the expression file, signed by whom it names.
+    /// Reads everything before the expression file, and verifies the signatures on the head.
     fn preamble(&mut self) -> Result<Preamble, CertificateFault> {
         if self.bytes("the first bytes", CERTIFICATE_MAGIC.len() as u64)? != CERTIFICATE_MAGIC {
             return Err(CertificateFault::NotACertificate);
@@ -221,7 +225,8 @@ impl<R: Read> Input<R> {
         if are_authentic { Ok(preamble) } else { Err(CertificateFault::Cosignatures) }
     }
 
-    /// So many bytes. Memory grows with what is there, not with what is asked for.
+    /// Reads exactly `count` bytes. The buffer grows only with the bytes that arrive, so a false length
+    /// allocates nothing.
     fn bytes(&mut self, part: &'static str, count: u64) -> Result<Vec<u8>, CertificateFault> {
         let mut bytes = Vec::new();
         self.source.by_ref().take(count).read_to_end(&mut bytes).map_err(CertificateFault::Read)?;
@@ -249,7 +254,7 @@ impl<R: Read> Input<R> {
         Ok(bytes.iter().fold(0, |number, byte| number << 8 | u32::from(*byte)))
     }
 
-    /// A length, and so many bytes of the canonical encoding of a value.
+    /// Reads a length prefix and the canonical encoding of a value.
     fn value<T: DeserializeOwned + Serialize>(
         &mut self,
         part: &'static str,
@@ -261,7 +266,7 @@ impl<R: Read> Input<R> {
             .map_err(|source| CertificateFault::Part { part, source })
     }
 
-    /// All entries: that they stand in the ledger, and that they make sense.
+    /// Reads all entries, and verifies their inclusion in the ledger and their content.
     fn entries(
         &mut self,
         preamble: &Preamble,
@@ -308,7 +313,7 @@ fn fault(stray: Stray, position: u64, size: u64) -> CertificateFault {
     }
 }
 
-/// The job that was submitted, read again from its text and its file.
+/// Checks the submission's file digest, id and policy, and derives the job's plan from its text and file.
 fn planned(submitted: &Submitted, file: Option<Vec<u8>>) -> Result<(JobSpec, Plan), CertificateFault> {
     let held = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
     if held != submitted.file {

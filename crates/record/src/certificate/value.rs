@@ -1,17 +1,19 @@
-//! The value of a job of digits is the outcome itself; its digest is taken as the digits come, however many they are.
+//! Computes the outcome digest of a digits job incrementally from its value, which may be too large to hold
+//! in memory.
 
 use wire::digest::{Digest, Domain, Hasher};
 
-/// Takes the digest of the outcome that holds digits, without holding them.
+/// Computes the digest of `Outcome::Digits` from chunks of the digits.
 #[derive(Debug, Clone)]
 pub struct DigitsHasher(Hasher);
 
 impl DigitsHasher {
-    /// For a value of so many bytes in all.
+    /// `value_bytes` is the total length of the value.
     #[must_use]
     pub fn new(value_bytes: u32) -> Self {
         let mut hasher = Hasher::new(Domain::Outcome);
-        // An outcome of digits is a MessagePack map of one entry: the name of the kind, and the text.
+        // A digits outcome is a MessagePack map with one entry, from the variant's name to the string of
+        // digits.
         hasher.update(&[0x81, 0xa6]);
         hasher.update(b"Digits");
         match value_bytes.to_be_bytes() {
@@ -23,12 +25,10 @@ impl DigitsHasher {
         Self(hasher)
     }
 
-    /// Takes in more of the value.
     pub fn update(&mut self, bytes: &[u8]) {
         self.0.update(bytes);
     }
 
-    /// The digest of the outcome.
     #[must_use]
     pub fn finish(&self) -> Digest {
         self.0.finish()

@@ -1,4 +1,4 @@
-//! Writing a certificate, piece by piece, in the order in which it is read.
+//! Writes a certificate as a stream, in the order in which it is read.
 
 use std::{
     io::{Read, Seek, SeekFrom, Write},
@@ -13,10 +13,10 @@ use super::{
     inclusion::Walk,
 };
 
-/// So many bytes of what waits for the head are written and read at a time.
+/// The chunk size for writing and reading spooled entries.
 const PIECE_BYTES: usize = 256 * 1024;
 
-/// The entries of a certificate as they come, and how far they are in the tree of the ledger.
+/// Encodes entries together with their shares of the inclusion proof.
 #[derive(Debug)]
 struct Entries {
     walk: Walk,
@@ -24,7 +24,7 @@ struct Entries {
 }
 
 impl Entries {
-    /// The part of the next entry, with its length.
+    /// Returns the length prefix and the encoded part of the next entry.
     fn part<E: From<BuildError>>(
         &mut self,
         position: u64,
@@ -40,20 +40,21 @@ impl Entries {
     }
 }
 
-/// The entries of a certificate that begins later: they are written while the ledger grows, and wait for its last head.
+/// Spools a certificate's entries while the job is still running. The certificate itself can only be started
+/// once the final head is known.
 #[derive(Debug)]
 pub struct Beginning<W> {
-    /// The first of their parts.
     out: W,
-    /// Those that follow, which go there together.
+    /// Encoded parts that are buffered before they are written to `out`.
     unwritten: Vec<u8>,
-    /// How many of their bytes were given away, and are left out of the certificate.
+    /// The number of bytes that `Beginning::give` has returned. The certificate hashes them but does not
+    /// write them again.
     given_bytes: u64,
     entries: Entries,
 }
 
 impl<W: Read + Write + Seek> Beginning<W> {
-    /// No entry yet. `out` is empty.
+    /// `out` must be empty.
     #[must_use]
     pub fn new(out: W) -> Self {
         Self {
@@ -64,13 +65,13 @@ impl<W: Read + Write + Seek> Beginning<W> {
         }
     }
 
-    /// How many entries it has.
+    /// Returns the number of entries added so far.
     #[must_use]
     pub fn given(&self) -> u64 {
         self.entries.given
     }
 
-    /// The next entry of the job, as for [`Builder::entry`].
+    /// Adds the job's next entry, like [`Builder::entry`].
     ///
     /// # Errors
     /// As [`Builder::entry`].
@@ -90,8 +91,9 @@ impl<W: Read + Write + Seek> Beginning<W> {
         Ok(())
     }
 
-    /// Gives away the next piece of the parts, for whoever gathers them before the certificate is made: it comes without them then.
-    /// Nothing is left after an empty piece until another entry comes.
+    /// Returns the next chunk of the spooled parts, so that a client can receive them before the certificate
+    /// is built. The certificate then omits these bytes. An empty chunk means that nothing is left until
+    /// another entry is added.
     ///
     /// # Errors
     /// [`BuildError::Write`].
@@ -111,7 +113,8 @@ impl<W: Read + Write + Seek> Beginning<W> {
     }
 }
 
-/// Writes a certificate: first every entry, then [`Builder::end_entries`], then every outcome, then [`Builder::finish`].
+/// Writes a certificate. Add all entries, call [`Builder::end_entries`], add all outcomes, and then call
+/// [`Builder::finish`].
 #[derive(Debug)]
 pub struct Builder<W> {
     out: Hashed<W>,
@@ -122,8 +125,8 @@ pub struct Builder<W> {
 }
 
 impl<W: Write> Builder<W> {
-    /// Begins the certificate of a job of which the ledger with this head holds so many entries. `file` is the
-    /// expression file, where the job names one.
+    /// Starts the certificate of a job that has `entries` entries in the ledger with this head. `file` is the
+    /// expression file, if the job has one.
     ///
     /// # Errors
     /// [`BuildError::Write`].
@@ -136,8 +139,9 @@ impl<W: Write> Builder<W> {
         Self::begin_on(Hashed::new(out, false), heading.into(), entries, file)
     }
 
-    /// Begins one that is written without the expression file and the outcomes, which are told all the same: the signature
-    /// is over them, too. A [`Completion`](super::Completion) puts them in.
+    /// Starts an abridged certificate, which omits the expression file and the outcomes. The caller must
+    /// still supply them, because the signature covers them. A [`Completion`](super::Completion) inserts them
+    /// again.
     ///
     /// # Errors
     /// As [`Builder::begin`].
@@ -170,11 +174,12 @@ impl<W: Write> Builder<W> {
         Ok(builder)
     }
 
-    /// The next entry of the job: its position in the ledger, and its canonical bytes. Entries come in the order of the ledger.
-    /// `root_of` gives the root over some leaves of the ledger.
+    /// Adds the job's next entry, given its ledger position and canonical bytes. Entries must be added in
+    /// ledger order. `root_of` returns the Merkle root of a range of the ledger's leaves.
     ///
     /// # Errors
-    /// [`BuildError`] when the entry does not come after the one before, or nothing can be written, and those of `root_of`.
+    /// [`BuildError`] if the entry is out of order or was not announced, or the write fails. Any error of
+    /// `root_of`.
     pub fn entry<E: From<BuildError>>(
         &mut self,
         position: u64,
@@ -189,11 +194,11 @@ impl<W: Write> Builder<W> {
         Ok(())
     }
 
-    /// The first entries of the job, which were written before.
+    /// Adds the job's first entries from a spool.
     ///
     /// # Errors
-    /// [`BuildError`] when they are more than were announced, or beyond the end of the ledger, and when they cannot be read again or
-    /// written.
+    /// [`BuildError`] if the spool has more entries than were announced or extends beyond the ledger, or on
+    /// an I/O error.
     pub fn beginning<B: Read + Write + Seek>(&mut self, beginning: Beginning<B>) -> Result<(), BuildError> {
         let Beginning { out: mut written, unwritten, given_bytes, entries } = beginning;
         if entries.given > self.announced || self.entries.given > 0 || self.entries_are_over {
@@ -221,10 +226,11 @@ impl<W: Write> Builder<W> {
         BuildError::Entries { given, announced: self.announced }
     }
 
-    /// After the last entry: whether all of them stand in the ledger that has this head. `root_of` as for [`Builder::entry`].
+    /// Writes the rest of the inclusion proof after the last entry. Returns whether the ledger with this head
+    /// includes all entries. `root_of` is as for [`Builder::entry`].
     ///
     /// # Errors
-    /// [`BuildError`] when entries are missing, or nothing can be written, and those of `root_of`.
+    /// [`BuildError`] if entries are missing or the write fails. Any error of `root_of`.
     pub fn end_entries<E: From<BuildError>>(
         &mut self,
         root_of: impl FnMut(Range<u64>) -> Result<Digest, E>,
@@ -240,11 +246,11 @@ impl<W: Write> Builder<W> {
         Ok(is_whole)
     }
 
-    /// The accepted outcome of the next task in the order of the plan; none where it has none. A job of digits has no
-    /// outcomes here.
+    /// Adds the accepted outcome of the next task in plan order, or `None` if it has none. The certificate of
+    /// a digits job has no outcomes.
     ///
     /// # Errors
-    /// [`BuildError`] when entries are missing, or nothing can be written.
+    /// [`BuildError`] if entries are missing or the write fails.
     pub fn outcome(&mut self, outcome: Option<&[u8]>) -> Result<(), BuildError> {
         self.check_entries_are_over()?;
         if let Some(bytes) = outcome {
@@ -254,12 +260,12 @@ impl<W: Write> Builder<W> {
         Ok(())
     }
 
-    /// So many of the next tasks have no accepted outcome.
+    /// Records that the next `tasks` tasks have no accepted outcome.
     pub fn absent(&mut self, tasks: u64) {
         self.out.absent += tasks;
     }
 
-    /// Signs everything with the key of the coordinator that the head names.
+    /// Appends the final signature. `key` must be the key of the coordinator that the head names.
     ///
     /// # Errors
     /// As [`Builder::outcome`].

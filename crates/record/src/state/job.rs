@@ -21,10 +21,11 @@ use crate::{
     ledger::{Decided, Submitted, Topic},
 };
 
-/// The most differences of one dissenter, failures, and outvoted workers that are noted for a job.
+/// The maximum number of notes per job for each of: one dissenter's differences, failures and outvoted
+/// workers.
 pub const NOTES_MAX: usize = 16;
 
-/// What the entries say of a job.
+/// The state of one job, derived from its entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobFacts {
     /// The position of its submission in the ledger.
@@ -42,13 +43,13 @@ pub struct JobFacts {
     pub dissents: u64,
     pub corrections: u64,
     pub notes: Notes,
-    /// None once the job ended long ago.
+    /// `None` once the job is no longer among the recently finished ones.
     pub votes: Option<Box<Votes>>,
     pub end: Option<JobEnd>,
     pub removal: Option<Removal>,
 }
 
-/// What a leader needs to continue a job and to correct its dissenters.
+/// The data that a leader needs to resume a job and to correct its dissenters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Votes {
     pub policy: Policy,
@@ -56,13 +57,13 @@ pub struct Votes {
     pub recent: BTreeMap<u64, RecentTask>,
 }
 
-/// A decided task that a late ballot or a correction may still follow.
+/// A decided task that may still get a late ballot or a correction.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecentTask {
     /// The position of its verdict.
     pub position: u64,
     pub accepted: Option<Digest>,
-    /// For each ballot, the number of its replica and how many entries after the verdict it stands.
+    /// For each ballot, its replica number and the offset of its entry from the verdict's position.
     ballots: Vec<(u32, u64)>,
     /// Each dissenter, and whether it acknowledged its correction.
     dissenters: BTreeMap<NodeId, bool>,
@@ -79,11 +80,11 @@ pub struct JobEnd {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Removal {
     pub at_ms: u64,
-    /// Who asked for it; none if it made room for newer values.
+    /// The node that requested the removal, or `None` for an eviction that freed space for newer values.
     pub by: Option<NodeId>,
 }
 
-/// The details of a report that its ballots do not hold.
+/// The details for a report that cannot be derived from the ballots.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notes {
     /// Where a dissenter's outcome differs from the accepted one, by worker and task.
@@ -121,7 +122,8 @@ impl RecentTask {
             .map(|(_, distance)| self.position + distance)
     }
 
-    /// Counts a ballot or an audit, and returns whether it dissents. `is_struck` says that audits rejected the worker's proof.
+    /// Counts a ballot or an audit, and returns whether it dissents. `is_struck` is whether audits rejected
+    /// the worker's proof.
     fn count(&mut self, ballot: &Ballot, position: u64, is_struck: bool, standings: &mut Standings) -> bool {
         self.ballots.push((ballot.replica.number, position - self.position));
         let agrees =
@@ -244,7 +246,7 @@ impl JobFacts {
             return Err(no_dissent);
         }
         self.corrections += 1;
-        // The dissent may have come too late to be judged.
+        // The dissent may have arrived too late to be counted.
         self.dissents = self.dissents.max(self.corrections);
         Ok(())
     }
@@ -269,12 +271,13 @@ impl JobFacts {
         self.accepted + self.unaccepted
     }
 
-    /// The number of its tasks, if all were decided. Otherwise only its plan tells.
+    /// Returns the number of tasks if the job ended with all of them decided. Otherwise the number must be
+    /// taken from the plan.
     pub fn task_count(&self) -> Option<u64> {
         self.end.filter(|end| end.state != JobState::Abandoned).map(|_| self.decided())
     }
 
-    /// Its progress, given that it has `tasks` tasks.
+    /// Returns the job's progress out of a total of `tasks` tasks.
     pub fn progress(&self, tasks: u64) -> JobProgress {
         JobProgress {
             state: self.end.map_or(JobState::Running, |end| end.state),

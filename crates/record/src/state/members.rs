@@ -13,7 +13,7 @@ use crate::ledger::{Enrolment, Entry, Record};
 pub struct Members {
     /// The latest enrolment of each worker.
     pub workers: BTreeMap<NodeId, Enrolment>,
-    /// The workers that the operator took off the list. They may come back.
+    /// The workers that the operator removed from the list. They may rejoin.
     pub unlisted: BTreeSet<NodeId>,
     pub clients: BTreeMap<NodeId, EnrolledClient>,
     pub revoked: BTreeSet<NodeId>,
@@ -30,7 +30,7 @@ impl Members {
     /// Applies an entry about a member, and ignores any other.
     ///
     /// # Errors
-    /// The rule that the entry breaks. A revoked key stays revoked.
+    /// The rule that the entry violates. A revoked key stays revoked.
     pub fn apply(&mut self, entry: &Entry) -> Result<(), RuleViolation> {
         let (role, key) = match &entry.record {
             Record::Enrolled(enrolment) => {

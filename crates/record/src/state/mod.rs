@@ -35,12 +35,14 @@ use crate::{
     standing::Quarantined,
 };
 
-/// Late ballots are judged for this many of the last decided tasks. As many older tasks are kept for dissenters that are away.
+/// Late ballots are evaluated for this many of the most recently decided tasks. The same number of older
+/// tasks is retained for dissenters that have not been corrected yet.
 pub const RECENT_TASKS_MAX: usize = 16 * 1024;
-/// This many ended questions keep their [`Votes`], and as many other ended jobs. Older questions leave the state.
+/// This many finished questions, and the same number of other finished jobs, retain their [`Votes`]. Older
+/// questions are dropped from the state.
 pub const RECENT_JOBS_MAX: usize = 256;
 
-/// What follows from the first [`State::size`] entries of a ledger.
+/// The state after the first [`State::size`] entries of a ledger.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
     size: u64,
@@ -60,13 +62,13 @@ pub struct State {
 }
 
 impl State {
-    /// A state that keeps every task and every question, for `ledger verify`.
+    /// Returns a state that retains every task and every question, for `ledger verify`.
     #[must_use]
     pub fn unbounded() -> Self {
         Self { is_unbounded: true, ..Self::default() }
     }
 
-    /// Applies the next entry. Returns the rules that it breaks, which is none in a sound ledger.
+    /// Applies the next entry and returns the rules that it violates. A valid ledger violates none.
     pub fn apply(&mut self, entry: &Entry) -> Vec<RuleViolation> {
         let (position, at_ms, mut broken) = (self.size, entry.at_ms, Vec::new());
         if !may_follow(self.at_ms, at_ms) {
@@ -117,12 +119,12 @@ impl State {
             Record::Agreed(agreed) => {
                 broken.extend(self.agreed.take(agreed, position, at_ms).err().map(Into::into));
             }
-            // The last three occur only in old ledgers, and decide nothing.
+            // The last three occur only in old ledgers and do not affect the state.
             Record::Founded { .. } | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => {}
         }
 
         if let Some(id) = entry.record.job() {
-            // Other entries may be about a question that has left the state.
+            // Other entries may refer to a question that was dropped from the state.
             let needs_job = matches!(entry.record, Record::Decided(_) | Record::Over { .. });
             match self.jobs.get_mut(&id) {
                 Some(job) => (job.entries, job.last_entry_ms) = (job.entries + 1, at_ms),
@@ -194,7 +196,8 @@ impl State {
         }
     }
 
-    /// Makes the next entry. Its time is `now_ms`, unless the time of the ledger or of its job would then go back.
+    /// Builds the next entry. It is dated `now_ms`, unless that would make time go backwards within the
+    /// ledger or within its job.
     pub fn stamp(&self, record: Record, now_ms: u64) -> Entry {
         let job = record.job().and_then(|job| self.job(job));
         let at_ms = now_ms.max(job.map_or(0, |job| job.last_entry_ms));
@@ -210,12 +213,12 @@ impl State {
         self.jobs.get(&id).map(AsRef::as_ref)
     }
 
-    /// The jobs in the order of their ids.
+    /// Returns the jobs, ordered by id.
     pub fn jobs(&self) -> impl Iterator<Item = (JobId, &JobFacts)> {
         self.jobs.iter().map(|(id, job)| (*id, job.as_ref()))
     }
 
-    /// How a job ended; none if it is open or unknown.
+    /// Returns a job's final state, or `None` if the job is open or unknown.
     pub fn end_of(&self, id: JobId) -> Option<JobState> {
         Some(self.job(id)?.end?.state)
     }
@@ -232,22 +235,22 @@ impl State {
         &self.agreed
     }
 
-    /// The value of a setting; empty if it is not set.
+    /// Returns the value of a setting, or an empty string if it is not set.
     pub fn setting(&self, setting: &Setting) -> &str {
         self.agreed.get(&setting.key()).map_or("", |agreed| &agreed.value)
     }
 
-    /// The digests of all files that jobs were submitted with.
+    /// Returns the digests of all files that were submitted with jobs.
     pub fn files(&self) -> &BTreeSet<Digest> {
         &self.files
     }
 
-    /// How many values were removed to make room.
+    /// Returns the number of values that were evicted to free disk space.
     pub fn removed_for_room(&self) -> u64 {
         self.removed_for_room
     }
 
-    /// A worker's name, or the start of its key if it is not enrolled.
+    /// Returns a worker's name, or its short id if it is not enrolled.
     pub fn name_of(&self, worker: &NodeId) -> String {
         self.members.workers.get(worker).map_or_else(|| worker.short(), |enrolment| enrolment.name.clone())
     }

@@ -9,55 +9,55 @@ use crate::standing::QuarantineReason;
 use serde::{Deserialize, Serialize};
 use wire::{domain::Engine, identity::NodeId};
 
-/// So many wrong answers, one after the other, and an engine is in quarantine, however many were right before.
+/// This many consecutive wrong answers put an engine in quarantine, regardless of its earlier record.
 pub const WRONG_IN_A_ROW_MAX: u32 = 3;
-/// How long the first quarantine of an engine lasts, in milliseconds; each later one is twice as long.
+/// The duration of an engine's first quarantine. Each later one is twice as long as the previous one.
 pub const FIRST_PAUSE_MS: u64 = 10 * 60 * 1000;
-/// The pause does not double more often than so: the longest is four weeks.
+/// Caps a quarantine at about four weeks.
 const DOUBLINGS_MAX: u32 = 12;
-/// Of so many workers a record is kept; beyond it go those of which nothing was heard for longest.
+/// The maximum number of workers with a standing. Beyond it, the least recently updated standings are
+/// evicted.
 const STANDINGS_MAX: usize = 64 * 1024;
 
 const MILLION: u128 = 1_000_000;
-/// More answers than these change no bound that anybody could see.
+/// Counts are clamped to this value, beyond which the bounds would not change noticeably.
 const ANSWERS_MAX: u64 = 1 << 40;
 
-/// How many answers were right, and how many wrong.
+/// The numbers of answers that did and did not match the accepted digest.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answers {
-    /// Like what was accepted.
     pub right: u64,
-    /// Unlike it.
     pub wrong: u64,
 }
 
 impl Answers {
-    /// The mean of the posterior over the error rate, in parts per million: with nothing known before (a uniform prior), so
-    /// many right and wrong answers leave Beta(wrong + 1, right + 1), whose mean is (wrong + 1) / (wrong + right + 2)
-    /// (Laplace's rule of succession).
+    /// Returns the posterior mean of the error rate, in parts per million. With a uniform prior the posterior
+    /// is Beta(wrong + 1, right + 1), whose mean is (wrong + 1) / (wrong + right + 2) (Laplace's rule of
+    /// succession).
     #[must_use]
     pub fn mean_ppm(&self) -> u32 {
         let (wrong, all) = self.clamped();
         ppm(((wrong + 1) * MILLION).div_ceil(all + 2))
     }
 
-    /// A bound that the error rate is below with a probability of 95 %, in parts per million.
+    /// Returns an upper bound on the error rate that holds with 95 % probability, in parts per million.
     #[must_use]
     pub fn above_ppm(&self) -> u32 {
         let (wrong, all) = self.clamped();
         ppm(((2 * wrong + 3) * MILLION + self.root() + 1).div_ceil(2 * (all + 3)))
     }
 
-    /// A million times the root in the bound. It is that of the score interval (Wilson, *Probable inference*, 1927) with
-    /// z² = 3: a little wider than the 2.71 of one side at 95 %, which brings it as near to the quantile of the posterior
-    /// as a fiftieth of its value, and for no wrong answer to 3 in n (the rule of three).
+    /// Returns the square-root term of the bound, times a million. The bound is the Wilson score interval
+    /// (*Probable inference*, 1927) with z² = 3, slightly above the one-sided 95 % value of 2.71. This choice
+    /// puts the bound within 2 % of the posterior's quantile, and gives about 3 / n if no answer was wrong
+    /// (the rule of three).
     fn root(&self) -> u128 {
         let (wrong, all) = self.clamped();
         let spread = (12 * wrong * (all - wrong) * MILLION * MILLION).checked_div(all).unwrap_or(0);
         (spread + 9 * MILLION * MILLION).isqrt()
     }
 
-    /// The wrong ones, and all.
+    /// Returns the number of wrong answers and the total.
     fn clamped(&self) -> (u128, u128) {
         let (wrong, right) = (self.wrong.min(ANSWERS_MAX), self.right.min(ANSWERS_MAX));
         (u128::from(wrong), u128::from(wrong + right))
@@ -73,41 +73,38 @@ fn ppm(parts: u128) -> u32 {
     u32::try_from(parts.min(MILLION)).unwrap_or(1_000_000)
 }
 
-/// What is known of one engine of a worker.
+/// The track record of one engine of a worker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngineRecord {
-    /// All its answers.
     pub total: Answers,
-    /// The wrong ones since the last right one, or since it was last let back.
+    /// The number of wrong answers since the last right one or the last readmission.
     pub wrong_in_a_row: u32,
-    /// How often auditors struck out what it had computed.
+    /// How often auditors disqualified its outcome.
     pub failed_audits: u64,
-    /// Two different ballots for one replica.
+    /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
-    /// Whether it is in quarantine.
     pub quarantine: Option<Quarantine>,
-    /// How often it was put there.
+    /// How often it was put in quarantine.
     pub quarantines: u32,
-    /// Its worker signed two different ballots for one replica, and no quarantine has followed.
+    /// Whether its worker has equivocated and the resulting quarantine is still to be recorded.
     has_equivocated: bool,
 }
 
-/// An engine gets no leases.
+/// A period in which an engine gets no leases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quarantine {
     pub reason: QuarantineReason,
-    /// When it is over, in milliseconds.
     pub until_ms: u64,
 }
 
 impl EngineRecord {
-    /// How long its latest quarantine lasts.
+    /// Returns the duration of the engine's latest quarantine.
     #[must_use]
     pub fn pause_ms(&self) -> u64 {
         FIRST_PAUSE_MS << self.quarantines.saturating_sub(1).min(DOUBLINGS_MAX)
     }
 
-    /// Why it is to be put in quarantine, if it is.
+    /// Returns the reason if the engine must now be put in quarantine.
     #[must_use]
     pub fn fault(&self) -> Option<QuarantineReason> {
         if self.quarantine.is_some() {
@@ -122,22 +119,23 @@ impl EngineRecord {
 
     fn answered(&mut self, is_right: bool) {
         self.total.add(is_right);
-        // What was under way when it was put in quarantine says no more than what put it there.
+        // Answers that were in flight when the quarantine began are no new evidence, so they do not change
+        // the run.
         if self.quarantine.is_none() {
             self.wrong_in_a_row = if is_right { 0 } else { self.wrong_in_a_row.saturating_add(1) };
         }
     }
 }
 
-/// What is known of a worker.
+/// The track record of a worker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     engines: [EngineRecord; 2],
-    /// Its recorded ballots, audits included.
+    /// The number of its recorded ballots, including audits.
     pub ballots: u64,
-    /// Those that differ from an accepted digest.
+    /// The number of its ballots against an accepted digest.
     pub dissents: u64,
-    /// Counts what was noted of anybody, up to the last time that it was of this one.
+    /// The value of the global update counter at this worker's last update, used for eviction.
     noted: u64,
 }
 
@@ -154,46 +152,42 @@ impl Standing {
         self.engines.iter().map(|record| record.equivocations).sum()
     }
 
-    /// The record of one engine.
     #[must_use]
     pub fn with(&self, engine: Engine) -> &EngineRecord {
         &self.engines[place(engine)]
     }
 
-    /// The engines that are in quarantine.
     #[must_use]
     pub fn shut(&self) -> Shut {
         Shut(self.engines.map(|record| record.quarantine.is_some()))
     }
 }
 
-/// Which engines of a worker are in quarantine.
+/// The set of a worker's engines that are in quarantine.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Shut([bool; 2]);
 
 impl Shut {
-    /// Whether this one is.
     #[must_use]
     pub fn has(self, engine: Engine) -> bool {
         self.0[place(engine)]
     }
 }
 
-/// What a verdict, or a ballot after it, says of an engine.
+/// The evidence about an engine from a verdict or a late ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
-    /// It answered like what was accepted.
+    /// The answer matched the accepted digest.
     Right,
-    /// It answered otherwise.
     Wrong,
-    /// Auditors struck out what it had computed. Where that is what was accepted, its proof was bad: the answer counts as
-    /// wrong, too.
+    /// Auditors disqualified the engine's outcome. If that outcome was accepted, the engine's proof was bad,
+    /// and the answer also counts as wrong.
     FailedAudit,
-    /// Its worker signed two different ballots for one replica.
+    /// The worker signed two different ballots for one replica.
     Equivocated,
 }
 
-/// The records of all workers.
+/// The standings of all workers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standings {
     of: BTreeMap<NodeId, Standing>,
@@ -201,24 +195,21 @@ pub struct Standings {
 }
 
 impl Standings {
-    /// What is known of a worker.
     #[must_use]
     pub fn get(&self, worker: &NodeId) -> Option<&Standing> {
         self.of.get(worker)
     }
 
-    /// Everybody of whom something is known.
     pub fn iter(&self) -> impl Iterator<Item = (&NodeId, &Standing)> {
         self.of.iter()
     }
 
-    /// Which of its engines are in quarantine.
     #[must_use]
     pub fn shut(&self, worker: &NodeId) -> Shut {
         self.of.get(worker).map(Standing::shut).unwrap_or_default()
     }
 
-    /// Takes note of what is said of an engine.
+    /// Updates an engine's record with new evidence.
     pub fn note(&mut self, worker: NodeId, engine: Engine, finding: Finding) {
         match finding {
             Finding::Right => self.engine_mut(worker, engine).answered(true),
@@ -234,7 +225,7 @@ impl Standings {
         }
     }
 
-    /// The engine is in quarantine from `now_ms` on; returns until when.
+    /// Puts an engine in quarantine from `now_ms`, and returns the time at which the quarantine ends.
     pub fn quarantine(
         &mut self,
         worker: NodeId,
@@ -250,7 +241,8 @@ impl Standings {
         until_ms
     }
 
-    /// The engine is let back: it begins anew, and only how often it was in quarantine is remembered.
+    /// Ends an engine's quarantine and resets its run of wrong answers. Its totals and its number of
+    /// quarantines remain.
     pub fn readmit(&mut self, worker: NodeId, engine: Engine) {
         let record = self.engine_mut(worker, engine);
         record.quarantine = None;
@@ -278,8 +270,8 @@ impl Standings {
         standing
     }
 
-    /// A sixteenth of the records goes: those of workers of which nothing was noted for longest, and before all others those
-    /// that are in no quarantine.
+    /// Evicts a sixteenth of the standings, least recently updated first. Workers with an engine in
+    /// quarantine are evicted last.
     fn forget_some(&mut self) {
         let age = |standing: &Standing| (standing.shut() != Shut::default(), standing.noted);
         let mut ages: Vec<_> = self.of.values().map(age).collect();

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// A set of task numbers, as ranges that do not touch.
+/// A set of task numbers, stored as non-adjacent ranges.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskSet {
-    /// The first number of each range, and the first one after it.
+    /// Maps the start of each range to its exclusive end.
     ranges: BTreeMap<u64, u64>,
 }
 
@@ -16,7 +16,7 @@ impl TaskSet {
         self.range_of(index).is_some()
     }
 
-    /// The first number from `index` on that is not in the set.
+    /// Returns the smallest number at or above `index` that is not in the set.
     pub fn first_gap(&self, index: u64) -> u64 {
         self.range_of(index).map_or(index, |(_, end)| end)
     }
@@ -38,7 +38,6 @@ impl TaskSet {
         self.ranges.extend([(first, index), (index + 1, end)].into_iter().filter(|(first, end)| first < end));
     }
 
-    /// How many ranges it takes.
     #[cfg(test)]
     fn ranges(&self) -> usize {
         self.ranges.len()

@@ -1,4 +1,4 @@
-//! Names the rules that hold between the entries of a ledger.
+//! Lists the ways in which a ledger entry can contradict the entries before it.
 
 use wire::{identity::NodeId, names::JobId};
 
@@ -7,7 +7,7 @@ use crate::agreed::NotAgreed;
 /// Why an entry cannot follow the entries before it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RuleViolation {
-    #[error("its time is before that of the entry above")]
+    #[error("its time is before that of the previous entry")]
     TimeGoesBack,
     #[error("it is about job {0}, which was not submitted")]
     UnknownJob(JobId),
@@ -23,26 +23,27 @@ pub enum RuleViolation {
     CorrectedAgain { worker: NodeId, index: u64 },
     #[error("worker {} is corrected on task {index} and did not dissent there", worker.short())]
     NoDissent { worker: NodeId, index: u64 },
-    #[error("a job is over in a state that is none of an end")]
+    #[error("a job ends in a state that is not final")]
     NoEnd,
-    #[error("the job was over before")]
+    #[error("the job had already ended")]
     EndedAgain,
-    #[error("the value of job {0} is removed, and that job was not over, or it was removed before")]
+    #[error("the value of job {0} is removed, but the job had not ended or the value was already removed")]
     NoValueToRemove(JobId),
-    #[error("worker {} is put in quarantine, and was there before", .0.short())]
+    #[error("worker {} is put in quarantine, but was already in quarantine", .0.short())]
     QuarantinedAgain(NodeId),
-    #[error("worker {} is let back, and was in no quarantine", .0.short())]
+    #[error("worker {} is readmitted, but was not in quarantine", .0.short())]
     NotQuarantined(NodeId),
-    #[error("worker {} is removed, and it was not enrolled", .0.short())]
+    #[error("worker {} is removed, but was not enrolled", .0.short())]
     NotEnrolled(NodeId),
-    #[error("{role} {} is enrolled, and its key was revoked before", key.short())]
+    #[error("{role} {} is enrolled, but its key was revoked before", key.short())]
     Revoked { role: &'static str, key: NodeId },
-    #[error("a value is agreed on that could not be: {0}")]
+    #[error("an agreed value is invalid: {0}")]
     Agreed(#[from] NotAgreed),
 }
 
 impl RuleViolation {
-    /// Whether the ledger leaves open what was decided, so that no coordinator may continue it.
+    /// Returns whether the violation makes the verdicts ambiguous, so that no coordinator may continue the
+    /// ledger.
     pub fn is_fatal(&self) -> bool {
         matches!(
             self,

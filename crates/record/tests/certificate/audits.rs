@@ -1,4 +1,4 @@
-//! Certificates of jobs whose outcomes were audited: what was tested, by whom, and what a coordinator might make of it.
+//! Tests the certificates of audited jobs, including audits that a dishonest coordinator might fabricate.
 
 use job::outcome::Outcome;
 use record::{
@@ -33,7 +33,7 @@ fn computed(story: &Story, number: u8, outcome: &Outcome) -> SignedBallot {
     ballot.sign(&worker(number))
 }
 
-/// An auditor's replica numbers are its own: they begin at 100.
+/// Audits use replica numbers from 100 up, so that they do not collide with those of computed ballots.
 fn audit(story: &Story, number: u8, prover: u8, outcome: &Outcome, passes: bool) -> SignedBallot {
     let mut ballot = story.ballot(0, number, outcome);
     let audited = Audited { outcome: ballot.digest, prover: node(prover), seed: [number; 32] };
@@ -64,12 +64,12 @@ fn decided(story: &mut Story) -> &mut Decided {
     }
 }
 
-/// One computed, and another one audited.
+/// Returns a job that one worker computed and another one audited.
 pub(crate) fn audited() -> Story {
     told(TEXT, &value(1), &[(1, 1)], &[(2, 1, 1, true)])
 }
 
-/// Two computed, and one audited both.
+/// Returns a job that two workers computed, with a third auditing both.
 pub(crate) fn computed_and_audited() -> Story {
     told(REPLICATED, &value(1), &[(1, 1), (2, 1)], &[(3, 1, 1, true), (3, 2, 1, true)])
 }
@@ -97,7 +97,7 @@ fn three_who_agree_and_are_rejected_by_two_give_way_to_one_who_passes() {
     let story = told(REPLICATED, &value(2), &[(1, 1), (2, 1), (3, 1), (4, 2)], &audits);
     let findings = check(&story.certificate()).expect("a minority that passes beats a majority that fails");
     assert_eq!((findings.accepted, findings.disputed, findings.audits), (1, 1, 7));
-    // While fewer than a quorum reject any of them, the three are the majority.
+    // If fewer than a quorum reject each of the three provers, they remain the majority.
     let audits = [(4, 1, 1, false), (4, 2, 1, false), (4, 3, 1, false), (1, 4, 2, true)];
     let story = told(REPLICATED, &value(2), &[(1, 1), (2, 1), (3, 1), (4, 2)], &audits);
     let fault = check(&story.certificate()).expect_err("one auditor overturns nothing");
@@ -145,7 +145,7 @@ fn an_audit_of_another_outcome_or_prover_or_a_second_one_is_refused() {
         let mut story = story.clone();
         let more = counted(lie(&story));
         decided(&mut story).audits.push(more);
-        let fault = check(&story.certificate()).expect_err("no audit of what was computed");
+        let fault = check(&story.certificate()).expect_err("the added audit is invalid");
         assert!(matches!(fault, Fault::NoAudit { .. }), "{fault:?}");
     }
 }
@@ -166,7 +166,7 @@ fn a_changed_challenge_breaks_the_signature() {
     let mut story = told(TEXT, &value(1), &[(1, 1)], &[(2, 1, 1, true)]);
     let audit = &mut decided(&mut story).audits[0].ballot.ballot.audit;
     *audit = audit.map(|audited| Audited { seed: [77; 32], ..audited });
-    let fault = check(&story.certificate()).expect_err("another challenge than was signed");
+    let fault = check(&story.certificate()).expect_err("the seed differs from the signed one");
     assert!(matches!(fault, Fault::Forged { .. }), "{fault:?}");
 }
 

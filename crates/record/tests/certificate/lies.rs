@@ -1,5 +1,5 @@
-//! What a coordinator that lies would sign: each lie stands in a ledger and under signatures that are in order, so that
-//! only the check of what is said can find it.
+//! Tests certificates from a dishonest coordinator. Each has a valid inclusion proof and valid coordinator
+//! signatures, so only the checks of its content can detect the falsification.
 
 use job::outcome::Outcome;
 use record::{
@@ -24,13 +24,14 @@ use crate::{
     verifier::second_opinion,
 };
 
-/// Tells a story with a lie in it; returns why it is not believed. The other verifier does not believe it either.
+/// Falsifies a valid scenario, asserts that the Rust and the Python verifier both reject it, and returns the
+/// Rust verifier's fault.
 fn lie(story: Story, tell: impl FnOnce(&mut Story)) -> Fault {
-    check(&story.certificate()).expect("the story is true before");
+    check(&story.certificate()).expect("the unchanged scenario is valid");
     let mut story = story;
     tell(&mut story);
     let certificate = story.certificate();
-    let fault = check(&certificate).expect_err("a lie is found");
+    let fault = check(&certificate).expect_err("the falsification is detected");
     let other = second_opinion(&certificate);
     assert!(other.is_err(), "{fault}, and quorate.verifier says: {other:?}");
     fault
@@ -51,7 +52,7 @@ fn submitted(story: &mut Story) -> &mut Submitted {
     }
 }
 
-/// In the order of the keys.
+/// Replaces the ballots and sorts them by worker key.
 fn set_ballots(decided: &mut Decided, ballots: Vec<SignedBallot>) {
     decided.ballots = ballots.into_iter().map(counted).collect();
     decided.ballots.sort_by_key(|counted| counted.ballot.ballot.worker);
@@ -113,7 +114,7 @@ fn a_worker_does_not_count_twice() {
         decided(story, 0).ballots.insert(1, again);
     });
     assert_fault!(fault, Fault::WorkerTwice { index: 0, .. });
-    // Nor under another replica's number, which it may have signed as well.
+    // The same holds if the worker signed a second ballot with a different replica number.
     let fault = lie(expressions(), |story| {
         let mut ballot = story.ballot(0, 1, &truth(1));
         ballot.replica.number = 9;
@@ -175,7 +176,7 @@ fn a_ballot_that_its_worker_did_not_sign_is_refused() {
         decided(story, 0).ballots[1].ballot.ballot.domain.operator = "nobody".into();
     });
     assert_fault!(fault, Fault::Forged { index: 0, .. });
-    // In a bundle as well, whose signature is good for its other ballots.
+    // The same holds in a bundle, whose signature is valid for its other ballots.
     let fault = lie(expressions(), |story| {
         decided(story, 2).ballots[1].ballot.ballot.domain.operator = "nobody".into();
     });
@@ -193,7 +194,7 @@ fn a_dissent_that_was_left_out_shows() {
         decided(story, 1).ballots.retain(|counted| counted.ballot.ballot.worker != node(1));
     });
     assert_fault!(fault, Fault::Dispute { index: 1, disputed: true });
-    // With the dispute denied, the correction still tells of it.
+    // If the dispute flag is cleared too, the correction still reveals the dissent.
     let fault = lie(expressions(), |story| {
         decided(story, 1).ballots.retain(|counted| counted.ballot.ballot.worker != node(1));
         decided(story, 1).disputed = false;
@@ -481,16 +482,16 @@ fn a_certificate_without_the_jobs_end_does_not_claim_one() {
     assert_eq!((found.accepted, found.over), (1, None));
 }
 
-/// A certificate whose entries are not quite those of the ledger, signed all the same.
+/// Returns a validly signed certificate whose entries differ from those in the ledger.
 fn over_other_entries(change: impl FnOnce(&mut Vec<(u64, Vec<u8>)>)) -> Vec<u8> {
     let (nodes, mut entries, head) = digits().ledger();
     change(&mut entries);
-    let mut builder = Builder::begin(Vec::new(), head, entries.len() as u64, None).expect("memory takes it");
+    let mut builder = Builder::begin(Vec::new(), head, entries.len() as u64, None).expect("writing to memory succeeds");
     for (position, bytes) in entries {
-        builder.entry(position, bytes, nodes.roots()).expect("it fits");
+        builder.entry(position, bytes, nodes.roots()).expect("a valid entry");
     }
-    builder.end_entries(nodes.roots()).expect("memory takes it");
-    builder.finish(&coordinator()).expect("memory takes it")
+    builder.end_entries(nodes.roots()).expect("writing to memory succeeds");
+    builder.finish(&coordinator()).expect("writing to memory succeeds")
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Certificates of jobs: what a good one shows, and that no change to one goes unnoticed.
+//! Tests what a valid job certificate proves, and that the verifier detects every change to one.
 
 mod audits;
 mod lies;
@@ -65,7 +65,7 @@ fn digits_are_the_outcome_and_stand_beside_the_certificate() {
     );
 }
 
-/// Puts an abridged certificate together with these.
+/// Completes an abridged certificate with the given file and outcomes.
 fn completed(
     abridged: &[u8],
     file: Option<&str>,
@@ -94,7 +94,7 @@ fn an_abridged_certificate_is_completed_with_what_its_coordinator_signed_and_wit
     let (abridged, file) = (story.abridged_certificate(), story.file.as_deref());
     let left_out = file.map_or(0, str::len) + story.outcomes.iter().flatten().map(Vec::len).sum::<usize>();
     assert!(left_out > 0 && abridged.len() + left_out < story.certificate().len());
-    assert_eq!(completed(&abridged, file, &story.outcomes).expect("all is there"), story.certificate());
+    assert_eq!(completed(&abridged, file, &story.outcomes).expect("no part is missing"), story.certificate());
     let other_file = file.map(|text| text.replace('1', "2"));
     let mut other_outcome = story.outcomes.clone();
     other_outcome[0].as_mut().expect("it is accepted")[20] ^= 1;
@@ -106,10 +106,10 @@ fn an_abridged_certificate_is_completed_with_what_its_coordinator_signed_and_wit
         (file, &other_outcome),
         (file, &lost_outcome),
     ] {
-        let wrong = completed(&abridged, file, outcomes).expect_err("it signed something else");
+        let wrong = completed(&abridged, file, outcomes).expect_err("the signature covers other bytes");
         assert!(matches!(wrong, CompletionError::Unsigned), "{wrong}");
     }
-    // Digits have neither.
+    // A digits job has neither a file nor outcomes to omit.
     let story = digits();
     assert_eq!(story.abridged_certificate(), story.certificate());
     assert_eq!(completed(&story.certificate(), None, &[]).expect("nothing is missing"), story.certificate());
@@ -134,9 +134,9 @@ fn the_value_of_a_job_is_put_together_from_its_certificate() {
     let mut assembler = ResultAssembler::new(&plan);
     let mut value = Vec::new();
     while let Some((_, outcome)) = examination.next_outcome().expect("good outcomes") {
-        assembler.push(outcome.as_ref(), &mut value).expect("memory takes it");
+        assembler.push(outcome.as_ref(), &mut value).expect("writing to memory succeeds");
     }
-    assembler.finish(&mut value).expect("memory takes it");
+    assembler.finish(&mut value).expect("writing to memory succeeds");
     examination.finish().expect("signed");
     let value = String::from_utf8(value).expect("text");
     assert_eq!(
@@ -174,20 +174,21 @@ fn coordinators_that_share_the_ledger_sign_its_head_each_by_itself() {
         assert_eq!(BTreeSet::from_iter(cosigned.signed), keys);
         second_opinion(&certificate(signers)).expect("a good certificate");
     }
-    // A stranger, or nobody.
+    // A signer that is not a member, and no signer at all.
     for signers in [&[50, 53][..], &[]] {
-        let fault = check(&certificate(signers)).expect_err("it claims more than it has");
+        let fault = check(&certificate(signers)).expect_err("the cosignatures are invalid");
         assert!(matches!(fault, CertificateFault::Cosignatures), "{fault}");
-        second_opinion(&certificate(signers)).expect_err("it claims more than it has");
+        second_opinion(&certificate(signers)).expect_err("the cosignatures are invalid");
     }
-    // Whoever calls a trusted worker a coordinator does not get by without its ballot.
+    // A trusted key that only cosigned still counts as a trusted worker, so its ballots are required.
     let untrusted = verify(&certificate(&[50, 51])[..], &[node(50)]);
     assert!(matches!(untrusted, Err(CertificateFault::Untrusted { .. })), "{untrusted:?}");
 }
 
 #[test]
 fn every_changed_byte_is_noticed() {
-    // The small ones at every byte; the long one, whose bytes take longer to check, at every eleventh.
+    // Change every byte of the short certificates, and every eleventh byte of the long one, which is slower
+    // to verify.
     let cosigned = digits().cosigned_certificate(&[50, 52]);
     for (bytes, step) in [(digits().certificate(), 1), (cosigned, 1), (expressions().certificate(), 11)] {
         check(&bytes).expect("a good certificate");
@@ -224,7 +225,7 @@ fn a_certificate_that_is_cut_short_anywhere_or_goes_on_is_refused() {
     assert!(matches!(check(&longer), Err(CertificateFault::Trailing)));
 }
 
-/// Counts what is asked of it at once, and claims nothing.
+/// A reader that records the largest buffer that it was asked to fill.
 struct Watched<'b> {
     bytes: &'b [u8],
     largest: usize,
@@ -240,7 +241,8 @@ impl Read for Watched<'_> {
 #[test]
 fn a_claim_costs_no_memory_before_its_bytes_are_there() {
     let bytes = expressions().certificate();
-    // The preamble's length, the lengths of the parts behind, and whatever else four bytes may be taken for.
+    // Overwrite four bytes at every offset, which includes the length prefixes of the preamble and of the
+    // following parts.
     for place in 8..bytes.len().min(2000) {
         for claim in [[0xff; 4], [0, 0x7f, 0xff, 0xff], [0x0f, 0xff, 0xff, 0xff]] {
             let mut absurd = bytes.clone();
@@ -256,18 +258,18 @@ fn a_claim_costs_no_memory_before_its_bytes_are_there() {
 #[test]
 fn a_builder_takes_as_many_entries_as_it_announced() {
     let (nodes, entries, head) = digits().ledger();
-    let begin = |count| Builder::begin(Vec::new(), head, count, None).expect("memory takes it");
+    let begin = |count| Builder::begin(Vec::new(), head, count, None).expect("writing to memory succeeds");
     let add = |builder: &mut Builder<Vec<u8>>, number: usize| {
         let (position, bytes) = &entries[number];
         builder.entry(*position, bytes.clone(), nodes.roots())
     };
     let mut short = begin(3);
-    add(&mut short, 0).expect("it fits");
+    add(&mut short, 0).expect("a valid entry");
     assert!(matches!(short.finish(&coordinator()), Err(BuildError::Entries { given: 1, announced: 3 })));
     let mut long = begin(1);
-    add(&mut long, 0).expect("it fits");
+    add(&mut long, 0).expect("a valid entry");
     assert!(matches!(add(&mut long, 1), Err(BuildError::Entries { given: 2, announced: 1 })));
     let mut reversed = begin(2);
-    add(&mut reversed, 1).expect("it fits");
+    add(&mut reversed, 1).expect("a valid entry");
     assert!(matches!(add(&mut reversed, 0), Err(BuildError::Position { .. })));
 }

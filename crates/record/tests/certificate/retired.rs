@@ -1,4 +1,5 @@
-//! Old certificates, of jobs with adaptive replication: values that rest on one ballot, checks, disputes that are led by enough.
+//! Tests old certificates of jobs with adaptive replication, in which a value may rest on one ballot and a
+//! dispute needs a minimum lead.
 
 use record::{
     certificate::CertificateFault as Fault,
@@ -47,7 +48,7 @@ fn a_verdict_without_a_ballot_is_not_believed() {
     let mut story = adaptive();
     decided(&mut story, 0).ballots.clear();
     decided(&mut story, 0).quorum = 1;
-    let fault = check(&story.certificate()).expect_err("nobody signed it");
+    let fault = check(&story.certificate()).expect_err("the verdict has no ballots");
     assert!(
         matches!(
             fault,

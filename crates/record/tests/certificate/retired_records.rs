@@ -1,4 +1,4 @@
-//! Entries that ledgers hold: their canonical bytes stay as they are, also of what is retired.
+//! Pins the canonical encoding of entries that existing ledgers contain, including retired records.
 
 use record::{
     ledger::{Entry, Record},
@@ -50,14 +50,14 @@ fn broken_seal() -> BrokenSeal {
     let replica = ReplicaId { job: JOB, index: 3, task: TaskId(Digest([2; 32])), number: 4 };
     let (worker, digest) = (key.node_id(), Digest([3; 32]));
     let ballot = Ballot { replica, worker, digest, domain: domain(), audit: None, trace: None };
-    // As the version that is commit ce11224 made it.
+    // The commitment as the release at commit ce11224 computed it.
     let mut hasher = blake3::Hasher::new_derive_key("quorate 2026 commitment");
     hasher.update(&[1; 32]).update(&codec::encode(&ballot));
     let commitment = Digest(hasher.finalize().into());
     BrokenSeal { ballot: ballot.sign(&key), salt: Salt([2; 32]), commitment }
 }
 
-/// How long an entry is, and the digest of it as a leaf of the log, which read back as the same entry.
+/// Checks that the entry round-trips, and returns its encoded length and its leaf digest.
 fn vector(record: Record) -> (usize, String) {
     let entry = Entry { at_ms: 1_790_000_000_000, record };
     let bytes = entry.to_bytes();

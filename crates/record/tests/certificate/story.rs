@@ -1,4 +1,4 @@
-//! Small jobs with fixed keys, as a coordinator would have written them down: told as records, bound into certificates.
+//! Builds small jobs with fixed keys as ledger records, and turns them into certificates.
 
 use std::{collections::BTreeMap, ops::Range};
 
@@ -28,7 +28,7 @@ use wire::{
     status::JobState,
 };
 
-/// When the first story begins, in milliseconds since 1970.
+/// The time of the first entry, in milliseconds since the Unix epoch.
 pub(crate) const BEGIN_MS: u64 = 1_790_000_000_000;
 
 pub(crate) fn coordinator() -> SecretKey {
@@ -39,26 +39,26 @@ pub(crate) fn worker(number: u8) -> SecretKey {
     SecretKey::from_seed(&[number; 32])
 }
 
-/// A job as its coordinator wrote it down.
+/// A job as its coordinator recorded it.
 #[derive(Clone)]
 pub(crate) struct Story {
     pub(crate) job: JobId,
     pub(crate) plan: Plan,
     pub(crate) file: Option<String>,
-    /// What the ledger holds before, which is not of this job.
+    /// The ledger's records before this job's.
     pub(crate) before: Vec<Record>,
-    /// The job's records. Behind each stands one of another job.
+    /// The job's records. In the ledger, each is followed by a record of another job.
     pub(crate) records: Vec<Record>,
     pub(crate) outcomes: Vec<Option<Vec<u8>>>,
 }
 
 impl Story {
-    /// A job of this text, before anybody voted, as it was taken when answers had no version.
+    /// Returns a job without votes that uses the first answer version.
     pub(crate) fn begin(text: &str, file: Option<&str>) -> Self {
         Self::answered(text, file, Version::First)
     }
 
-    /// A job whose tasks are answered by this version.
+    /// Returns a job without votes that uses the given answer version.
     fn answered(text: &str, file: Option<&str>, answers: Version) -> Self {
         let spec = JobSpec::parse_recorded(text).expect("a good job");
         let plan = Plan::of_version(&spec, file.map(Into::into), answers).expect("a good file");
@@ -79,7 +79,7 @@ impl Story {
         Self { job, plan, file, before: vec![founded], records: vec![submitted], outcomes: Vec::new() }
     }
 
-    /// What a worker would sign. Each worker is an operator of its own.
+    /// Returns an unsigned ballot of worker `number`. Each worker has a different operator.
     pub(crate) fn ballot(&self, index: u64, number: u8, outcome: &Outcome) -> Ballot {
         let task = self.plan.task(index).expect("a task");
         let formulas = task.formulas();
@@ -102,7 +102,7 @@ impl Story {
         }
     }
 
-    /// A verdict on these ballots, which are put in the order of their workers' keys.
+    /// Returns a verdict with these ballots, sorted by worker key.
     pub(crate) fn decided(
         &self,
         index: u64,
@@ -135,7 +135,8 @@ impl Story {
         self.records.push(Record::Over { job: self.job, state });
     }
 
-    /// The ledger, the positions of the job's entries in it, and its head.
+    /// Builds the ledger. Returns its Merkle nodes, the job's entries with their positions, and the signed
+    /// head.
     pub(crate) fn ledger(&self) -> (Nodes, Vec<(u64, Vec<u8>)>, SignedHead) {
         let mut leaves: Vec<Vec<u8>> = Vec::new();
         let mut mine = Vec::new();
@@ -164,12 +165,11 @@ impl Story {
         (nodes, mine, head.sign(&coordinator()))
     }
 
-    /// The certificate, signed by the coordinator.
     pub(crate) fn certificate(&self) -> Vec<u8> {
         self.written(Builder::begin)
     }
 
-    /// The certificate of a ledger that coordinators 50, 51 and 52 share, with the signatures of these under its head.
+    /// Returns the certificate of a ledger that coordinators 50, 51 and 52 share, cosigned by `signers`.
     pub(crate) fn cosigned_certificate(&self, signers: &[u8]) -> Vec<u8> {
         self.written(|out, head, entries, file| {
             let members = (50..53).map(|number| node(number).number()).collect();
@@ -182,7 +182,7 @@ impl Story {
         })
     }
 
-    /// The same, as it travels to whoever has file and outcomes.
+    /// Returns the certificate without the expression file and the outcomes.
     pub(crate) fn abridged_certificate(&self) -> Vec<u8> {
         self.written(Builder::abridged)
     }
@@ -194,19 +194,18 @@ impl Story {
         let (nodes, entries, head) = self.ledger();
         let file = self.file.as_ref().map(String::as_bytes);
         let count = entries.len() as u64;
-        let mut builder = begin(Vec::new(), head, count, file).expect("memory takes it");
+        let mut builder = begin(Vec::new(), head, count, file).expect("writing to memory succeeds");
         for (position, bytes) in entries {
-            builder.entry(position, bytes, nodes.roots()).expect("it fits");
+            builder.entry(position, bytes, nodes.roots()).expect("a valid entry");
         }
-        assert!(builder.end_entries(nodes.roots()).expect("memory takes it"), "they are in the ledger");
+        assert!(builder.end_entries(nodes.roots()).expect("writing to memory succeeds"), "they are in the ledger");
         for outcome in &self.outcomes {
-            builder.outcome(outcome.as_deref()).expect("memory takes it");
+            builder.outcome(outcome.as_deref()).expect("writing to memory succeeds");
         }
-        builder.finish(&coordinator()).expect("memory takes it")
+        builder.finish(&coordinator()).expect("writing to memory succeeds")
     }
 }
 
-/// The nodes of the ledger's tree.
 #[derive(Default)]
 pub(crate) struct Nodes(BTreeMap<u64, Digest>);
 
@@ -219,7 +218,7 @@ impl NodeStore for Nodes {
 }
 
 impl Nodes {
-    /// What a [`Builder`] asks for.
+    /// Returns the `root_of` callback for a [`Builder`].
     pub(crate) fn roots(&self) -> impl FnMut(Range<u64>) -> Result<Digest, BuildError> {
         |leaves| Ok(subtree_root(leaves, self).expect("the ledger has them"))
     }
@@ -242,8 +241,8 @@ const EXPRESSIONS: &str = "name = \"small\"\nkind = \"expressions\"\n\n[expressi
 const LINES: &str =
     "# what everybody knows\n2 * 2 * 2 * 2 == 16\n1 + 1 == 3\n\nfor n in 1..=10: n <= 10\n2 ^ 8\n";
 
-/// A job of four tasks: one clear, one disputed with a dissenter who is corrected, a range with a late ballot, and one
-/// that stays undecided with an equivocator.
+/// Returns a job with four tasks: a unanimous one, a disputed one whose dissenter is corrected, a range with
+/// a late ballot, and an undecided one with an equivocation.
 pub(crate) fn expressions() -> Story {
     expressions_answered(Version::NEWEST)
 }
@@ -252,10 +251,10 @@ pub(crate) fn expressions_answered(answers: Version) -> Story {
     let mut story = Story::answered(EXPRESSIONS, Some(LINES), answers);
     let (clear, wrong) = (truth(1), truth(2));
     let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
-    // Task 0: three alone.
+    // Task 0: three workers sign individually.
     let ballots = (1..=3).map(|number| story.ballot(0, number, &clear).sign(&worker(number))).collect();
     let first = story.decided(0, Some(&clear), ballots);
-    // Task 1: worker 1 is wrong, the others sign in bundles together with task 2.
+    // Task 1: worker 1 is wrong. The others sign bundles that also cover task 2.
     let no = Outcome::Answers(vec![Answer::False { parts_after: Some(0), checksum: Checksum([2; 16]) }]);
     let mut second = vec![story.ballot(1, 1, &wrong).sign(&worker(1))];
     let mut third = Vec::new();
@@ -288,7 +287,7 @@ pub(crate) fn expressions_answered(answers: Version) -> Story {
     story
 }
 
-/// A question that was answered when answers had no version, and what workers said: newer ones say otherwise.
+/// Returns a question that was answered under the first answer version. Later versions answer it differently.
 pub(crate) fn old_answer() -> Story {
     let mut story = Story::begin(&ask_job_text("exp(-231) > 0"), None);
     let checksum = Checksum([44, 198, 53, 141, 223, 64, 61, 231, 60, 140, 133, 73, 96, 236, 148, 221]);
@@ -305,7 +304,7 @@ const DIGITS: &str = "name = \"e\"\nkind = \"digits\"\n\n[digits]\nconstant = \"
 /// The value of [`digits`].
 pub(crate) const DIGITS_VALUE: &str = "2.7182818284";
 
-/// A job of one task, with two ballots by two formulas.
+/// Returns a job with one task and two ballots that use different formulas.
 pub(crate) fn digits() -> Story {
     let mut story = Story::begin(DIGITS, None);
     let value = Outcome::Digits(DIGITS_VALUE.to_owned());
@@ -319,7 +318,7 @@ pub(crate) fn digits() -> Story {
 const ADAPTIVE: &str = "name = \"trusting\"\nkind = \"expressions\"\n\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n\n\
                         [policy]\nadaptive = true\nerror = 0.01\nfaulty = 0.01\n";
 
-/// A verdict with a quorum of as many as agree, as adaptive replication writes them down.
+/// Returns a verdict whose quorum is the number of agreeing ballots, as adaptive replication recorded it.
 pub(crate) fn decided_with(
     story: &Story,
     index: u64,
@@ -332,8 +331,8 @@ pub(crate) fn decided_with(
     Decided { quorum, ..story.decided(index, Some(accepted), ballots) }
 }
 
-/// A job of three tasks with adaptive replication: one that was checked, one that rests on a ballot alone, and a dispute that is
-/// led by two.
+/// Returns a job with adaptive replication and three tasks: a checked one, one that rests on a single ballot,
+/// and a dispute with a lead of two.
 pub(crate) fn adaptive() -> Story {
     let mut story = Story::begin(ADAPTIVE, Some("1 + 1 == 2\n2 + 2 == 4\n3 + 3 == 6\n"));
     let votes: [&[(u8, u8)]; 3] = [&[(1, 1), (2, 1)], &[(1, 2)], &[(1, 3), (3, 3), (4, 3), (2, 9)]];

@@ -1,8 +1,8 @@
-//! The certificates in `tests/vectors`, against which verifiers in other languages are tried: they are what this program
-//! writes today, and `docs/certificate.md` quotes their digests.
+//! Checks that the certificates in `tests/vectors`, which test verifiers in other languages, match the
+//! current output, and that `docs/certificate.md` quotes their digests.
 //!
-//! After a change of the format, `QUORATE_WRITE_VECTORS=1 cargo test -p quorate-record --test certificate` writes them
-//! anew, and the test says what the page must quote.
+//! After a format change, run `QUORATE_WRITE_VECTORS=1 cargo test -p quorate-record --test certificate` to
+//! regenerate them. The test then lists the values that the page must quote.
 
 use std::{fs, path::PathBuf};
 
@@ -30,13 +30,13 @@ fn root() -> PathBuf {
 fn compare(name: &str, bytes: &[u8]) {
     let path = root().join("tests").join("vectors").join(name);
     if std::env::var_os("QUORATE_WRITE_VECTORS").is_some() {
-        fs::write(&path, bytes).expect("the folder is there");
+        fs::write(&path, bytes).expect("the directory exists");
     }
     let kept = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     assert!(kept == bytes, "{name} is not what this program writes; see the top of this file");
 }
 
-/// Names everything at once that the page does not quote.
+/// Asserts that `docs/certificate.md` contains every quote, and lists all missing ones.
 fn quoted_on_the_page(quotes: &[(&str, String)]) {
     let page = root().join("../../docs/certificate.md");
     let page = fs::read_to_string(&page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
@@ -120,7 +120,7 @@ fn the_page_has_the_series_of_every_formula() {
     quoted_on_the_page(&quotes);
 }
 
-/// The bounds as the page has them; `quorate.verifier` answers the same.
+/// Checks the bounds that `docs/certificate.md` states and `quorate.verifier` implements.
 #[test]
 fn bodies_of_ranges_have_a_kernel_where_the_page_says_so() {
     let chain = |sides: usize| vec!["n"; sides].join(" < ");
@@ -164,7 +164,7 @@ fn the_page_names_the_context_of_every_digest_in_a_certificate() {
         "quorate 2026 expression file",
     ];
     quoted_on_the_page(&contexts.map(|context| ("a context", format!("`{context}`"))));
-    // The keys are those of 32 equal bytes, so that anybody can sign the same again.
+    // The key's seed is 32 equal bytes, so that readers can reproduce the signatures.
     assert_eq!(coordinator().node_id(), SecretKey::from_seed(&[100; 32]).node_id());
 }
 

@@ -1,5 +1,6 @@
-//! `quorate.verifier` in `clients/python`, written from `docs/certificate.md`, judges certificates as this program does: whoever adds a
-//! constant, a formula, a kind of job, a key of the policy or a record teaches it that, and the page.
+//! Checks that `quorate.verifier` in `clients/python`, which was written from `docs/certificate.md`, accepts
+//! the same certificates as the Rust verifier. A new constant, formula, kind of job, policy key or record
+//! must be added to both that verifier and that page.
 
 use std::{
     fs,
@@ -28,7 +29,7 @@ use crate::{
     story::{Story, adaptive, counted, digits, expressions, node, truth, worker},
 };
 
-/// `quorate.verifier` at work: it is given files by name, and says a line about each.
+/// A running `quorate.verifier`, which reads file names from standard input and prints one line for each.
 struct Verifier {
     python: Child,
     said: BufReader<ChildStdout>,
@@ -41,7 +42,7 @@ impl Verifier {
         let mut python = Command::new("python3");
         python.args(["-m", "quorate.verifier"]).env("PYTHONPATH", source).env("PYTHONPYCACHEPREFIX", cache);
         python.stdin(Stdio::piped()).stdout(Stdio::piped());
-        // It ends with its input, when the tests do.
+        // The process exits when the tests end and its standard input closes.
         let mut python = python.spawn().expect("`scripts/setup test` installs Python for this verifier");
         let said = BufReader::new(python.stdout.take().expect("piped"));
         Self { python, said }
@@ -50,14 +51,14 @@ impl Verifier {
     fn judge(&mut self, certificate: &[u8]) -> Result<String, String> {
         let name = format!("certificate-{}.quorate", std::process::id());
         let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        fs::write(&path, certificate).expect("there is room");
+        fs::write(&path, certificate).expect("the certificate is written");
         let names = self.python.stdin.as_mut().expect("piped");
-        writeln!(names, "{}", path.display()).expect("it listens");
+        writeln!(names, "{}", path.display()).expect("the verifier reads its input");
         let mut line = String::new();
         self.said.read_line(&mut line).expect("text");
-        fs::remove_file(&path).expect("it is ours");
+        fs::remove_file(&path).expect("the certificate is removed");
         let Some(said) = line.strip_suffix('\n') else {
-            panic!("quorate.verifier broke off, and says why above: {:?}", self.python.wait());
+            panic!("quorate.verifier exited early; see its output above: {:?}", self.python.wait());
         };
         match said.strip_prefix("refused: ") {
             Some(reason) => Err(reason.to_owned()),
@@ -66,25 +67,25 @@ impl Verifier {
     }
 }
 
-/// What `quorate.verifier` says of a certificate, or why it refuses it.
+/// Returns the output of `quorate.verifier` for a valid certificate, or its reason for rejecting it.
 pub(crate) fn second_opinion(certificate: &[u8]) -> Result<String, String> {
     static VERIFIER: LazyLock<Mutex<Verifier>> = LazyLock::new(|| Mutex::new(Verifier::start()));
     VERIFIER.lock().unwrap_or_else(PoisonError::into_inner).judge(certificate)
 }
 
-/// Both verifiers accept the story.
+/// Asserts that both verifiers accept the scenario's certificate.
 fn assert_accepted(what: &str, story: &Story) {
     let certificate = story.certificate();
     check(&certificate).unwrap_or_else(|fault| panic!("{what}: {fault}"));
     second_opinion(&certificate).unwrap_or_else(|fault| panic!("{what}: quorate.verifier says: {fault}"));
 }
 
-/// A job of which every task is accepted by so many workers, which differ in everything that they can.
+/// Returns a job in which `workers` workers, as diverse as possible, agree on every task.
 fn agreed(text: &str, workers: u8) -> Story {
     agreed_with(text, None, workers)
 }
 
-/// The same, of a job with a file.
+/// Like `agreed`, for a job with a file.
 fn agreed_with(text: &str, file: Option<&str>, workers: u8) -> Story {
     let mut story = Story::begin(text, file);
     let outcome = truth(1);
@@ -118,7 +119,8 @@ fn digits_of(constant: &str, policy: &str) -> String {
     )
 }
 
-/// Winners by every formula that a task has, and by one fewer, which is too few.
+/// Returns two certificates: a valid one whose winners use every formula of the task, and an invalid one that
+/// lacks one formula.
 fn by_every_formula(text: &str, formulas: &[Formula]) -> [Vec<u8>; 2] {
     let count = u8::try_from(formulas.len()).expect("few");
     let whole = agreed(text, count);
@@ -165,7 +167,7 @@ fn series(policy: &str) -> String {
     )
 }
 
-/// A job that brings a program and so many inputs.
+/// Returns a program job with `inputs` inputs.
 fn program(keys: &str, inputs: usize) -> Story {
     let check = keys.contains("check").then_some(&b"check"[..]);
     let file = Files::text_of(b"program", check, &vec![b"input".to_vec(); inputs]);
@@ -225,15 +227,16 @@ fn it_knows_every_key_of_a_policy() {
                 assert_accepted(key.name, &computed_and_audited());
                 continue;
             }
-            other => panic!("`{other}` is new: try it here, and tell docs/certificate.md what it changes"),
+            other => panic!("`{other}` is new: test it here and describe it in docs/certificate.md"),
         };
         assert_accepted(text, &agreed(&digits_of("pi", text), 4));
     }
 }
 
-/// What a certificate may hold, and its name there; none of what belongs to no job.
+/// Returns a record's name in certificates, or `None` if the record belongs to no job.
 fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
-    // Whatever is new here is also new to the page, to quorate.verifier and to the story below.
+    // A new record must also be added to `docs/certificate.md`, to `quorate.verifier` and to the scenario
+    // below.
     Some(match record {
         Record::Submitted(_) => "Submitted",
         Record::Decided(_) => "Decided",
@@ -288,7 +291,7 @@ fn it_knows_every_record_and_so_does_the_page() {
     let mut names: Vec<_> = story.records.iter().filter_map(name_in_a_certificate).collect();
     names.sort_unstable();
     names.dedup();
-    assert_eq!(names.len(), 9, "the story has one of each: {names:?}");
+    assert_eq!(names.len(), 9, "the scenario has one of each: {names:?}");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/certificate.md");
     let page = fs::read_to_string(page).expect("the page");
     let missing: Vec<_> = names.into_iter().filter(|name| !page.contains(name)).collect();
@@ -313,7 +316,7 @@ fn it_goes_by_the_ways_that_a_verdict_names() {
         story.records[1] = Record::Decided(decided);
         story.certificate()
     };
-    // Workers 1 and 3 have the same formula.
+    // Workers 1 and 3 use the same formula.
     let certificates = [told(2, [1, 2]), told(1, [1, 3]), told(2, [1, 3])];
     let own = certificates.each_ref().map(|bytes| check(bytes).is_ok());
     assert_eq!(own, [true, true, false]);

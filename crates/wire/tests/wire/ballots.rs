@@ -1,4 +1,5 @@
-//! Signed ballots: alone or in a bundle, each is checked by itself, and none survives a change.
+//! Tests that a signed ballot can be verified on its own, whether or not it was bundled, and that any change
+//! invalidates it.
 
 use proptest::prelude::*;
 use wire::{
@@ -59,7 +60,7 @@ fn what_a_ballot_does_not_have_takes_no_bytes_and_each_has_one_encoding() {
     let (plain, traced) = (ballot(&key(1), 1), ballot(&key(1), 3));
     let audited = Audited { outcome: plain.digest, prover: key(2).node_id(), seed: [5; 32] };
     let audit = Ballot { audit: Some(audited), ..plain.clone() };
-    // An array of so many elements.
+    // The first byte is the MessagePack marker of an array of 4, 5 or 6 elements.
     for (ballot, first) in [(&plain, 0x94), (&audit, 0x95), (&traced, 0x96)] {
         let bytes = codec::encode(ballot);
         assert_eq!(bytes.first(), Some(&first));
@@ -108,11 +109,12 @@ fn said(size: u64) -> Vec<Said<Ballot>> {
     (0..size).map(said).collect()
 }
 
-/// What a bundle says when it is opened, as it was said.
+/// Opens a bundle of worker 1 and strips the signatures, so that the items can be compared with the
+/// originals.
 fn opened(bundle: BallotBundle) -> Result<Vec<Said<Ballot>>, BundleError> {
     let heard = bundle.open(key(1).node_id())?;
     let plain = heard.into_iter().map(|said| {
-        assert!(said.ballot.signed().is_authentic(), "each of them can be checked alone");
+        assert!(said.ballot.signed().is_authentic(), "each ballot verifies on its own");
         let Said { ballot, outcome, compute_us } = said;
         Said { ballot: ballot.ballot().clone(), outcome, compute_us }
     });
@@ -125,7 +127,7 @@ fn what_a_bundle_says_is_heard_in_the_same_order_with_a_signature_for_each_ballo
         let bundle = BallotBundle::sign(said(size), &key(1));
         assert_eq!((bundle.len() as u64, bundle.domains().len()), (size, 1));
         let travelled: BallotBundle =
-            codec::decode("bundle", &codec::encode_message(&bundle), 1 << 20).expect("it is one");
+            codec::decode("bundle", &codec::encode_message(&bundle), 1 << 20).expect("a valid bundle");
         assert_eq!(opened(travelled), Ok(said(size)));
     }
 }

@@ -1,4 +1,4 @@
-//! Merkle trees: what is stored on disk agrees with what is built in memory, and no path proves what is not there.
+//! Tests that stored and in-memory Merkle trees agree, and that altered proofs are rejected.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
@@ -12,7 +12,7 @@ use wire::{
     },
 };
 
-/// Nodes in memory that refuse to be written twice.
+/// An in-memory node store. `stored` asserts that no node is written twice.
 #[derive(Default)]
 struct Nodes(RefCell<BTreeMap<u64, Digest>>);
 

@@ -1,4 +1,4 @@
-//! What programs of different versions understand of each other.
+//! Tests that messages are compatible between protocol versions.
 
 use serde::Serialize;
 use wire::{
@@ -58,11 +58,11 @@ fn a_worker_that_does_not_say_which_answers_it_knows_knows_the_first() {
     }
     let earlier = Earlier { name: "ada", engines: engines(), build: "1", slots: 2, resumes: [] };
     let bytes = codec::encode_message(&earlier);
-    let read: WorkerIntroduction = codec::decode("introduction", &bytes, FRAME_BYTES_MAX).expect("one");
+    let read: WorkerIntroduction = codec::decode("introduction", &bytes, FRAME_BYTES_MAX).expect("an introduction");
     assert_eq!(Introduction::Worker(read), hello(2).introduction);
 }
 
-/// `quorate/1` knew fields by their places.
+/// `quorate/1` encoded fields by position.
 #[test]
 fn the_hello_of_the_first_protocol_is_read_so_that_it_can_be_answered() {
     #[derive(Serialize)]
@@ -72,7 +72,7 @@ fn the_hello_of_the_first_protocol_is_read_so_that_it_can_be_answered() {
     let introduction = First::Worker(("ada", engines(), "1", 2, []));
     let bytes = codec::encode(&(1_u32, None::<Credential>, introduction));
     assert_eq!(read(&bytes), hello(1));
-    // Its reader takes structs by their places or by their names, as this one does.
+    // The decoder of `quorate/1`, like the current one, accepts structs encoded by position or by name.
     let reason = "install another".to_owned();
     let refused = Welcome::Refused { reason, temporary: true, coordinators: Vec::new() };
     for bytes in [codec::encode(&refused), codec::encode_message(&refused)] {
