@@ -1,20 +1,21 @@
-//! Audits: an outcome is tested by a random challenge, at a small part of the cost of computing it.
+//! Tests an outcome with a random challenge, at a small fraction of the cost of computing it.
 //!
-//! A vote says that several workers agree; an audit says that the outcome itself is right. The challenge is drawn
-//! after outcome and witness are fixed, so nobody can prepare for it.
+//! A vote shows that several workers agree; an audit shows that the outcome itself is correct. The challenge
+//! is drawn after the outcome and the witness are fixed, so a worker cannot prepare for it.
 //!
-//! | task | what an audit does | what a pass says |
+//! | task | method | guarantee |
 //! |---|---|---|
-//! | digits by sums of series | tests the whole computation modulo two random primes | [`Strength::ErrorBelow`] |
-//! | expressions, ranges | computes some members again, drawn at random | [`Strength::Sampled`] |
-//! | runs of a program with a check of the job's own | has that program look at each output | what that program proves |
+//! | digits from sums of series | checks the whole computation modulo two random primes | [`Strength::ErrorBelow`] |
+//! | expressions, ranges | recomputes a random sample | [`Strength::Sampled`] |
+//! | runs of a program whose job has a check program | runs the check program on each output | as strong as the check program |
 //! | other digits, hexadecimal digits, other programs | cannot be audited | |
 //!
-//! [`Formula::sums_series`] says which formulas of a constant are sums of series. Whoever computes digits keeps a *witness*: the
-//! long integers on the way from the sums to the digits. `kinds/digits/audit/mod.rs` derives what they must fulfil, and the
-//! probability with which wrong digits pass.
+//! [`Formula::sums_series`] tells which formulas of a constant are sums of series. The worker that computes
+//! digits retains a *witness*: the intermediate big integers between the sums and the digits.
+//! `kinds/digits/audit/mod.rs` derives the relations that these integers must satisfy, and the probability
+//! that wrong digits pass.
 //!
-//! Whatever is wrong with an outcome or a witness is a [`Finding::Failed`].
+//! Every defect in an outcome or a witness is reported as [`Finding::Failed`].
 
 use job::task::Task;
 use wire::formula::Formula;
@@ -29,42 +30,40 @@ pub use crate::{
     kinds::{AuditFault, Processor, SeriesSums, Strength},
 };
 
-/// What an audit came to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Finding {
-    /// Nothing wrong was found.
     Passed { strength: Strength },
-    /// The outcome, or the witness that came with it, is wrong.
+    /// The outcome or its witness is wrong.
     Failed(AuditFault),
 }
 
-/// Why there is no finding.
+/// Why an audit ended without a result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AuditError {
-    /// Nobody waits for it any more.
     #[error(transparent)]
     Cancelled(#[from] Cancelled),
-    /// This machine cannot test it.
+    /// This machine cannot run the audit.
     #[error("{0}")]
     Impossible(String),
 }
 
-/// Whether outcomes of this task, computed by this formula, can be audited: digits by sums of series, expressions and
-/// ranges.
+/// Returns whether outcomes of this task and formula can be audited. Digits from sums of series, expressions
+/// and ranges can.
 pub fn is_auditable(task: &Task, formula: Formula) -> bool {
     kinds::of(task).is_auditable(formula)
 }
 
-/// Most bytes that a witness of this task may have; 0 where none is needed.
+/// The maximum size of a witness for this task, or 0 if the audit needs no witness.
 pub fn witness_bytes_max(task: &Task, formula: Formula) -> u64 {
     kinds::of(task).witness_bytes_max(formula)
 }
 
-/// Tests an outcome, as its canonical bytes, against a challenge that follows from `seed`: 32 random bytes, drawn after
-/// outcome and witness were received. Runs on the rayon pool of the caller.
+/// Audits the canonical bytes of an outcome with a challenge derived from `seed`. The seed must be drawn at
+/// random after the outcome and the witness were received. Runs on the caller's rayon pool.
 ///
 /// # Errors
-/// [`AuditError`] when it was cancelled. Whatever is wrong with outcome or witness is a finding.
+/// [`AuditError`] if the audit is cancelled or cannot run on this machine. A wrong outcome or witness is not
+/// an error, but [`Finding::Failed`].
 pub fn audit(
     task: &Task,
     formula: Formula,
@@ -76,10 +75,11 @@ pub fn audit(
     audit_by(&Processor, task, formula, (outcome, witness.as_ref().map(std::slice::from_ref)), seed, control)
 }
 
-/// As [`audit`], with series summed by `sums`, and a witness in one piece or in those of [`Witness::pieces`].
+/// Like [`audit`], but `sums` evaluates the series, and the witness is either one slice or the slices of
+/// [`Witness::pieces`].
 ///
 /// # Errors
-/// As [`audit`].
+/// The same as for [`audit`].
 pub fn audit_by(
     sums: &dyn SeriesSums,
     task: &Task,

@@ -1,5 +1,5 @@
-//! The thread between a computation and whoever waits for it: a way to stop it, to see how far it is, to learn where its
-//! time went, and to hear that the machine computes wrongly.
+//! Connects a running computation to its caller. Through a [`Control`] the caller cancels the computation,
+//! reads its progress and phase timings, and learns of hardware faults.
 
 use std::{
     sync::{
@@ -13,34 +13,29 @@ use rug::Integer;
 
 use crate::{checkpoint::Checkpoints, multiplier::Multiplier, programs::Programs};
 
-/// The computation was stopped on request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the computation was cancelled")]
 pub struct Cancelled;
 
-/// Where a long computation looks at its numbers through a prime.
+/// The kind of operation whose result is checked modulo a prime.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Site {
-    /// The first few terms of a stretch of a series, or the first steps of a product tree.
+    /// A leaf of a binary splitting or of a product tree.
     Leaf,
-    /// Two neighbouring stretches become one.
+    /// The merge of two adjacent subtrees.
     Merge,
-    /// A long quotient.
     Division,
-    /// A long root.
     Root,
-    /// A long product, sum or shift that is none of the others.
+    /// Any other big-integer product, sum or shift.
     Arithmetic,
-    /// From bits to decimals.
     RadixConversion,
 }
 
 impl Site {
-    /// All of them.
     pub const ALL: [Self; 6] =
         [Self::Leaf, Self::Merge, Self::Division, Self::Root, Self::Arithmetic, Self::RadixConversion];
 
-    /// The name in messages.
+    /// The name used in messages.
     pub fn name(self) -> &'static str {
         match self {
             Self::Leaf => "first terms of a stretch",
@@ -53,9 +48,10 @@ impl Site {
     }
 }
 
-/// This machine computed the same thing wrongly twice: its processor or its memory is broken, or runs too fast or too hot.
+/// A result failed its residue check twice, so this machine's CPU or memory is faulty, overclocked or
+/// overheated.
 ///
-/// Whoever sees this must not trust the machine with anything else.
+/// The caller must not give this machine any further work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this machine computes wrongly: the result of a {} failed its check modulo the prime {prime}, and so did its \
@@ -64,41 +60,37 @@ impl Site {
 )]
 pub struct HardwareFault {
     pub site: Site,
-    /// The prime.
     pub prime: u64,
 }
 
-/// Why a computation with checks ended early.
+/// Why a checked computation ended early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Interrupted {
-    /// Nobody waits for it any more.
     #[error(transparent)]
     Cancelled(#[from] Cancelled),
-    /// The machine is broken.
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
 }
 
-/// A drill: one bit of a result is turned over before it is checked, as a broken machine would do.
+/// Injects a fault: flips one bit of a result before the result is checked, as faulty hardware would.
 ///
-/// With `repeats`, the repetition is spoilt as well. Every check of the engine can be exercised so, in a test or by an
-/// operator who wants to see that a fault is noticed; the default of a [`Control`] is no drill. Where `noticed` is false,
-/// the engine's own checks are off, so that what lies beyond them (a vote, an audit) can be exercised, too.
+/// Tests and operators use a drill to confirm that each check in the engine detects a fault. With `noticed`
+/// set to false the engine's own checks are disabled, so the fault reaches the vote or an audit. A default
+/// [`Control`] has no drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FaultDrill {
-    /// Whose results are spoilt.
     pub site: Site,
-    /// The result that is spoilt, counted from 0.
+    /// The index, from 0, of the result to corrupt among those at `site`.
     pub number: u64,
-    /// The bit, counted from the lowest; beyond the result's length, the length is taken off as often as it fits.
+    /// The index of the bit to flip, from the least significant bit and modulo the result's bit length.
     pub bit: u64,
-    /// Whether the repetition is spoilt, too.
+    /// Whether the retry is corrupted too.
     pub repeats: bool,
-    /// Whether the engine looks at its results at all.
+    /// Whether the engine's own checks are enabled.
     pub noticed: bool,
 }
 
-/// Shared between the computation and its owner; clones are the same thing.
+/// A handle shared by a computation and its caller. Clones refer to the same state.
 #[derive(Debug, Clone, Default)]
 pub struct Control(Arc<State>);
 
@@ -108,33 +100,31 @@ struct State {
     permille: AtomicU16,
     phases: Mutex<Vec<Phase>>,
     drill: Option<FaultDrill>,
-    /// Results so far at the site of the drill.
+    /// The number of results so far at the drill's site.
     results: AtomicU64,
     failed_checks: AtomicU64,
     checkpoints: OnceLock<Checkpoints>,
     multiplier: OnceLock<Arc<dyn Multiplier>>,
-    /// Products that it made.
+    /// The number of products that `multiplier` computed.
     multiplied: AtomicU64,
     programs: OnceLock<Arc<dyn Programs>>,
 }
 
-/// A named stretch of a computation.
+/// A named part of a computation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Phase {
-    /// What was done.
     pub name: &'static str,
-    /// How long it took, wall-clock.
+    /// Wall-clock time.
     pub elapsed: Duration,
 }
 
 impl Control {
-    /// A control under which one result is spoilt.
     pub fn with_drill(drill: FaultDrill) -> Self {
         Self(Arc::new(State { drill: Some(drill), ..State::default() }))
     }
 
-    /// Keeps what the computation has finished, and uses what an earlier run left, where the computation knows how. Said
-    /// twice, the first holds.
+    /// Makes computations that support checkpoints write them and resume from them. Only the first call has
+    /// an effect.
     pub fn keep_checkpoints(&self, checkpoints: Checkpoints) {
         let _ = self.0.checkpoints.set(checkpoints);
     }
@@ -143,7 +133,8 @@ impl Control {
         self.0.checkpoints.get()
     }
 
-    /// Has another one than the processor multiply long numbers, where that is faster. Said twice, the first holds.
+    /// Offloads big-integer products to `multiplier` when it is faster than the CPU. Only the first call has
+    /// an effect.
     pub fn multiply_by(&self, multiplier: Arc<dyn Multiplier>) {
         let _ = self.0.multiplier.set(multiplier);
     }
@@ -156,12 +147,12 @@ impl Control {
         self.0.multiplied.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// How many products that one has made.
+    /// The number of products that the [`Multiplier`] has computed.
     pub fn multiplied(&self) -> u64 {
         self.0.multiplied.load(Ordering::Relaxed)
     }
 
-    /// Has programs of users run there. Said twice, the first holds.
+    /// Sets the runner for user programs. Only the first call has an effect.
     pub fn run_programs_by(&self, programs: Arc<dyn Programs>) {
         let _ = self.0.programs.set(programs);
     }
@@ -175,25 +166,25 @@ impl Control {
         self.0.cancelled.store(true, Ordering::Relaxed);
     }
 
-    /// Called by the computation between steps of at most some hundred milliseconds.
+    /// A cancellation point. Computations call it at least every few hundred milliseconds.
     ///
     /// # Errors
-    /// [`Cancelled`] once [`Control::cancel`] was called.
+    /// [`Cancelled`] once [`Control::cancel`] has been called.
     pub fn check(&self) -> Result<(), Cancelled> {
         if self.0.cancelled.load(Ordering::Relaxed) { Err(Cancelled) } else { Ok(()) }
     }
 
-    /// Says how far the computation is, in thousandths; it never goes back.
+    /// Reports progress in thousandths. Progress never decreases.
     pub fn set_permille(&self, permille: u16) {
         self.0.permille.fetch_max(permille.min(1000), Ordering::Relaxed);
     }
 
-    /// How far the computation is, in thousandths.
+    /// The progress in thousandths.
     pub fn permille(&self) -> u16 {
         self.0.permille.load(Ordering::Relaxed)
     }
 
-    /// Runs `work` as a named phase and records how long it took. Phases of one computation follow each other.
+    /// Runs `work` as a named phase and records its duration. The phases of one computation run in sequence.
     pub fn phase<T>(&self, name: &'static str, work: impl FnOnce() -> T) -> T {
         let start = Instant::now();
         let value = work();
@@ -207,13 +198,13 @@ impl Control {
         self.0.phases.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// How many results failed their check so far, those that were right when repeated included. A machine on which
-    /// this is not zero deserves a look.
+    /// The number of results that have failed their check, including results whose retry succeeded. If it is
+    /// not zero, the hardware should be inspected.
     pub fn failed_checks(&self) -> u64 {
         self.0.failed_checks.load(Ordering::Relaxed)
     }
 
-    /// How many results there were so far at the site of the drill.
+    /// The number of results so far at the drill's site.
     pub fn drilled_results(&self) -> u64 {
         self.0.results.load(Ordering::Relaxed)
     }
@@ -222,19 +213,20 @@ impl Control {
         self.0.failed_checks.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Gives the number of the next result at `site` if the drill is about it.
+    /// Counts a result at `site`. Returns the bit to flip if the drill targets this result.
     pub(crate) fn next_result(&self, site: Site) -> Option<u64> {
         let drill = self.0.drill.as_ref().filter(|drill| drill.site == site)?;
         let number = self.0.results.fetch_add(1, Ordering::Relaxed);
         (number == drill.number).then_some(drill.bit)
     }
 
-    /// Whether the drill asks that no result is looked at.
+    /// Returns whether the drill disables all checks.
     pub(crate) fn is_blind(&self) -> bool {
         self.0.drill.as_ref().is_some_and(|drill| !drill.noticed)
     }
 
-    /// Turns a bit over, if the drill says so; `bit` is what [`Control::next_result`] gave for this result.
+    /// Flips a bit of `result` if the drill requires it. `bit` is the value that [`Control::next_result`]
+    /// returned for this result.
     pub(crate) fn spoil(&self, bit: Option<u64>, is_repetition: bool, result: &mut Integer) {
         let (Some(bit), Some(drill)) = (bit, &self.0.drill) else { return };
         if !is_repetition || drill.repeats {
@@ -243,7 +235,7 @@ impl Control {
     }
 }
 
-/// Turns a bit over, within the number's length.
+/// Flips the bit with index `bit` modulo the bit length of `number`.
 pub(crate) fn turn_over(bit: u64, number: &mut Integer) {
     let length = u64::from(number.significant_bits()).max(1);
     let place = u32::try_from(bit % length).unwrap_or(0);

@@ -1,9 +1,12 @@
-//! What is true: the engines that turn a task into its one canonical outcome.
+//! Computes the canonical outcome of a task on the CPU, and audits outcomes.
 //!
-//! [`constants`] proves decimal digits by two independent formulas each, [`expression`] answers expressions exactly or
-//! by enclosures, [`residues`] looks at large numbers through small primes, [`engine`] runs whole tasks with them, and
-//! [`audit`] tests what came of it. Everything runs on the rayon pool of whoever calls, can be stopped between steps, tells
-//! its progress ([`control::Control`]), and where it is long leaves what it takes to go on after a crash ([`checkpoint`]).
+//! [`constants`] computes proven decimal digits, with two independent formulas per constant. [`expression`]
+//! evaluates expressions exactly or with enclosures. [`residues`] reduces large numbers modulo word-sized
+//! primes. [`engine`] runs whole tasks with these modules, and [`audit`] tests the outcomes.
+//!
+//! Every computation runs on the caller's rayon pool, reports its progress and can be cancelled between steps
+//! ([`control::Control`]). Long computations write checkpoints, so they can resume after a crash
+//! ([`checkpoint`]).
 
 pub mod audit;
 pub mod checkpoint;

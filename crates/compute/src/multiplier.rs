@@ -1,19 +1,20 @@
-//! Something beside the processor that multiplies long numbers.
+//! Defines the interface through which big-integer products are offloaded from the CPU, for example to a GPU.
 
 use std::fmt::Debug;
 
-/// Multiplies long numbers, faster than the processor does.
+/// A device that multiplies big integers faster than the CPU.
 pub trait Multiplier: Debug + Send + Sync {
-    /// The words of `a b`, or of `a^2` without b, the lowest first, as many as those of the factors together. None where the
-    /// processor is faster, or this one is busy or broken.
+    /// Returns the limbs of `a b`, or of `a^2` if `b` is `None`. The result is little-endian and has as many
+    /// limbs as both factors together. Returns `None` if the CPU is faster, or if the device is busy or has
+    /// failed.
     fn product(&self, a: &[u64], b: Option<&[u64]>) -> Option<Vec<u64>>;
 
-    /// The same of `common a` and `common b`.
+    /// Like [`Multiplier::product`], for the products of `common` with each of the two `factors`.
     fn products(&self, common: &[u64], factors: [&[u64]; 2]) -> Option<[Vec<u64>; 2]>;
 
-    /// The last product was wrong. The processor makes it once more.
+    /// Reports that the last product was wrong. The CPU recomputes it.
     fn was_wrong(&self);
 
-    /// The computation is over, and with it what was kept for further products.
+    /// Frees the resources cached for further products. Called when the computation ends.
     fn rest(&self);
 }

@@ -1,4 +1,4 @@
-//! Something that runs programs of users, and has what they rest on.
+//! Defines the interface through which tasks run user programs and fetch their inputs.
 
 use std::{fmt::Debug, sync::Arc};
 
@@ -8,24 +8,24 @@ use job::{
 };
 use wire::digest::Digest;
 
-/// Runs programs, for tasks of one job.
+/// Runs programs for the tasks of one job.
 pub trait Programs: Debug + Send + Sync {
-    /// The files of the job, which have this digest.
+    /// Returns the job's files, identified by `digest`.
     ///
     /// # Errors
-    /// [`NotRun`] where they cannot be had.
+    /// [`NotRun`] if the files are unavailable.
     fn files(&self, digest: Digest) -> Result<Arc<Files>, NotRun>;
 
-    /// The accepted outcome of another task of the job.
+    /// Returns the accepted outcome of another task of the same job.
     ///
     /// # Errors
-    /// [`NotRun`] where there is none.
+    /// [`NotRun`] if that task has no accepted outcome.
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun>;
 
-    /// Runs a program on each of these, one after the other, as long as somebody wants that.
+    /// Runs the program on each input in order, while `is_wanted` returns true.
     ///
     /// # Errors
-    /// [`NotRun`] where it is no program, this machine cannot run it, or nobody waits for it any more.
+    /// [`NotRun`] if the code is not a valid program, this machine cannot run it, or the task is cancelled.
     fn run(
         &self,
         code: &Code,
@@ -38,10 +38,9 @@ pub trait Programs: Debug + Send + Sync {
 /// Why a program did not run.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotRun {
-    /// Nobody waits for it any more.
     #[error("it was cancelled")]
     Cancelled,
-    /// It cannot run here, in a sentence.
+    /// The program cannot run on this machine. Holds the reason as one sentence.
     #[error("{0}")]
     Failed(String),
 }

@@ -1,13 +1,13 @@
-//! The bytes of a piece, versioned and sealed by a digest.
+//! Encodes and decodes a checkpoint. The format is versioned and ends with a digest of its contents.
 //!
 //! ```text
-//! "quorate checkpoint"  version  identity of the work (32 bytes)  from  to
-//! count of words, words
-//! count of numbers; of each: power of two, error, form, count of limbs (doubled, and 1 more where negative), limbs
-//! BLAKE3 of everything before (32 bytes)
+//! "quorate checkpoint"  version  identity of the stage (32 bytes)  from  to
+//! word count, words
+//! number count; per number: power of two, error, residue, 2 * limb count + (1 if negative), limbs
+//! BLAKE3 of all preceding bytes (32 bytes)
 //! ```
 //!
-//! Everything that is not said otherwise is a word of 64 bits, the lowest byte first.
+//! Unless stated otherwise, every field is a little-endian 64-bit word.
 
 use std::io::{self, Write};
 
@@ -15,56 +15,50 @@ use gmp_mpfr_sys::gmp::limb_t;
 use rug::{Integer, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
 
-/// The version of this format.
 pub(super) const VERSION: u64 = 1;
 const MAGIC: &[u8; 18] = b"quorate checkpoint";
 const WORD: usize = 8;
 const DIGEST_BYTES: usize = 32;
-/// What stands for a number without an error.
+/// The value of the error field for an exact number.
 const EXACT: u64 = u64::MAX;
-/// Limbs that are written at once.
+/// The number of limbs per write.
 const LIMBS_AT_ONCE: usize = 4096;
 const HEAD_BYTES: u64 = (MAGIC.len() + DIGEST_BYTES + 3 * WORD) as u64;
 const NUMBER_BYTES: u64 = 4 * WORD as u64;
-/// More bytes than a piece has beyond its words and its limbs.
+/// An upper bound on the size of a checkpoint, excluding its words and limbs.
 pub const CHECKPOINT_OVERHEAD_BYTES: u64 = HEAD_BYTES + (2 * WORD + DIGEST_BYTES) as u64 + 16 * NUMBER_BYTES;
 
 const _: () = assert!(limb_t::BITS == 64, "limbs are written as words of 64 bits");
 
-/// What is wrong with a piece.
+/// Why a checkpoint was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PieceFault {
-    /// The shelf does not give it.
     #[error("it cannot be read: {0}")]
     Unreadable(String),
-    /// It is of another kind or version.
-    #[error("it is no checkpoint of this version")]
+    #[error("it is not a checkpoint of this version")]
     Version,
-    /// It belongs elsewhere.
     #[error("it belongs to another computation")]
     Foreign,
-    /// It was changed or cut.
     #[error("its digest does not fit its bytes: it was changed, or written only in part")]
     Damaged,
-    /// Its numbers do not fit its length.
-    #[error("its lengths do not fit each other")]
+    #[error("its length fields are inconsistent")]
     Malformed,
-    /// A number does not have the residue that it had when it was made.
+    /// A number does not match the residue that it had when it was computed.
     #[error("a number in it was damaged before it was written")]
     Residue,
-    /// Its numbers are not those of the computation.
-    #[error("its numbers are not those of the computation, modulo a prime")]
+    #[error("its numbers do not match the computation modulo a prime")]
     Wrong,
 }
 
-/// Some numbers and some words beside them; numbers are lent where a piece is written.
+/// The contents of a checkpoint: big integers and auxiliary words. For writing, `V` is a reference.
 #[derive(Debug)]
 pub(crate) struct Piece<V = Integer> {
     pub(crate) words: Vec<u64>,
     pub(crate) numbers: Vec<StoredNumber<V>>,
 }
 
-/// `value 2^twos`, off by less than `2^error`; `form` is the residue with which it was made.
+/// The number `value 2^twos`, with an error below `2^error`. `form` is the residue that it had when it was
+/// computed, in Montgomery form.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StoredNumber<V = Integer> {
     pub(crate) value: V,
@@ -74,7 +68,7 @@ pub(crate) struct StoredNumber<V = Integer> {
 }
 
 impl Piece<&Integer> {
-    /// How many bytes it takes.
+    /// The encoded size in bytes.
     pub(super) fn bytes(&self) -> u64 {
         let limbs: usize = self.numbers.iter().map(|number| number.value.as_limbs().len()).sum();
         let words = (self.words.len() + limbs + 2) as u64;
@@ -82,7 +76,7 @@ impl Piece<&Integer> {
     }
 }
 
-/// Writes and takes the digest of what was written.
+/// A writer that hashes everything it writes.
 struct Sealed<'w> {
     into: &'w mut dyn Write,
     hasher: Hasher,
@@ -137,7 +131,7 @@ pub(super) fn write(
     into.write_all(&digest.0)
 }
 
-/// What is left of the bytes of a piece.
+/// The unread bytes of a checkpoint.
 struct Reader<'b>(&'b [u8]);
 
 impl<'b> Reader<'b> {
@@ -167,7 +161,7 @@ impl<'b> Reader<'b> {
     }
 }
 
-/// Reads a piece of a work, with the digest that seals it.
+/// Decodes a checkpoint of the stage `identity`. Also returns its trailing digest.
 pub(super) fn read(
     bytes: &[u8],
     identity: &Digest,
@@ -191,7 +185,7 @@ pub(super) fn read(
     let (words, _) = reader.words(count)?.as_chunks();
     let words = words.iter().map(|word| u64::from_le_bytes(*word)).collect();
     let count = reader.word()?;
-    // Each takes some bytes, so that a claim of too many of them ends with the bytes.
+    // Every number consumes input, so an inflated count fails when the input ends.
     let numbers = (0..count).map(|_| reader.number()).collect::<Result<Vec<_>, _>>()?;
     if reader.0.is_empty() { Ok((Piece { words, numbers }, digest)) } else { Err(PieceFault::Malformed) }
 }

@@ -1,35 +1,37 @@
-//! Checkpoints: what a long computation has finished, stored so that an interrupted one can go on.
+//! Saves intermediate results of a long computation as checkpoints, so that an interrupted computation can
+//! resume.
 //!
 //! # What is stored, and when
 //!
-//! A computation consists of *works*, and each leaves *pieces*:
+//! A computation consists of *stages*, and each stage writes its own checkpoints:
 //!
-//! | work | a piece is |
+//! | stage | content of a checkpoint |
 //! |---|---|
-//! | a series | a node of the binary splitting: P, B Q, B and T of a stretch of terms, and the primes of P and Q |
-//! | Bessel sums of Euler's constant, the continued fraction of e | a node of their trees |
-//! | an arithmetic-geometric mean | the numbers after a step |
+//! | a series | a node of the binary splitting: P, B Q, B and T of a range of terms |
+//! | the Bessel sums for Euler's constant, the continued fraction of e | a node of the tree |
+//! | an arithmetic-geometric mean | the state after an iteration |
 //!
-//! Each node counts the computing time that would be lost with it. When that reaches the interval given to
-//! [`Checkpoints::new`], the node is stored, and the pieces that it covers are removed. The root of a tree that has
-//! left any piece is stored as soon as it exists, so that no sum is done again while division, root and conversion to
-//! decimals take their time; those steps leave no pieces. A computation shorter than the interval writes nothing. A
-//! [`Shelf`] that refuses a piece costs the checkpoint and nothing else.
+//! Each node tracks the computing time that a crash would lose. When that time reaches the interval given to
+//! [`Checkpoints::new`], the node is saved and the checkpoints that it covers are removed. If a tree has any
+//! checkpoint, its root is saved as soon as it is computed. A crash during the division, root or radix
+//! conversion, which write no checkpoints, then repeats no summation. A computation shorter than the interval
+//! writes nothing. If the [`Shelf`] rejects a write, the computation continues without checkpoints.
 //!
 //! # What is checked when a piece is read
 //!
-//! A piece is not believed:
+//! A checkpoint is not trusted:
 //!
-//! - Its length is bounded by what its stretch of terms can have, and each number in it by the bytes that are there.
-//! - Its bytes begin with the digest of everything that its numbers depend on (formula, terms, bits, build) and end
-//!   with a digest of all of them. So a piece never gets into another work.
-//! - Every number must have the residue with which it was made, modulo the prime of the computation. That shows what
-//!   memory lost before the number was written.
-//! - A node of a tree must be that of its terms modulo a second prime. That prime follows from the digest of the
-//!   piece, so nobody could know it when the numbers were made. Numbers that were cut near the root, and those of
-//!   means, have no such relation; for them digest and residue are all.
+//! - Its size is bounded by what its range of terms can produce, and the length of each number by the
+//!   remaining bytes.
+//! - It begins with a digest of everything that its numbers depend on (formula, terms, bits, build), and ends
+//!   with a digest of all its bytes. So a checkpoint is never loaded into another stage.
+//! - Every number must match the residue that it had when it was computed, modulo the computation's prime.
+//!   This detects memory corruption before the write.
+//! - A tree node must match its terms, recomputed modulo a second prime. That prime is derived from the
+//!   checkpoint's digest, so it was unknown when the numbers were computed. Numbers truncated near the root
+//!   and the states of means satisfy no such relation, so only their digest and residues are checked.
 //!
-//! A piece that fails is reported to the shelf with the reason, removed, and computed again.
+//! A checkpoint that fails a check is reported to the store with the reason, removed and recomputed.
 
 mod format;
 
@@ -50,26 +52,26 @@ use wire::digest::{Digest, Domain};
 pub use format::{CHECKPOINT_OVERHEAD_BYTES, PieceFault};
 pub(crate) use format::{Piece, StoredNumber};
 
-/// Longest name of a piece in bytes.
+/// The maximum length of a checkpoint's name.
 const NAME_BYTES_MAX: usize = 64;
-/// Most pieces of one computation: more of them than any tree has at a time.
+/// The maximum number of checkpoints of one computation. No tree has this many at one time.
 const PIECES_MAX: usize = 4096;
 
-/// Where pieces are kept: bytes under names, nothing else. Names are short, of lowercase letters, digits and hyphens.
+/// A key-value store for checkpoints. Names are short and consist of lowercase letters, digits and hyphens.
 pub trait Shelf: Debug + Send + Sync {
-    /// The names of all pieces that are kept.
+    /// Lists the names of all stored checkpoints.
     fn names(&self) -> Vec<String>;
 
-    /// The bytes of a piece; an error where there are more than `bytes_max`.
+    /// Reads a checkpoint.
     ///
     /// # Errors
-    /// When it is too long, or cannot be read.
+    /// If the checkpoint is longer than `bytes_max` or cannot be read.
     fn read(&self, name: &str, bytes_max: u64) -> io::Result<Vec<u8>>;
 
-    /// Keeps the `bytes` bytes that `fill` writes, in place of what has the name, all or nothing.
+    /// Atomically creates or replaces a checkpoint with the output of `fill`, which is `bytes` long.
     ///
     /// # Errors
-    /// When there is no room. The name then still belongs to what had it, if anything.
+    /// If the store is full. An existing checkpoint of that name is then unchanged.
     fn write(
         &self,
         name: &str,
@@ -77,33 +79,31 @@ pub trait Shelf: Debug + Send + Sync {
         fill: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()>;
 
-    /// Removes a piece, if it is there.
+    /// Removes a checkpoint if it exists.
     fn remove(&self, name: &str);
 
-    /// Hears what became of pieces.
+    /// Notifies the store that a checkpoint was saved, used or rejected, or that a write failed.
     fn tell(&self, event: &Event<'_>);
 }
 
-/// What a [`Shelf`] is told.
 #[derive(Debug)]
 pub enum Event<'e> {
-    /// A piece took the place of a part of the computation.
+    /// A checkpoint replaced part of the computation.
     Resumed {
         kind: &'static str,
-        /// The first item of the piece: a term of a series, or 0 of an iteration.
+        /// The first term of the range, or 0 for an iteration.
         from: u64,
-        /// Past its last: the steps of an iteration.
+        /// The exclusive end of the range, or the number of completed iterations.
         to: u64,
     },
-    /// A piece was kept.
     Kept { kind: &'static str, from: u64, to: u64, bytes: u64 },
-    /// A piece is not what it should be, and was removed.
+    /// A checkpoint failed validation and was removed.
     Refused { name: &'e str, fault: &'e PieceFault },
-    /// The shelf takes no more; the computation goes on without.
+    /// A write failed. The computation continues without checkpoints.
     Full { error: &'e io::Error },
 }
 
-/// The pieces of one computation. Clones are the same thing.
+/// The checkpoints of one computation. Clones refer to the same state.
 #[derive(Debug, Clone)]
 pub struct Checkpoints(Arc<State>);
 
@@ -115,7 +115,7 @@ struct State {
     is_full: AtomicBool,
 }
 
-/// Which piece: the work, and what of it.
+/// Identifies a checkpoint by its stage and the range that it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
     work: u64,
@@ -123,12 +123,11 @@ struct Place {
     to: u64,
 }
 
-/// Who made a piece.
+/// The run that wrote a checkpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Origin {
-    /// An earlier run.
     Before,
-    /// This one, which has no need of it.
+    /// The current run never needs to read its own checkpoints.
     Now,
 }
 
@@ -150,15 +149,15 @@ impl Place {
 }
 
 impl Checkpoints {
-    /// Pieces on `shelf`, one whenever about `every` of computing would be lost without it; with zero, after each
-    /// stretch that is worth a name. What is on the shelf already is used.
+    /// Writes a checkpoint to `shelf` whenever a crash would lose about `every` of computing time. With a
+    /// zero interval, every range that is large enough is saved. Checkpoints already in the store are used.
     pub fn new(shelf: Arc<dyn Shelf>, every: Duration) -> Self {
         let known = shelf.names().into_iter().filter_map(|name| Place::from_name(&name));
         let pieces = known.take(PIECES_MAX).map(|place| (place, Origin::Before)).collect();
         Self(Arc::new(State { shelf, every, pieces: Mutex::new(pieces), is_full: AtomicBool::new(false) }))
     }
 
-    /// The work of a kind with these parameters; the same words name the same work.
+    /// Returns the stage of this kind and these parameters. Equal arguments identify the same stage.
     pub(crate) fn work(&self, kind: &'static str, parameters: fmt::Arguments<'_>) -> Work<'_> {
         let words = format!("{} {} {kind} {parameters}", format::VERSION, env!("CARGO_PKG_VERSION"));
         let identity = Digest::of(Domain::Checkpoint, words.as_bytes());
@@ -179,20 +178,21 @@ impl State {
     }
 }
 
-/// One work of a computation, and its pieces.
+/// One stage of a computation, with access to its checkpoints.
 #[derive(Debug)]
 pub(crate) struct Work<'c> {
     state: &'c State,
     kind: &'static str,
     identity: Digest,
     number: u64,
-    /// Whether an earlier run left pieces of it.
+    /// Whether an earlier run left checkpoints of this stage.
     begun: bool,
 }
 
 impl Work<'_> {
-    /// The piece for `from..to` that an earlier run left, if it is there and `check` finds nothing wrong with it. It
-    /// has at most `bytes_max` bytes. `check` is given bytes that nobody could foresee when the piece was made.
+    /// Loads the checkpoint for `from..to` that an earlier run wrote. Returns `None` if it is missing,
+    /// exceeds `bytes_max` or fails `check`. `check` receives a seed that was unpredictable when the
+    /// checkpoint's numbers were computed.
     pub(crate) fn take<T>(
         &self,
         (from, to): (u64, u64),
@@ -224,7 +224,7 @@ impl Work<'_> {
         }
     }
 
-    /// How far the state of an iteration is that an earlier run left furthest.
+    /// Returns the highest iteration count that an earlier run saved.
     pub(crate) fn furthest(&self) -> Option<u64> {
         if !self.begun {
             return None;
@@ -235,18 +235,18 @@ impl Work<'_> {
         mine.filter(|(_, origin)| **origin == Origin::Before).map(|(place, _)| place.to).max()
     }
 
-    /// Whether so much computing is worth a piece.
+    /// Returns whether the unsaved computing time `lost` justifies a checkpoint.
     pub(crate) fn is_due(&self, lost: Duration) -> bool {
         lost >= self.state.every && !self.state.is_full.load(Ordering::Relaxed)
     }
 
-    /// Whether a piece of this work lies there: then its whole is worth one, so that nothing of it is done again while
-    /// what follows it takes its time.
+    /// Returns whether this stage has any checkpoint. If so, its final result is saved too, so that a crash
+    /// in a later stage repeats none of this one.
     pub(crate) fn has_pieces(&self) -> bool {
         self.state.pieces().keys().any(|place| place.work == self.number)
     }
 
-    /// Keeps a piece for `from..to`, and removes those that it covers.
+    /// Saves a checkpoint for `from..to`, and removes the checkpoints that it covers.
     pub(crate) fn keep(&self, (from, to): (u64, u64), piece: &Piece<&Integer>) {
         let place = Place { work: self.number, from, to };
         if self.state.pieces().len() >= PIECES_MAX {

@@ -1,8 +1,9 @@
-//! From an enclosure in bits to proven decimals, in two independent ways.
+//! Converts a binary enclosure to proven decimal digits, by either of two independent methods.
 //!
-//! The fast way never divides. A fraction is multiplied by `10^h`: the fraction that remains gives the lower half of
-//! the digits, and the fraction one had, cut to half its length, gives the upper half. Both halves go on alone, on two
-//! threads if there are two. The other way multiplies by `10^decimals` once and leaves the rest to GMP.
+//! The fast method is a division-free divide and conquer. It multiplies a fraction by `10^h`: the fractional
+//! part of the product yields the lower half of the digits, and the original fraction, truncated to half its
+//! length, yields the upper half. The halves are converted independently, in parallel if threads are
+//! available. The other method multiplies by `10^decimals` once and calls GMP's radix conversion.
 
 use rayon::join;
 use rug::Integer;
@@ -16,59 +17,64 @@ use super::{
 };
 use crate::control::{Interrupted, Site};
 
-/// An upper bound of `log2(10)` = 3.32192809488736… in units of `10^-9`.
+/// An upper bound on `log2(10)` = 3.32192809488736…, in units of `10^-9`.
 const BITS_PER_DIGIT_E9: u64 = 3_321_928_095;
-/// Bits beyond the last digit. An error of one unit of the last bit is 2^-64 units of the last digit.
+/// With these guard bits, an error of one ulp is 2^-64 units of the last digit.
 const GUARD_BITS: u64 = 64;
-/// Digits beyond those asked for: they decide whether the digits asked for are proven.
+/// The initial number of guard digits, which decide whether the requested digits are proven.
 const TAIL_DIGITS: u64 = 16;
-/// Digits of the pieces that are converted directly, at most.
+/// The maximum number of digits in a block that is converted directly.
 const LEAF_DIGITS_MAX: u64 = 384;
-/// Pieces of fewer digits stay on one thread.
+/// Blocks with fewer digits are converted on one thread.
 const PARALLEL_DIGITS: u64 = 20_000;
-/// Pieces of fewer digits are not followed further down, if that is asked for: what is left of them is found at once.
+/// The trace for a witness ends at the first block with fewer digits; that block's remainder is computed in
+/// one step.
 const FOLLOWED_DIGITS_MIN: u64 = 20_000;
-/// Numbers of fewer digits are left to GMP whole, where there are threads to share the others.
+/// With several threads, numbers with fewer digits are passed to GMP without splitting.
 const PARALLEL_DIVISION_DIGITS: u64 = 200_000;
-/// And where there is one: GMP does not hear that nobody waits any more, and takes seconds for more.
+/// The same threshold for one thread. GMP cannot be cancelled, and takes seconds for more digits.
 const DIVISION_DIGITS: u64 = 2_000_000;
 
-/// Most digits beyond those asked for. Where so many more are all nines or all zeros, more of them would hardly help.
+/// The maximum number of guard digits. If they are all nines or all zeros, more are unlikely to help.
 const TAIL_DIGITS_MAX: u64 = 2_048;
 
-/// How the last digits came about: at each level of the way down to them, and what was left in the end.
+/// The trace of a conversion for a witness: one step per level on the path to the last digits, and the final
+/// remainder.
 pub(super) struct Descent {
     pub(super) steps: Vec<Step>,
-    /// `F 5^m` modulo `2^(bits - m)`, of the last piece and its m digits up to the last that was asked for.
+    /// `F 5^m` modulo `2^(bits - m)`, where F is the last block and m counts its digits up to the last
+    /// requested one.
     pub(super) rest: Long,
 }
 
-/// A piece `F` of `bits` bits gave up its upper `digits` digits: `F 5^digits` modulo `2^(bits - digits)` is what is left of it.
-/// Without its `cut` lowest bits, which are `low`, that is the next piece.
+/// One step of the trace. Removing the upper `digits` digits from a block `F` of `bits` bits leaves
+/// `F 5^digits` modulo `2^(bits - digits)`. Dropping the `cut` lowest bits of that value, which are `low`,
+/// gives the next block.
 pub(super) struct Step {
     pub(super) digits: u64,
     pub(super) cut: u64,
     pub(super) low: Long,
 }
 
-/// Whether nothing that is at most `width 5^digits` makes a carry out of `point` bits when it is added.
+/// Returns whether adding at most `width 5^digits` to `rest` cannot carry out of `point` bits.
 fn leaves_room(rest: &Long, point: u64, (digits, width): (u64, u64)) -> bool {
     let from = margin_bits(digits, width);
     let high = Integer::from(rest.value() >> shift(from));
     from < point && bits(&(high + 1_u32)) <= point - from
 }
 
-/// Whether decimals are all that is asked for, or how they came about as well.
+/// Whether the conversion also records its trace for a witness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wanted {
     Text,
     TextAndDescent,
 }
 
-/// Decimals, and how they came about if that was asked for.
+/// The digits, and the trace if one was requested.
 pub(super) type Decimals = (String, Option<Descent>);
 
-/// Computes an enclosure and reads its decimals off by [`Ladder`], with more of them until they are proven.
+/// Computes an enclosure and converts it with [`Ladder`], doubling the guard digits until the result is
+/// proven.
 pub(super) fn prove_by_fractions<P>(
     decimals: u32,
     wanted: Wanted,
@@ -90,7 +96,7 @@ pub(super) fn prove_by_fractions<P>(
     Err(DigitsError::Unsettled)
 }
 
-/// Computes an enclosure and lets GMP read both its ends, with more bits until they agree.
+/// Computes an enclosure and converts it with GMP, doubling the guard bits until both ends agree.
 pub(super) fn prove_by_gmp<P>(
     decimals: u32,
     wanted: Wanted,
@@ -113,10 +119,11 @@ pub(super) fn prove_by_gmp<P>(
     Err(DigitsError::Unsettled)
 }
 
-/// The decimals of an enclosure by GMP's conversion, if both its ends have the same.
+/// Converts an enclosure with GMP. Returns `None` if its ends have different digits.
 ///
-/// The ends are `low / 2^bits` and `(low + width) / 2^bits`, and `floor(end * 10^decimals)` is the digit string of an
-/// end. `floor` is monotone, so that equal ends prove every number between them.
+/// The ends are `low / 2^bits` and `(low + width) / 2^bits`, and the digits of an end are
+/// `floor(end * 10^decimals)`. Since `floor` is monotone, equal digits at both ends prove the digits of every
+/// number between them.
 fn read_by_gmp(
     enclosure: Enclosure,
     bits: u32,
@@ -146,7 +153,7 @@ fn read_by_gmp(
     let mut text = String::new();
     write_by_division(low, u64::from(decimals) + 1, checks, &mut text)?;
     let width = decimals as usize;
-    // The integer part has no zeros in front of it but its last digit.
+    // Strip leading zeros, but keep at least one digit before the point.
     let zeros = text.bytes().take(text.len() - width - 1).take_while(|digit| *digit == b'0').count();
     text.drain(..zeros);
     if width > 0 {
@@ -155,7 +162,7 @@ fn read_by_gmp(
     Ok(Some((text, keeps.then(|| Descent { steps: Vec::new(), rest }))))
 }
 
-/// `5^exponent`, by squaring.
+/// Computes `5^exponent` by binary exponentiation.
 fn power_of_five(exponent: u64, checks: &Checks<'_>) -> Result<Long, Interrupted> {
     const SITE: Site = Site::RadixConversion;
     let mut power = checks.short(1);
@@ -168,8 +175,8 @@ fn power_of_five(exponent: u64, checks: &Checks<'_>) -> Result<Long, Interrupted
     Ok(power)
 }
 
-/// Writes the digits of a number that is not negative, at least so many, with zeros in front: halves by division for as
-/// many threads as there are, and GMP's conversion for what is left.
+/// Appends a non-negative number in decimal, zero-padded to at least `digits` digits. Large numbers are
+/// halved recursively by division, in parallel, and GMP converts the parts.
 fn write_by_division(
     number: Long,
     digits: u64,
@@ -199,25 +206,25 @@ fn write_by_division(
     Ok(())
 }
 
-/// The steps of the divide and conquer: pieces of `leaf_digits * 2^level` digits for every level.
+/// The division-free conversion. At each level, a block has `leaf_digits * 2^level` digits.
 ///
-/// A piece of `m` digits is a fraction `F / 2^b`, with `b` the entry of `bits` for its level, and stands for the
-/// integer `N` of `m` digits with `F / 2^b = (N + rho) / 10^m`. The *place* `rho` tells how far from the next digit
-/// string the fraction is; all pieces but the last of all have it within `[1/4, 3/4]`, so that no error can move them
-/// into a neighbour.
+/// A block of `m` digits is a fraction `F / 2^b`, where `b` is the entry of `bits` for its level. It
+/// represents the `m`-digit integer `N` with `F / 2^b = (N + rho) / 10^m`. The *offset* `rho` measures how
+/// far the fraction is from a neighbouring digit string. Every block except the very last has `rho` in
+/// `[1/4, 3/4]`, so no rounding error can change its digits.
 struct Ladder<'l, 'c> {
     checks: &'l Checks<'c>,
     leaf_digits: u64,
-    /// For each level, the bits behind the point of a piece; one more than there are steps.
+    /// The fractional bits of a block at each level. There is one more level than there are steps.
     bits: Vec<u64>,
-    /// For each step from `h` to `2 h` digits: `5^h`.
+    /// `5^h` for each step from `h` to `2 h` digits.
     powers: Vec<Long>,
-    /// For each step: `floor(2^bits / 10^h)`, the value of one unit of the last digit, within a factor `1 - 2^-60`.
+    /// `floor(2^bits / 10^h)` for each step: one unit of the last digit, accurate to a factor of `1 - 2^-60`.
     units: Vec<i128>,
 }
 
 impl<'l, 'c> Ladder<'l, 'c> {
-    /// A ladder for at least `digits` digits.
+    /// Plans the levels for at least `digits` digits.
     fn new(digits: u64, checks: &'l Checks<'c>) -> Self {
         let mut levels = 0;
         while digits.div_ceil(1 << levels) > LEAF_DIGITS_MAX {
@@ -232,17 +239,17 @@ impl<'l, 'c> Ladder<'l, 'c> {
         Self { checks, leaf_digits, bits, powers: Vec::new(), units: Vec::new() }
     }
 
-    /// The bits behind the point that the enclosure must have.
+    /// The number of fractional bits that the enclosure must have.
     fn bits(&self) -> u32 {
         narrow(self.bits.last().copied().unwrap_or(GUARD_BITS))
     }
 
-    /// The digits behind the point that come out; those beyond the ones asked for prove them.
+    /// The number of decimals produced, including the guard digits.
     fn digits(&self) -> u64 {
         self.leaf_digits << (self.bits.len() - 1)
     }
 
-    /// The powers of five and the units, from the bottom up: by squaring.
+    /// Computes `powers` and `units` from the leaf level up, by repeated squaring.
     fn climb(&mut self) -> Result<(), Interrupted> {
         for level in 0..self.bits.len() - 1 {
             self.checks.control().check()?;
@@ -250,12 +257,13 @@ impl<'l, 'c> Ladder<'l, 'c> {
                 Some(last) => self.checks.square(Site::RadixConversion, last)?,
                 None => power_of_five(self.leaf_digits, self.checks)?,
             };
-            // 2^b / 10^h = 2^(b - h) / 5^h. Its 64 to 64 + 2 + level bits are exact to 2^-100 with 200 bits of 5^h.
+            // 2^b / 10^h = 2^(b - h) / 5^h. This quotient has 64 to 64 + 2 + level bits, and the top 200 bits
+            // of 5^h determine it to 2^-100.
             let point = self.bits[level] - (self.leaf_digits << level);
             let cut = power.bits().saturating_sub(200);
             let leading = Integer::from(power.value() >> shift(cut));
             if leading == 0 {
-                // No power of five is zero but that of a machine that computes wrongly.
+                // A power of five can be zero only after a hardware fault.
                 return Err(self.checks.fault(Site::RadixConversion).into());
             }
             let unit = (Integer::from(1) << shift(point - cut)) / leading;
@@ -265,13 +273,14 @@ impl<'l, 'c> Ladder<'l, 'c> {
         Ok(())
     }
 
-    /// The decimals of an enclosure at [`Ladder::bits`] bits, if both its ends have the same.
+    /// Converts an enclosure with [`Ladder::bits`] fractional bits. Returns `None` if the digits are not
+    /// proven.
     ///
-    /// Let `D` be the digits that come out and `S` their number. Reading only ever rounds down, by less than one unit
-    /// of the last bit a level (see [`Ladder::split`]) and at the end by less than one unit of the last digit. One
-    /// unit of the last bit is at most `2^-64` units of the last digit, so with at most 30 levels and a width of at
-    /// most 8 the constant `x` satisfies `S <= x * 10^D < S + 1 + 38 * 2^-64 < S + 2`. So the leading digits are
-    /// those of `x` unless adding 2 carries out of the tail.
+    /// Let `D` be the number of digits produced and `S` the integer that they represent. The conversion only
+    /// rounds down: by less than one ulp per level (see [`Ladder::split`]), and by less than one unit of the
+    /// last digit at the end. One ulp is at most `2^-64` units of the last digit. So with at most 30 levels
+    /// and a width of at most 8, the constant `x` satisfies `S <= x * 10^D < S + 1 + 38 * 2^-64 < S + 2`. The
+    /// leading digits are therefore those of `x` unless adding 2 carries out of the guard digits.
     fn read(
         mut self,
         enclosure: Enclosure,
@@ -311,7 +320,8 @@ impl<'l, 'c> Ladder<'l, 'c> {
         Ok(Some((String::from_utf8(text).expect("digits and a point are ASCII"), descent)))
     }
 
-    /// Writes the digits of a piece at `level`; the piece that ends where all of them end may be followed.
+    /// Writes the digits of a block at `level`. For the block that holds the last digits, `followed` may
+    /// record the trace.
     fn write(
         &self,
         level: usize,
@@ -320,7 +330,7 @@ impl<'l, 'c> Ladder<'l, 'c> {
         (progress, mut followed): (&Progress<'_>, Option<&mut Lowest>),
     ) -> Result<(), Interrupted> {
         let digits = self.leaf_digits << level;
-        // Down to where the rest is found at once; the lower half must have digits that were asked for.
+        // End the trace at a small block, or earlier if the lower half might contain no requested digits.
         if let Some(lowest) = followed.take_if(|lowest| {
             lowest.last.is_none() && (digits < FOLLOWED_DIGITS_MIN || digits / 2 < 2 * lowest.beyond)
         }) {
@@ -351,7 +361,7 @@ impl<'l, 'c> Ladder<'l, 'c> {
         upper.and(lower)
     }
 
-    /// What is left of a piece when `digits` digits are taken out of it.
+    /// Computes the remainder of a block after its first `digits` digits are extracted.
     fn last_of(&self, level: usize, fraction: &Long, digits: u64) -> Result<Last, Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let power = power_of_five(digits, self.checks)?;
@@ -361,26 +371,29 @@ impl<'l, 'c> Ladder<'l, 'c> {
         Ok(Last { rest, point, digits })
     }
 
-    /// Halves a piece of `2 h` digits into its upper and its lower `h` digits.
+    /// Splits a block of `2 h` digits into its upper and lower `h` digits.
     ///
-    /// With `F / 2^B = (N + rho) / 10^(2h)` and `N = q * 10^h + r`, let `theta = (r + rho) / 10^h`, the fraction of
-    /// `F * 10^h / 2^B`; it is the lower piece, with the same place `rho`. The upper piece is
-    /// `(q + theta) / 10^h = F / 2^B`, cut to `b` bits, plus `(1/2 - theta) / 10^h` to bring its place to 1/2.
+    /// With `F / 2^B = (N + rho) / 10^(2h)` and `N = q * 10^h + r`, let `theta = (r + rho) / 10^h`, the
+    /// fractional part of `F * 10^h / 2^B`. Then `theta` is the lower block, with the same offset `rho`. The
+    /// upper block is `(q + theta) / 10^h = F / 2^B`, truncated to `b` bits, plus `(1/2 - theta) / 10^h` to
+    /// move its offset to 1/2.
     ///
-    /// Errors. Lower: `F * 5^h` is exact; cutting it to `b` bits drops less than one unit of the last bit, and what `F`
-    /// had lost before, counted in last bits, does not grow: `10^h * 2^(b - B) <= 1` by the choice of the bits. Upper:
-    /// the cut drops less than one unit of the last bit, `2^-64` units of the last digit; `theta` is known to `2^-16`
-    /// and the unit to `2^-60`. So its place is within `2^-15` of 1/2, and the 30 levels below, which take at most
-    /// `30 * 2^-64` from it, leave it within `[1/4, 3/4]`.
+    /// *Error of the lower block.* `F * 5^h` is exact, and truncating it to `b` bits loses less than one ulp.
+    /// The error already in `F` does not grow in ulps, because the precisions are chosen so that
+    /// `10^h * 2^(b - B) <= 1`.
     ///
-    /// The third number is what was cut off the lower piece.
+    /// *Error of the upper block.* Truncation loses less than one ulp, or `2^-64` units of the last digit.
+    /// `theta` is known to `2^-16` and the unit to `2^-60`. So the offset is within `2^-15` of 1/2. The at
+    /// most 30 levels below subtract at most `30 * 2^-64`, which leaves the offset in `[1/4, 3/4]`.
+    ///
+    /// Returns the upper block, the lower block, and the bits truncated from the lower block.
     fn split(&self, below: usize, fraction: &Long) -> Result<(Long, Long, Long), Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let half_digits = self.leaf_digits << below;
         let (whole_bits, half_bits) = (self.bits[below + 1], self.bits[below]);
         let upper = self.checks.cut(SITE, fraction, whole_bits - half_bits)?;
 
-        // F * 10^h / 2^B = F * 5^h / 2^(B - h): what F has above B - h bits contributes integers only.
+        // F * 10^h / 2^B = F * 5^h / 2^(B - h), so the bits of F above B - h affect only the integer part.
         let point = whole_bits - half_digits;
         let (_, fraction) = self.checks.split(SITE, fraction, point)?;
         let factors = (&fraction, &self.powers[below]);
@@ -394,14 +407,14 @@ impl<'l, 'c> Ladder<'l, 'c> {
         Ok((upper, lower, low))
     }
 
-    /// Writes the digits of a smallest piece: `floor(F * 10^m / 2^b)`.
+    /// Writes the digits of a leaf block, `floor(F * 10^m / 2^b)`.
     fn write_leaf(&self, fraction: &Long, places: &mut [u8]) -> Result<(), Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let power = self.checks.short(Integer::from(Integer::u_pow_u(10, narrow(self.leaf_digits))));
         let number = self.checks.cut(SITE, &self.checks.product(SITE, &power, fraction)?, self.bits[0])?;
         let text = self.checks.decimals(&number)?;
         if text.len() > places.len() {
-            // Only a machine that computes wrongly finds more digits in a fraction than there are.
+            // A fraction can yield too many digits only after a hardware fault.
             return Err(self.checks.fault(SITE).into());
         }
         let (padding, rest) = places.split_at_mut(places.len() - text.len());
@@ -411,9 +424,9 @@ impl<'l, 'c> Ladder<'l, 'c> {
     }
 }
 
-/// The pieces that end where all digits end.
+/// Records the trace along the blocks that hold the last digits.
 struct Lowest {
-    /// Digits beyond those that were asked for.
+    /// The number of guard digits.
     beyond: u64,
     steps: Vec<Step>,
     last: Option<Last>,
@@ -426,7 +439,7 @@ struct Last {
     digits: u64,
 }
 
-/// Whether 2 can be added to the number that `tail` spells without a carry out of it.
+/// Returns whether 2 can be added to the digit string `tail` without a carry out.
 fn tail_allows(tail: &[u8]) -> bool {
     match tail {
         [nines @ .., last] => nines.iter().any(|&digit| digit != b'9') || *last < b'8',
@@ -434,13 +447,14 @@ fn tail_allows(tail: &[u8]) -> bool {
     }
 }
 
-/// `ceil(digits * log2(10))`, or one more: `2^that >= 10^digits`.
+/// Returns `n = ceil(digits * log2(10))` or one more, so that `2^n >= 10^digits`.
 fn digit_bits(digits: u64) -> u64 {
     u64::try_from((u128::from(digits) * u128::from(BITS_PER_DIGIT_E9)).div_ceil(1_000_000_000))
         .unwrap_or(u64::MAX)
 }
 
-/// A count that [`DECIMALS_MAX`](wire::limits::DECIMALS_MAX) keeps below 2^32: 3.33 bits a digit.
+/// Converts a bit or digit count. At 3.33 bits per digit, [`DECIMALS_MAX`](wire::limits::DECIMALS_MAX) keeps
+/// it below 2^32.
 fn narrow(count: u64) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
@@ -454,7 +468,7 @@ mod tests {
     use super::*;
     use crate::control::Control;
 
-    /// An enclosure of `numerator / denominator`, as tight as the bits allow.
+    /// The tightest enclosure of `numerator / denominator` at `bits` bits.
     fn enclose(numerator: &Integer, denominator: &Integer, bits: u32, checks: &Checks<'_>) -> Enclosure {
         Enclosure { low: checks.short(Integer::from(numerator << bits) / denominator), width: 1 }
     }
@@ -483,7 +497,7 @@ mod tests {
     fn digits_that_no_enclosure_proves_are_given_up() {
         let control = Control::default();
         let checks = Checks::new(&control);
-        // Around one half, whatever the bits.
+        // An enclosure that straddles 1/2 at every precision.
         let around = |bits: u32| {
             let half = Integer::from(1) << (bits - 1);
             Ok((Enclosure { low: checks.short(half - 1), width: 2 }, ()))
@@ -507,7 +521,7 @@ mod tests {
         }
     }
 
-    /// Decimals in which a carry has far to run: runs of one digit, nines and zeros above all.
+    /// Generates runs of equal digits, mostly nines and zeros, so that carries propagate far.
     fn runs() -> impl Strategy<Value = String> {
         let run = (
             prop_oneof![Just('9'), Just('0'), Just('9'), Just('0'), prop::char::range('0', '9')],
@@ -524,7 +538,7 @@ mod tests {
         fn both_ways_read_back_the_decimals_that_made_the_number(places in runs(), whole in 0_u32..70_000) {
             let text = format!("{whole}.{places}");
             let decimals = u32::try_from(places.len()).unwrap();
-            // Half a unit above the digits: neither end of the enclosure can leave them.
+            // Append half a unit, so that both ends of the enclosure have the same digits.
             let numerator: Integer = format!("{whole}{places}5").parse().unwrap();
             let denominator = Integer::from(Integer::u_pow_u(10, decimals + 1));
             let control = Control::default();

@@ -1,13 +1,13 @@
-//! Two numbers that hold a constant between them, and the sizes in which all formulas count.
+//! Defines the enclosure of a constant: a narrow fixed-point interval that is proven to contain it.
 
 use super::long::Long;
 
-/// `low <= x * 2^bits <= low + width` for the constant `x` and the `bits` that were asked for.
+/// `low <= x * 2^bits <= low + width`, for the constant `x` and the requested `bits`.
 #[derive(Debug, Clone)]
 pub(super) struct Enclosure {
-    /// The lower end in units of `2^-bits`.
+    /// The lower end, in units of `2^-bits`.
     pub(super) low: Long,
-    /// The distance of the upper end in the same units; at most [`WIDTH_MAX`].
+    /// The distance to the upper end, in the same units. At most [`WIDTH_MAX`].
     pub(super) width: u32,
 }
 

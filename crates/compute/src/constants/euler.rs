@@ -1,5 +1,5 @@
-//! e by its regular continued fraction `[2; 1, 2, 1, 1, 4, 1, 1, 6, 1, …]` (Euler, 1737), as a product tree of
-//! matrices.
+//! Computes e from its regular continued fraction `[2; 1, 2, 1, 1, 4, 1, 1, 6, 1, …]` (Euler, 1737), with a
+//! product tree of matrices.
 
 use std::time::{Duration, Instant};
 
@@ -17,15 +17,16 @@ use crate::{
     control::{Interrupted, Site},
 };
 
-/// Nodes of fewer triples stay on one thread.
+/// Nodes with fewer triples are computed on one thread.
 const PARALLEL_TRIPLES: u64 = 512;
-/// Triples that are multiplied one after the other.
+/// The maximum number of triples in a leaf, where they are multiplied sequentially.
 const BLOCK_TRIPLES: u64 = 8;
 
-/// An `N` with `scale^N N! >= 2^bits`, close to the smallest.
+/// Returns a nearly minimal `N` with `scale^N N! >= 2^bits`.
 ///
-/// `N! > (N / e)^N`, so `N (log2(scale N) - 1.4427) >= bits` is enough, counted in 1/10,000 bits. The logarithm comes
-/// from `(scale N)^64`, an exact integer: rounded down, and the same on every machine.
+/// Since `N! > (N / e)^N`, the condition `N (log2(scale N) - 1.4427) >= bits` suffices. It is evaluated in
+/// units of 1/10,000 bit. The logarithm is taken from the exact integer `(scale N)^64`, so it is rounded down
+/// and identical on every machine.
 fn factorial_terms(scale: u32, bits: u64) -> u64 {
     let log2_e4 = |n: u64| {
         let power = Integer::from(n * u64::from(scale)).pow(64);
@@ -48,12 +49,10 @@ fn factorial_terms(scale: u32, bits: u64) -> u64 {
     high
 }
 
-/// e by its continued fraction.
-///
-/// After the leading 2 the partial quotients come in triples `1, 2k, 1`, `k = 1, 2, …`. Every convergent `p / q` has
-/// `|e - p / q| < 1 / q^2`. A triple multiplies the denominator by more than `2k`, so after `K` of them
-/// `q >= 2^K K!`, and with `2^K K! >= 2^(bits / 2 + 1)` the convergent is off by less than a quarter of a unit.
-/// Its quotient is rounded down. So e is off by less than 2 units.
+/// After the leading 2, the partial quotients come in triples `1, 2k, 1` for `k = 1, 2, …`. Every convergent
+/// `p / q` satisfies `|e - p / q| < 1 / q^2`. A triple multiplies the denominator by more than `2k`, so
+/// `q >= 2^K K!` after `K` triples. With `2^K K! >= 2^(bits / 2 + 1)`, the error of the convergent is below
+/// 1/4 ulp. The division rounds down, so the total error is below 2 ulps.
 pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     let (checks, control) = (reals.checks, reals.checks.control());
     let triples = factorial_terms(2, reals.bits / 2 + 2);
@@ -64,7 +63,7 @@ pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, In
         Ok::<_, Interrupted>(tree.product((1, triples + 1), Columns::First)?.0)
     })?;
     let value = control.phase("division and root", || {
-        // [2; x] = 2 + 1 / x, and x = above / below is the fraction of the triples.
+        // [2; x] = 2 + 1 / x, where x = above / below is the continued fraction of the triples.
         let numerator = checks.sum(Site::Arithmetic, (&above, 1), &below, false)?;
         let numerator = checks.shifted(Site::Division, &numerator, reals.bits)?;
         checks.quotient(Site::Division, &numerator, &above)
@@ -73,17 +72,18 @@ pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, In
     Ok(Fixed { value, error: 2 })
 }
 
-/// A matrix of two rows and two columns, row by row: `[a, b, c, d]` is `(a b; c d)`.
+/// A 2x2 matrix in row-major order: `[a, b, c, d]` is `(a b; c d)`.
 type Matrix = [Long; 4];
 
-/// How much of a product is needed: its second column only matters to what follows on the right.
+/// The columns of a product that are needed. The second column is needed only if another factor follows on
+/// the right.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Columns {
     First,
     Both,
 }
 
-/// The tree of the triples.
+/// The product tree over the triples.
 struct Triples<'t, 'c> {
     checks: &'t Checks<'c>,
     progress: Progress<'t>,
@@ -91,10 +91,10 @@ struct Triples<'t, 'c> {
 }
 
 impl Triples<'_, '_> {
-    /// The product of the matrices `(x 1; 1 0)` over the partial quotients `1, 2k, 1` for `from <= k < to`, and how
-    /// long it took without what is kept of it.
+    /// Returns the product of the matrices `(x 1; 1 0)` over the partial quotients `1, 2k, 1` for
+    /// `from <= k < to`, and the computing time that no checkpoint covers.
     ///
-    /// Its first column is numerator and denominator of the continued fraction `[1; 2 from, 1, 1, …]`.
+    /// The first column holds the numerator and denominator of the continued fraction `[1; 2 from, 1, 1, …]`.
     fn product(&self, (from, to): (u64, u64), columns: Columns) -> Result<(Matrix, Duration), Interrupted> {
         let (checks, triples) = (self.checks, to - from);
         let started = Instant::now();
@@ -123,14 +123,14 @@ impl Triples<'_, '_> {
         if is_kept {
             let numbers = keeping::exact(product.each_ref());
             let kept = || Kept { words: Vec::new(), numbers: numbers.iter().collect() };
-            // The left half of anything wants both columns, the whole does not.
+            // Every left child needs both columns, so only the root starts at 1 and needs just the first.
             let is_whole = from == 1 && columns == Columns::First;
             self.keeping.keep(((from, to), is_whole), &mut lost, kept);
         }
         Ok((product, lost))
     }
 
-    /// The product that an earlier run left.
+    /// Loads the product from an earlier run's checkpoint.
     fn take(&self, (from, to): (u64, u64), columns: Columns) -> Option<Matrix> {
         let length = u64::from(u64::BITS - to.leading_zeros());
         let bits_max = (to - from).saturating_mul(length + 4).saturating_add(128);
@@ -143,7 +143,8 @@ impl Triples<'_, '_> {
     }
 }
 
-/// Whether the numbers are those of the triples multiplied one by one modulo a prime.
+/// Returns whether the loaded matrix equals the product of the triples, recomputed sequentially modulo a
+/// prime.
 fn is_product(taken: &Taken, (from, to): (u64, u64), columns: Columns) -> bool {
     let prime = taken.prime();
     let one = prime.one();
@@ -165,7 +166,7 @@ fn triple(k: u64, checks: &Checks<'_>) -> Matrix {
     [2 * k + 2, 2 * k + 1, 2 * k + 1, 2 * k].map(|entry| checks.short(entry))
 }
 
-/// The product of two matrices; the second column stays zero if nobody needs it.
+/// Multiplies two matrices. With `Columns::First` the second column is left zero.
 fn times(
     left: &Matrix,
     right: &Matrix,

@@ -1,4 +1,5 @@
-//! Euler's constant in two ways that share nothing but the logarithm of a small number, and that by different sums.
+//! Computes Euler's constant by two independent methods. Both need the logarithm of a small integer, and each
+//! evaluates it with different series.
 
 use std::time::{Duration, Instant};
 
@@ -23,14 +24,14 @@ use crate::{
     residues::Modulus,
 };
 
-/// Terms that stay on one thread.
+/// Nodes with fewer terms are computed on one thread.
 const PARALLEL_TERMS: u64 = 512;
-/// Terms that are summed one after the other.
+/// The maximum number of terms in a leaf, where they are summed sequentially.
 const BLOCK_TERMS: u64 = 24;
-/// Bits to which numbers are cut beyond those of the result.
+/// Guard bits: numbers are truncated to this many bits more than the result has.
 const KEEP_BITS: u64 = 256;
 
-/// A number `small * 2^twos` of at least so much.
+/// The parameter N of both methods, in the form `small * 2^twos`.
 struct Argument {
     small: u32,
     twos: u32,
@@ -51,9 +52,9 @@ impl Argument {
         u64::from(self.small) << self.twos
     }
 
-    /// Its logarithm.
     fn logarithm(&self, basis: &Basis, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
-        // Both are made of the primes of the basis, so that their logarithms are sums of the same series.
+        // Both factors are smooth over the basis, so their logarithms are linear combinations of the same
+        // series.
         let mut formula = basis.logarithm(2);
         for summand in &mut formula.summands {
             summand.times.numerator *= i64::from(self.twos);
@@ -71,19 +72,20 @@ impl Argument {
     }
 }
 
-/// The bits of a result times ln 2, rounded up, and a little more.
+/// Returns an upper bound on `(bits + 8) ln 2`.
 fn natural(bits: u64) -> u64 {
     (bits + 8) * 6_932 / 10_000 + 2
 }
 
-/// Euler's constant by the exponential integral (Sweeney, "On the computation of Euler's constant", 1963):
+/// Computes Euler's constant from the exponential integral (Sweeney, "On the computation of Euler's
+/// constant", 1963):
 ///
 /// ```text
 /// gamma = sum over k >= 1 of (-1)^(k - 1) N^k / (k k!) - ln N - E1(N),      0 < E1(N) < e^-N / N
 /// ```
 ///
-/// With `N >= (bits + 8) ln 2` what E1 adds is below `2^-8` units. The terms grow to about `e^N` before they fall, and
-/// the numbers are kept as much longer.
+/// With `N >= (bits + 8) ln 2`, the term E1 is below `2^-8` ulps. The terms of the sum grow to about `e^N`
+/// before they decrease, so the working precision is raised by the same factor.
 pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let n = Argument::at_least(natural(reals.bits).max(8), &[4, 5, 6]);
     let linear = || Polynomial { constant: 1, factors: vec![Factor { coefficients: vec![0, 1], power: 1 }] };
@@ -102,9 +104,9 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     Ok(difference)
 }
 
-/// Euler's constant by Bessel functions (Brent and `McMillan`, "Some new algorithms for high-precision computation of
-/// Euler's constant", 1980; the bound is Brent and Johansson's, "A bound for the error term in the Brent-McMillan
-/// algorithm", 2015):
+/// Computes Euler's constant from Bessel functions (Brent and `McMillan`, "Some new algorithms for
+/// high-precision computation of Euler's constant", 1980; the error bound is from Brent and Johansson, "A
+/// bound for the error term in the Brent-McMillan algorithm", 2015):
 ///
 /// ```text
 /// gamma = S / I - K / I^2 - ln N
@@ -112,8 +114,8 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
 /// K = 1 / (4 N) times the sum over 0 <= k < 2 N of (2k)!^3 / (k!^4 (16 N)^(2k))
 /// ```
 ///
-/// with `H(k)` the harmonic numbers, up to `24 e^(-8N)`. With `8 N >= (bits + 8) ln 2` that is below `1/10` units. The second
-/// term is below `4 e^(-4N)`, and half of the bits are enough for it.
+/// Here `H(k)` are the harmonic numbers, and the error is at most `24 e^(-8N)`. With `8 N >= (bits + 8) ln 2`
+/// that is below `1/10` ulp. The term `K / I^2` is below `4 e^(-4N)`, so it needs only half the precision.
 pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let n = Argument::at_least((natural(reals.bits) / 8 + 1).max(8), &[8, 9, 10, 12, 14, 15]);
     let (checks, control) = (reals.checks, reals.checks.control());
@@ -146,14 +148,14 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
     Ok(difference)
 }
 
-/// `K / I^2`, from `I = bessel / divisor`: see [`by_brent_mcmillan`].
+/// Computes `K / I^2` from `I = bessel / divisor`. See [`by_brent_mcmillan`].
 fn correction(
     n: &Argument,
     (bessel, divisor): (&Number, &Number),
     reals: &Reals<'_, '_>,
 ) -> Result<Fixed, Interrupted> {
     let (checks, keep) = (reals.checks, reals.bits / 2 + KEEP_BITS);
-    // The k-th term is the one before times (2k - 1)^3 / (32 k N^2).
+    // The ratio of term k to term k - 1 is (2k - 1)^3 / (32 k N^2).
     let odd = Factor { coefficients: vec![-1, 2], power: 3 };
     let index = Factor { coefficients: vec![0, 1], power: 1 };
     let series = Hypergeometric {
@@ -174,7 +176,7 @@ fn correction(
     Ok(reals.ratio((above, &Integer::from(1)), (below, &Integer::from(4 * n.value())))?.0)
 }
 
-/// What comes of the tree: `S / I = above / below`, and `I = bessel / divisor`.
+/// The result of the binary splitting: `S / I = above / below` and `I = bessel / divisor`.
 struct Sums {
     above: Number,
     below: Number,
@@ -182,15 +184,21 @@ struct Sums {
     divisor: Number,
 }
 
-/// The two sums as one tree. A node over `a <= k < b` holds, with `t(k)` the product of `N^2 / j^2` and `h(k)` the sum of
-/// `1 / j` over `a <= j <= k`: P and Q, the products of N^2 and k^2; T with `T / Q = sum of t(k)`; C and D with
-/// `C / D = h(b - 1)`; V with `V / (D Q) = sum of t(k) h(k)`. Two neighbours join by
+/// Evaluates S and I in one binary splitting. Let `t(k)` be the product of `N^2 / j^2` and `h(k)` the sum of
+/// `1 / j`, both over `a <= j <= k`. The node for `a <= k < b` holds:
+///
+/// - P and Q, the products of N^2 and of k^2;
+/// - T, with `T / Q = sum of t(k)`;
+/// - C and D, with `C / D = h(b - 1)`;
+/// - V, with `V / (D Q) = sum of t(k) h(k)`.
+///
+/// When two adjacent nodes are merged, P, Q and D are multiplied, and the rest follow from
 ///
 /// ```text
-/// C = C1 D2 + D1 C2      V = D2 Q2 V1 + P1 (C1 D2 T2 + D1 V2)      the others are products, and T as ever
+/// T = T1 Q2 + P1 T2      C = C1 D2 + D1 C2      V = D2 Q2 V1 + P1 (C1 D2 T2 + D1 V2)
 /// ```
 ///
-/// as the harmonic numbers on the right are `C1 / D1` more.
+/// The formula for V holds because each harmonic sum of the right node increases by `C1 / D1`.
 struct Bessel<'b, 'c> {
     square: u64,
     checks: &'b Checks<'c>,
@@ -207,7 +215,7 @@ struct Node {
     d: Number,
     v: Number,
     p_bits: u64,
-    /// How long it took, without what is kept of it.
+    /// The computing time that no checkpoint covers.
     lost: Duration,
 }
 
@@ -250,13 +258,13 @@ impl Bessel<'_, '_> {
         if is_kept {
             let Node { p, q, t, c, d, v, p_bits, lost } = &mut node;
             let kept = || Kept { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
-            // The left half of anything wants its P, the whole does not.
+            // Every left child needs its P, so only the root starts at 1 and needs none.
             self.keeping.keep(((from, to), from == 1 && !wants_p), lost, kept);
         }
         Ok(node)
     }
 
-    /// The node that an earlier run left for `from <= k < to`.
+    /// Loads the node for `from <= k < to` from an earlier run's checkpoint.
     fn take(&self, (from, to): (u64, u64), wants_p: bool) -> Option<Node> {
         let length = |value: u64| u64::from(u64::BITS - value.leading_zeros());
         let term = length(self.square) + 4 * length(to);
@@ -271,7 +279,7 @@ impl Bessel<'_, '_> {
         })
     }
 
-    /// Whether the numbers, as far as they are exact, are those of the sums taken term by term modulo a prime.
+    /// Returns whether each exact loaded number matches the sums, recomputed term by term modulo a prime.
     fn are_sums(&self, taken: &Taken, (from, to): (u64, u64), wants_p: bool) -> bool {
         let prime = taken.prime();
         let [powers, rest @ ..] = self.plain(prime, (from, to));
@@ -281,7 +289,7 @@ impl Bessel<'_, '_> {
         found.fold(true, |all, (number, form)| all && (!number.is_exact() || taken.form(number) == form))
     }
 
-    /// P, Q, T, C, D and V of some terms modulo a prime, one term after the other.
+    /// Computes P, Q, T, C, D and V for a range modulo a prime, term by term.
     fn plain(&self, prime: &Modulus, (from, to): (u64, u64)) -> [u64; 6] {
         let times = |left: u64, right: u64| prime.product(left, right);
         let (one, square) = (prime.one(), prime.enter(self.square));
@@ -299,10 +307,10 @@ impl Bessel<'_, '_> {
         [powers, divisors, total, harmonic, indices, weighted]
     }
 
-    /// The same as integers, compared with these.
+    /// Computes a leaf over the integers and checks it against [`Bessel::plain`].
     fn block(&self, from: u64, to: u64) -> Result<Node, Interrupted> {
         let expected = self.plain(self.checks.prime(), (from, to));
-        // Its powers of two stay beside P: they are most of what it has.
+        // Store the factors of two of P as an exponent, because they make up most of its bits.
         let twos = u64::from(self.square.trailing_zeros()) * (to - from);
         let make = || {
             let [mut powers, mut divisors, mut indices] = [1, 1, 1].map(Integer::from);
@@ -341,7 +349,7 @@ impl Bessel<'_, '_> {
 
     fn merge(&self, left: &Node, right: &Node, wants_p: bool, parallel: bool) -> Result<Node, Interrupted> {
         let merged = |checks: &Checks<'_>| self.merged(left, right, wants_p, parallel, checks);
-        // V is the longest.
+        // V is the longest number.
         let sums = if left.v.bits_at_most() + right.v.bits_at_most() < self.keep {
             self.checks.looking_at_last(Site::Merge, Number::mantissa, merged)?
         } else {
@@ -350,7 +358,7 @@ impl Bessel<'_, '_> {
         Ok(Node::of_sums(sums, left.p.bits_at_most() + right.p_bits))
     }
 
-    /// P, Q, T, C, D and V of two neighbours.
+    /// Computes P, Q, T, C, D and V of the union of two adjacent nodes.
     fn merged(
         &self,
         left: &Node,
@@ -389,10 +397,12 @@ impl Bessel<'_, '_> {
         Ok([numerators, denominators, total, harmonic_sum, divisors, plus(&first?, &second?)?])
     }
 
-    /// `S / I = V / (D (Q + T))`, if what the terms above the last add is below `2^-bits` of it.
+    /// Returns `S / I = V / (D (Q + T))`, or `None` unless the omitted terms change it by less than
+    /// `2^-bits`.
     ///
-    /// Past `4 N / 3` each term is below 9/16 of the one before, and `H(k + 1) <= H(k) 1.5`: together the rest of S is
-    /// below `2^4 log2(4 terms)` times the last term, and the rest of I, times `S / I < log2(4 terms)`, as well.
+    /// Beyond `k = 4 N / 3`, each term is below 9/16 of its predecessor, and `H(k + 1) <= 1.5 H(k)`. So the
+    /// tail of S is below `2^4 log2(4 terms)` times the last term. The same bound holds for the tail of I
+    /// multiplied by `S / I < log2(4 terms)`.
     fn quotient_of(&self, node: Node, terms: u64, bits: u64) -> Result<Option<Sums>, Interrupted> {
         let Node { q, t, d, v, p_bits, .. } = node;
         let total = q.plus(&t, self.checks, Site::Merge, self.keep)?;

@@ -1,8 +1,9 @@
-//! Real numbers as integers of units `2^-bits`, with a bound on their error in the same units.
+//! Implements fixed-point arithmetic with error bounds. A real number is an integer multiple of one ulp,
+//! `2^-bits`, and its error bound is counted in ulps.
 //!
-//! The few steps that follow a series (quotients, roots, products) and the means of Gauss are done on these. Each
-//! step's rounding is added to the bound; where in the end it is too large for the digits that were asked for, all is
-//! done again with more bits.
+//! The few operations after a summation (quotients, roots, products) and the arithmetic-geometric means use
+//! this arithmetic. Each operation adds its rounding error to the bound. If the final bound is too large for
+//! the requested digits, the computation is repeated with more bits.
 
 use rug::Integer;
 
@@ -14,53 +15,55 @@ use super::{
 };
 use crate::control::{Interrupted, Site};
 
-/// `|x - value 2^-bits| <= error 2^-bits`, with the bits of the [`Reals`] that made it.
+/// A real number `x` with `|x - value 2^-bits| <= error 2^-bits`, where `bits` is the precision of the
+/// [`Reals`] that produced it.
 #[derive(Debug, Clone)]
 pub(super) struct Fixed {
     pub(super) value: Long,
     pub(super) error: u64,
 }
 
-/// What a division of two long numbers left.
+/// The by-products of a big-integer division, which a witness needs.
 pub(super) struct Division {
-    /// Low bits of the dividend and of the divisor that were cut off first.
+    /// The numbers of low bits truncated from the dividend and from the divisor before the division.
     pub(super) cuts: (u64, u64),
-    /// With the sign of the dividend.
+    /// Has the sign of the dividend.
     pub(super) rest: Long,
 }
 
-/// Arithmetic at so many bits behind the point.
+/// Fixed-point arithmetic with `bits` fractional bits.
 pub(super) struct Reals<'r, 'c> {
     pub(super) checks: &'r Checks<'c>,
     pub(super) bits: u64,
-    /// Whether sums are kept exact, and what comes off by the way is kept for an audit.
+    /// Whether a witness is needed. If so, sums stay exact, and remainders and truncated bits are retained.
     pub(super) keeps: bool,
 }
 
-/// Bits beyond those asked for with which a formula begins.
+/// The initial number of guard bits.
 const GUARD_BITS: u64 = 64;
-/// And with which it ends: what a thousand bits more do not tell from zero is zero, as far as anybody knows.
+/// The maximum number of guard bits. A value that is indistinguishable from zero with them is almost
+/// certainly zero.
 const GUARD_BITS_MAX: u64 = 4_096;
-/// Largest error in units that an enclosure takes up.
+/// The error in ulps must be below this bound to yield an enclosure.
 const ERROR_MAX: u64 = 1 << 62;
-/// The same where an auditor, who knows lengths only, must find it small enough.
+/// The tighter bound for a witness, because the auditor estimates errors from bit lengths only.
 const KEPT_ERROR_MAX: u64 = 1 << 40;
 
-/// What was cut off when a formula's value became an enclosure.
+/// The guard bits that were truncated when a formula's value became an enclosure.
 pub(super) struct Guards {
-    /// The bits of the formula's [`Reals`].
+    /// The precision of the formula's [`Reals`].
     pub(super) bits: u64,
-    /// How many of them were cut off.
+    /// The number of guard bits.
     pub(super) guard: u64,
-    /// What they were.
+    /// The value of the guard bits.
     pub(super) below: Long,
 }
 
-/// What an [`Enclosure`] was made from.
+/// An [`Enclosure`], its truncated guard bits, and the formula's additional output.
 pub(super) type Enclosed<P> = (Enclosure, Guards, P);
 
-/// Runs a formula with more and more bits until its error is small, and gives an enclosure at `bits` bits, with whatever
-/// else the formula gives.
+/// Evaluates a formula with increasing precision until its error is small enough. Returns an enclosure at
+/// `bits` bits.
 pub(super) fn settled<P>(
     bits: u32,
     checks: &Checks<'_>,
@@ -74,7 +77,8 @@ pub(super) fn settled<P>(
         let reals = Reals { checks, bits: u64::from(bits) + guard, keeps };
         let (Fixed { value, error }, parts) = formula(&reals)?;
         if error < error_max {
-            // With error < 2^62 and a guard of 64 bits, x lies in (v - 1, v + 2) for v the value cut to `bits` bits.
+            // With error < 2^62 and 64 guard bits, x lies in (v - 1, v + 2), where v is the value truncated
+            // to `bits` bits.
             let (low, below) = checks.split(Site::Arithmetic, &value, guard)?;
             let guards = Guards { bits: reals.bits, guard, below };
             if error == 0 && is_multiple(&value, guard) {
@@ -88,13 +92,12 @@ pub(super) fn settled<P>(
     Err(DigitsError::Unsettled)
 }
 
-/// Whether nothing is lost when so many bits are cut off.
+/// Returns whether `value` is a multiple of `2^bits`.
 fn is_multiple(value: &Long, bits: u64) -> bool {
     value.value().find_one(0).is_none_or(|first| u64::from(first) >= bits)
 }
 
 impl Reals<'_, '_> {
-    /// An integer.
     pub(super) fn integer(&self, value: u64) -> Result<Fixed, Interrupted> {
         let value = self.checks.shifted(Site::Arithmetic, &self.checks.short(value), self.bits)?;
         Ok(Fixed { value, error: 0 })
@@ -106,12 +109,13 @@ impl Reals<'_, '_> {
         Ok(Fixed { value, error: a.error.saturating_add(b.error) })
     }
 
-    /// `a b`. With `|a| < 2^i` and `|b| < 2^j`: `E(a) 2^j + E(b) 2^i + E(a) E(b) 2^-bits + 1` units.
+    /// `a b`. With `|a| < 2^i`, `|b| < 2^j` and E the error of an operand, the error is at most
+    /// `E(a) 2^j + E(b) 2^i + E(a) E(b) 2^-bits + 1` ulps.
     pub(super) fn product(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
         Ok(self.product_and_rest(a, b)?.0)
     }
 
-    /// The same, with what was cut off.
+    /// Returns the product and its truncated low bits.
     pub(super) fn product_and_rest(&self, a: &Fixed, b: &Fixed) -> Result<(Fixed, Long), Interrupted> {
         let product = self.checks.product(Site::Arithmetic, &a.value, &b.value)?;
         let (value, rest) = self.checks.split(Site::Arithmetic, &product, self.bits)?;
@@ -121,7 +125,6 @@ impl Reals<'_, '_> {
         Ok((Fixed { value, error }, rest))
     }
 
-    /// `a^2`.
     pub(super) fn square(&self, a: &Fixed) -> Result<Fixed, Interrupted> {
         let square = self.checks.square(Site::Arithmetic, &a.value)?;
         let value = self.checks.cut(Site::Arithmetic, &square, self.bits)?;
@@ -152,9 +155,9 @@ impl Reals<'_, '_> {
         Ok(Fixed { value, error })
     }
 
-    /// `a / b` for positive b. With `b` at least `2^j` even where its error is taken off: at most
-    /// `(E(a) + |a / b| E(b)) / 2^j + 1` units. An error that b does not outweigh by far makes the bound useless, which is
-    /// what it says then.
+    /// `a / b` for positive `b`. If `b` minus its error is at least `2^j`, the error is at most
+    /// `(E(a) + |a / b| E(b)) / 2^j + 1` ulps. Unless `b` is far larger than its error, the error bound is
+    /// `u64::MAX`.
     pub(super) fn quotient(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
         Ok(self.quotient_and_rest(a, b)?.0)
     }
@@ -172,7 +175,7 @@ impl Reals<'_, '_> {
         Ok((Fixed { value, error }, rest))
     }
 
-    /// `1 / a`, and the rest of the division; where a may be zero, nothing is known of it.
+    /// Returns `1 / a` and the remainder of the division. If `a` may be zero, the error bound is `u64::MAX`.
     pub(super) fn reciprocal(&self, a: &Fixed) -> Result<(Fixed, Long), Interrupted> {
         if a.error.ilog2_or_zero() + 4 >= a.value.bits() {
             return Ok((Fixed { value: self.checks.short(0), error: u64::MAX }, self.checks.short(0)));
@@ -186,7 +189,7 @@ impl Reals<'_, '_> {
         Ok((Fixed { value: self.checks.negated(&value), error }, rest))
     }
 
-    /// `sqrt(a)` for positive a: the error is at most halved by `sqrt(a)`, taken at its least.
+    /// `sqrt(a)` for positive `a`. The error of `a` is divided by a lower bound on `2 sqrt(a)`.
     pub(super) fn square_root(&self, a: &Fixed) -> Result<Fixed, Interrupted> {
         let square = self.checks.shifted(Site::Root, &a.value, self.bits)?;
         let value = self.checks.square_root(&square)?;
@@ -194,18 +197,18 @@ impl Reals<'_, '_> {
         Ok(Fixed { value, error })
     }
 
-    /// The cube root of an a of 1 or more, where its derivative is below 1.
+    /// The cube root of `a >= 1`. The derivative is below 1 there, so the error of `a` does not grow.
     pub(super) fn cube_root(&self, a: &Fixed) -> Result<Fixed, Interrupted> {
         let cube = self.checks.shifted(Site::Root, &a.value, 2 * self.bits)?;
         let value = self.checks.cube_root(&cube)?;
         Ok(Fixed { value, error: a.error.saturating_add(1) })
     }
 
-    /// `n above / (d below)`, in magnitudes and with the sign behind: n and d are cut to so many bits as the quotient has.
-    /// Where d may be zero, nothing is known of it.
+    /// Computes `n above / (d below)`. Truncates `n` and `d` to the precision of the quotient, divides the
+    /// magnitudes, and then applies the sign. If `d` may be zero, the error bound is `u64::MAX`.
     ///
-    /// With `|d| >= 2^m`, errors of `2^i` of n and `2^j` of d and `|n / d| <= 2^s`, the quotient is off by at most
-    /// `(2^i + 2^(s + j)) / 2^m`.
+    /// If `|d| >= 2^m`, `|n / d| <= 2^s`, and the errors of `n` and `d` are `2^i` and `2^j`, then the error
+    /// of the quotient is at most `(2^i + 2^(s + j)) / 2^m`.
     pub(super) fn ratio(
         &self,
         (n, above): (Number, &Integer),
@@ -264,13 +267,13 @@ impl Reals<'_, '_> {
         }
     }
 
-    /// `|a| < 2^that`, with its error.
+    /// Returns a `k` with `|a| < 2^k`, allowing for the error of `a`.
     fn log2_at_most(&self, a: &Fixed) -> i64 {
         let bits = a.value.bits().max(a.error.ilog2_or_zero() + 1) + 1;
         signed(bits) - signed(self.bits)
     }
 
-    /// `|a| >= 2^that`, if its error is far below it.
+    /// Returns a `k` with `|a| >= 2^k`, provided that the error of `a` is far smaller than `a`.
     fn log2_at_least(&self, a: &Fixed) -> i64 {
         signed(a.value.bits()) - 2 - signed(self.bits)
     }
@@ -289,13 +292,12 @@ pub(super) fn scaled(value: u64, exponent: i64) -> u64 {
     }
 }
 
-/// A count of bits, which is far below 2^63.
+/// Converts a bit count, which is always far below 2^63.
 fn signed(bits: u64) -> i64 {
     i64::try_from(bits).unwrap_or(i64::MAX)
 }
 
 trait Logarithm {
-    /// Of zero it is zero.
     fn ilog2_or_zero(self) -> u64;
 }
 

@@ -1,4 +1,5 @@
-//! What follows a series: the quotient of its two numbers, a rational, a square root, and the sum with other series.
+//! Evaluates a formula from its series: sums each series, divides numerator by denominator, adds the
+//! quotients, and applies the rational factor and the square root.
 
 use job::series::{Ratio, SeriesFormula, Summand};
 use rayon::{join, prelude::*};
@@ -14,39 +15,40 @@ use super::{
 };
 use crate::control::Interrupted;
 
-/// From so many bits on the quotient and the root come one after the other: together they would take much memory.
+/// At this precision and above, the quotient and the root are computed sequentially to limit peak memory.
 const ALONE_BITS: u64 = 1 << 28;
-/// Bits beyond those of the result to which series are summed: for results that are large, or reciprocals of small ones.
+/// Extra precision for the summation, needed when a result is large or is the reciprocal of a small sum.
 const MORE_BITS: u64 = 32;
 
-/// What a formula went through, from the sums to the value: everything that an audit of it looks at.
+/// The intermediate values between the sums and the formula's value, which an audit checks.
 pub(super) struct Steppings {
     pub(super) summands: Vec<Quotient>,
-    /// The reciprocal of a sum of several series and the rest of its division.
+    /// The reciprocal of a sum of several series, and the remainder of that division.
     pub(super) reciprocal: Option<(Long, Long)>,
-    /// The root, and what was cut off the product with it.
+    /// The last Newton step of the root, and the low bits truncated from the product with the root.
     pub(super) root: Option<(Steps, Long)>,
 }
 
-/// A sum of a series as a quotient.
+/// The trace of the division that yields the sum of one series.
 pub(super) struct Quotient {
     pub(super) terms: u64,
-    /// The bits of the dividend that did not enter the division, and the power of two beside it: the rest of it follows.
+    /// The low bits of the dividend that were truncated before the division. The auditor derives the other
+    /// bits.
     pub(super) dividend_low: Integer,
     pub(super) dividend_twos: u64,
     pub(super) divisor: Number,
-    /// None of a lone series, whose value is the quotient.
+    /// `None` if the formula has only one series, whose quotient is the formula's value.
     pub(super) value: Option<Long>,
     pub(super) division: Division,
 }
 
-/// The value of a formula. Its error says how much of it is known; where a reciprocal is taken of something that cannot
-/// be told from zero, nothing is.
+/// Evaluates a formula with an error bound. The bound saturates if the formula inverts a value that may be
+/// zero.
 pub(super) fn value(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     Ok(value_and_steppings(formula, reals)?.0)
 }
 
-/// The value, and how it came about where `reals` keeps that.
+/// Returns the value, and its trace if `reals` is set up for a witness.
 pub(super) fn value_and_steppings(
     formula: &SeriesFormula,
     reals: &Reals<'_, '_>,
@@ -73,7 +75,7 @@ pub(super) fn value_and_steppings(
     Ok((value, steppings))
 }
 
-/// The sums, on as many threads as there are.
+/// Sums all series of the formula in parallel.
 fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(Ratio, Sum)>, DigitsError> {
     let bits = reals.bits + MORE_BITS;
     let each = |Summand { times, series }: &Summand| {
@@ -90,12 +92,13 @@ fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(Ratio, Su
 /// A sum of quotients.
 struct Total {
     value: Fixed,
-    /// Empty where nobody keeps them.
+    /// Empty unless a witness is needed.
     summands: Vec<Quotient>,
     reciprocal: Option<(Long, Long)>,
 }
 
-/// The sum of all series or its reciprocal, times the rational.
+/// Adds the sums of all series, inverts the total if the formula requires it, and multiplies by the rational
+/// factor.
 fn total(
     formula: &SeriesFormula,
     sums: Vec<(Ratio, Sum)>,
@@ -148,7 +151,7 @@ fn total(
     Ok(Total { value, summands, reciprocal })
 }
 
-/// `sqrt(n)`; none for n = 1.
+/// Returns `sqrt(n)`, or `None` for n = 1.
 fn root(n: u32, reals: &Reals<'_, '_>) -> Result<Option<(Fixed, Option<Steps>)>, Interrupted> {
     if n == 1 {
         return Ok(None);

@@ -1,5 +1,5 @@
-//! The lemniscate constant and the gamma function at 1/3 and 1/4: each once by the arithmetic-geometric mean, and once
-//! by series that need none.
+//! Computes the lemniscate constant, `Gamma(1/3)` and `Gamma(1/4)`. Each has one formula that uses the
+//! arithmetic-geometric mean and one that uses series instead.
 
 use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
 use rayon::join;
@@ -10,7 +10,8 @@ use super::{
     formula, mean, table,
 };
 
-/// The lemniscate constant `2.622…` as `pi / M(1, sqrt(2))`, M being the arithmetic-geometric mean (Gauss, 1799).
+/// The lemniscate constant `2.622…` as `pi / M(1, sqrt(2))`, where M is the arithmetic-geometric mean (Gauss,
+/// 1799).
 pub(super) fn lemniscate_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let control = reals.checks.control();
     let (pi, mean) = join(
@@ -27,8 +28,8 @@ pub(super) fn lemniscate_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsE
     Ok(lemniscate)
 }
 
-/// The lemniscate constant as a sum of lengths of arcs: `4 arcsl(1/2) + 2 arcsl(7/23)` (Gauss; Todd, "The lemniscate
-/// constants", 1975), of 4 and 6.9 bits a term, where
+/// The lemniscate constant as a sum of arc lengths, `4 arcsl(1/2) + 2 arcsl(7/23)` (Gauss; Todd, "The
+/// lemniscate constants", 1975). The series gain 4 and 6.9 bits per term:
 ///
 /// ```text
 /// arcsl(x) = x (1 + sum over k >= 1 of x^(4k) / (4k + 1) * product over j <= k of (2j - 1) / (2j))
@@ -49,7 +50,8 @@ pub(super) fn lemniscate_arcs() -> SeriesFormula {
     SeriesFormula::sum_of(vec![arc(4, 1, 2), arc(14, 7, 23)])
 }
 
-/// `Gamma(1/4) = sqrt(2 L sqrt(2 pi))` with L the lemniscate constant by its mean.
+/// `Gamma(1/4) = sqrt(2 L sqrt(2 pi))`, where the lemniscate constant L comes from the arithmetic-geometric
+/// mean.
 pub(super) fn quarter_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let control = reals.checks.control();
     let (pi, mean) = join(

@@ -1,4 +1,5 @@
-//! pi by the arithmetic-geometric mean: the number of right digits doubles with every step (Salamin and Brent, 1976).
+//! Computes pi with the arithmetic-geometric mean (Salamin and Brent, 1976). Each step doubles the number of
+//! correct digits.
 //!
 //! With `a_0 = 1`, `b_0 = 1 / sqrt(2)`, `a_{j+1} = (a_j + b_j) / 2`, `b_{j+1} = sqrt(a_j b_j)`, common limit `M`, and
 //! `d_j = (a_j - b_j) / 2`, Legendre's relation gives exactly
@@ -7,8 +8,8 @@
 //! pi = M^2 / t        with        t = 1/4 - sum over j >= 0 of 2^j d_j^2
 //! ```
 //!
-//! Squares are carried instead of products (`A = a^2`, `B = b^2`): `B' = a b = 2 A' - (A + B) / 2` and
-//! `d^2 = A' - B'`, so a step is one square root and one squaring.
+//! The iteration tracks the squares `A = a^2` and `B = b^2` to avoid a general product. Since
+//! `B' = a b = 2 A' - (A + B) / 2` and `d^2 = A' - B'`, a step costs one square root and one squaring.
 
 use std::time::{Duration, Instant};
 
@@ -23,23 +24,30 @@ use crate::{
     control::{Interrupted, Site},
 };
 
-/// pi, in units of `2^-bits`.
+/// Computes pi in units of `2^-bits`.
 ///
 /// *Convergence.* `d_{j+1} (a_{j+1} + b_{j+1}) * 2 = a_{j+1}^2 - b_{j+1}^2 = d_j^2`, and `a, b > 0.84` after the first
 /// step, so `d_{j+1} < d_j^2 / 3.3`. With `L_j = -log2(d_j)`: `L_0 > 2.77` and `L_{j+1} > 2 L_j + 1.7`, so by induction
-/// `L_j > 2^(j+2) - 1.7`. After `n` steps `t` lacks `sum over j >= n of 2^j d_j^2 < 2^(n+1) d_n^2`, and `M` lies between
+/// `L_j > 2^(j+2) - 1.7`. After `n` steps the missing part of the sum in `t` is `sum over j >= n of 2^j d_j^2 < 2^(n+1) d_n^2`, and `M` lies between
 /// `b_{n+1}` and `a_{n+1}`, which are `2 d_{n+1} < d_n^2` apart. As `M < 0.8473` and `t > 0.228`, `a_{n+1}^2 / t_n`
 /// differs from pi by less than `2 * 0.86 * d_n^2 / 0.228 + 3.2 * 2^(n+1) d_n^2 / 0.228 < 2^(n+6) d_n^2
 /// < 2^(n + 10 - 2^(n+3))`. With `2^(n+3) >= bits + n + 14` that is below `2^(-bits - 4)`.
 ///
-/// *Rounding.* All in units of `2^-w`. Let `e_j >= 1` bound the errors of `a, A, B` after `j` steps; `e_0 = 1`. The root:
-/// `b > 0.7`, so it is off by less than `e / 1.4 + 1`. Then `a'`: `(e + e / 1.4 + 1) / 2 + 1 < 2.4 e`. `A'`: `2 a' < 1.8`
-/// times that, plus 1 and the negligible square: `< 5.4 e`. `B'`: `2 * 5.4 e + e + 1 < 12.9 e`. So `e_j <= 16^j`. A step
-/// changes `t` by `2^j (A' - B')`, off by less than `2^j * 18.3 e_j <= 18.3 * 32^j`; all of them by less than `32^n`. At
-/// the end the mean is off by less than `2.4 * 16^n`, its square by less than `5.4 * 16^n`, and the quotient by less
-/// than `(5.4 * 16^n + 3.2 * 32^n) / 0.22 + 1 < 2^(5n + 6)`. With `w = bits + 5n + 16` that is below `2^-10` of a unit.
+/// *Rounding.* Errors are in units of `2^-w`, the working precision. Let `e_j >= 1` bound the errors of
+/// `a, A, B` after `j` steps, with `e_0 = 1`. In one step, with `e = e_j`:
 ///
-/// So the result is off by less than 2 units of `2^-bits`.
+/// - Since `b > 0.7`, the error of the root is below `e / 1.4 + 1`.
+/// - The error of `a'` is below `(e + e / 1.4 + 1) / 2 + 1 < 2.4 e`.
+/// - The error of `A'` is `2 a' < 1.8` times that, plus 1 and a negligible square, so below `5.4 e`.
+/// - The error of `B'` is below `2 * 5.4 e + e + 1 < 12.9 e`.
+///
+/// So `e_j <= 16^j`. A step changes `t` by `2^j (A' - B')`, with an error below
+/// `2^j * 18.3 e_j <= 18.3 * 32^j`; these errors sum to less than `32^n`. At the end, the error is below
+/// `2.4 * 16^n` for the mean, below `5.4 * 16^n` for its square, and below
+/// `(5.4 * 16^n + 3.2 * 32^n) / 0.22 + 1 < 2^(5n + 6)` for the quotient. With `w = bits + 5n + 16` that is
+/// below `2^-10` ulps of the result.
+///
+/// So the total error is below 2 units of `2^-bits`.
 pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     let (checks, control) = (reals.checks, reals.checks.control());
     let steps = steps(reals.bits);
@@ -85,12 +93,12 @@ pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     Ok(Fixed { value, error: 2 })
 }
 
-/// How many steps an earlier run has made, and what it had then.
+/// Loads the step count and the state from an earlier run's latest checkpoint.
 fn taken(keeping: &Keeping<'_>, width: u64, checks: &Checks<'_>) -> Option<(u64, [Long; 4])> {
     let steps = keeping.furthest()?;
     let state = keeping.take((0, steps), (width + 64, 0), checks, |taken| {
         let state = taken.numbers()?;
-        // All four are from 1/5 to 1, and whole.
+        // All four numbers must be exact and between 1/5 and 1.
         let is_sound = |number: &super::number::Number| {
             let bits = number.mantissa.bits();
             number.is_exact() && number.exponent == 0 && (width - 3..=width + 1).contains(&bits)
@@ -104,7 +112,7 @@ fn taken(keeping: &Keeping<'_>, width: u64, checks: &Checks<'_>) -> Option<(u64,
     Some((steps, state))
 }
 
-/// The square root of a number with `width` bits behind its point, rounded down.
+/// The square root of a number with `width` fractional bits, rounded down.
 fn root(square: &Long, width: u64, checks: &Checks<'_>) -> Result<Long, Interrupted> {
     checks.square_root(&checks.shifted(Site::Root, square, width)?)
 }

@@ -1,8 +1,9 @@
-//! Numbers of a tree or of an iteration on their way to a checkpoint and back.
+//! Saves the numbers of a tree node or an iteration to a checkpoint, and loads and validates them.
 //!
-//! Each number goes with the residue that it had when it was made, so that what memory lost before it was written is seen
-//! when it is read. Whoever takes a piece also looks at its mathematics modulo a prime that is drawn from the digest of the
-//! piece: nobody knew it when the numbers were made, and no fault that passed the prime of the computation passes it.
+//! Each number is saved with the residue that it had when it was computed, so loading detects memory
+//! corruption before the write. The caller also checks the loaded numbers against their definition modulo a
+//! second prime, derived from the checkpoint's digest. That prime was unknown when the numbers were computed,
+//! so it catches faults that the computation's own prime missed.
 
 use std::time::Duration;
 
@@ -15,28 +16,27 @@ use crate::{
     residues::{Modulus, WordReducer, random_primes},
 };
 
-/// Fewer terms than this are computed again: a name, a digest and a file would cost more.
+/// Ranges with fewer terms are recomputed, which is cheaper than a name, a digest and a file.
 pub(super) const KEPT_TERMS_MIN: u64 = 128;
 
-/// The pieces of one tree or iteration; none where nobody keeps any.
+/// Saves and loads the checkpoints of one tree or iteration. Holds `None` if checkpoints are disabled.
 pub(super) struct Keeping<'c>(Option<(Work<'c>, WordReducer)>);
 
-/// What a piece held.
 pub(super) struct Taken {
     pub(super) words: Vec<u64>,
     pub(super) numbers: Vec<Number>,
-    /// The prime through which its mathematics is looked at.
+    /// Reduces modulo the prime derived from the checkpoint's digest.
     pub(super) fresh: WordReducer,
 }
 
-/// What is put into a piece.
+/// The contents of a checkpoint to be saved.
 pub(super) struct Kept<'n> {
     pub(super) words: Vec<u64>,
     pub(super) numbers: Vec<&'n Number>,
 }
 
 impl<'c> Keeping<'c> {
-    /// For the work of a kind with these parameters, which say all that its numbers depend on.
+    /// `parameters` must describe everything that the stage's numbers depend on.
     pub(super) fn new(checks: &Checks<'c>, kind: &'static str, parameters: std::fmt::Arguments<'_>) -> Self {
         let work = checks.control().checkpoints().map(|checkpoints| {
             let work =
@@ -46,8 +46,9 @@ impl<'c> Keeping<'c> {
         Self(work)
     }
 
-    /// What an earlier run left for `from..to`, if `check` makes something of it. No number is longer than `bits_max`, and
-    /// there are at most so many words.
+    /// Loads an earlier run's checkpoint for `range`, and returns the result of `check` if it accepts the
+    /// checkpoint. `bits_max` bounds the length of each number, and `words_max` the number of auxiliary
+    /// words.
     pub(super) fn take<T>(
         &self,
         range: (u64, u64),
@@ -62,7 +63,7 @@ impl<'c> Keeping<'c> {
         work.take(range, bytes_max, |Piece { words, numbers }, seed| {
             let number = |StoredNumber { value, form, twos, error }: StoredNumber| {
                 let mantissa = checks.short(value);
-                // With its power of two, which nothing else vouches for where a number was cut.
+                // Include the power of two, which no other check covers for a truncated number.
                 if checks.form_of_shifted(&mantissa, twos) != form {
                     return Err(PieceFault::Residue);
                 }
@@ -79,13 +80,13 @@ impl<'c> Keeping<'c> {
         })
     }
 
-    /// How far the state of an iteration is that an earlier run left.
+    /// Returns the highest iteration count that an earlier run saved.
     pub(super) fn furthest(&self) -> Option<u64> {
         self.0.as_ref()?.0.furthest()
     }
 
-    /// Keeps a piece for `from..to` if otherwise too much computing would be lost with it, or if it is all that its work
-    /// comes to and that has left pieces; then nothing would be lost any more.
+    /// Saves a checkpoint for `range` if the unsaved time `lost` has reached the interval, or if this is the
+    /// final result of a stage that already has checkpoints. Resets `lost` after saving.
     pub(super) fn keep<'n>(
         &self,
         (range, is_whole): ((u64, u64), bool),
@@ -107,25 +108,24 @@ impl<'c> Keeping<'c> {
 }
 
 impl Taken {
-    /// The prime.
     pub(super) fn prime(&self) -> &Modulus {
         self.fresh.modulus()
     }
 
-    /// The form of a number in the piece, modulo the prime.
+    /// The residue of a loaded number modulo [`Taken::prime`], in Montgomery form.
     pub(super) fn form(&self, number: &Number) -> u64 {
         let form = self.fresh.form(number.mantissa.value().as_limbs());
         let form = self.prime().product(form, self.fresh.power_of_two(number.exponent));
         if *number.mantissa.value() < 0 { self.prime().subtract(0, form) } else { form }
     }
 
-    /// The numbers, if there are so many.
+    /// Returns the numbers, or fails unless there are exactly `N`.
     pub(super) fn numbers<const N: usize>(self) -> Result<[Number; N], PieceFault> {
         self.numbers.try_into().map_err(|_| PieceFault::Malformed)
     }
 }
 
-/// Long integers as the numbers of a piece.
+/// Copies integers into exact numbers for a checkpoint.
 pub(super) fn exact<const N: usize>(longs: [&Long; N]) -> [Number; N] {
     longs.map(|long| Number::exact(long.clone(), 0))
 }

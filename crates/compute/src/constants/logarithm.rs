@@ -1,32 +1,33 @@
-//! Natural logarithms of integers as sums of few inverse hyperbolic tangents, in the manner of Machin's formula for pi.
+//! Expresses natural logarithms of integers as Machin-like sums of a few inverse hyperbolic tangents.
 //!
-//! `artanh(1 / x) = ln((x + 1) / (x - 1)) / 2`. Where `x + 1` and `x - 1` are products of a few small primes, enough
-//! such x give the logarithms of these primes, and of all numbers made of them. Of any other n the nearest such number
-//! s takes most: `ln n = ln s + 2 artanh((n - s) / (n + s))`. Where that s is the same for both formulas of `ln n`,
-//! they share this last series; the others are different. That the sums are the logarithms is checked in exact
-//! fractions by a test.
+//! `artanh(1 / x) = ln((x + 1) / (x - 1)) / 2`. If `x + 1` and `x - 1` are smooth over a few small primes,
+//! enough such x yield the logarithms of these primes, and thus of all smooth numbers. Any other n uses the
+//! nearest smooth number s: `ln n = ln s + 2 artanh((n - s) / (n + s))`. If both formulas for `ln n` choose
+//! the same s, they share this last series; their other series differ. A test verifies in exact rationals
+//! that the sums equal the logarithms.
 
 use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
 
-/// Primes, the x of the tangents, and for each prime the coefficients with which they give its logarithm.
+/// A set of primes, the arguments x of `artanh(1 / x)`, and for each prime the coefficients that yield its
+/// logarithm.
 pub(super) struct Basis {
     primes: &'static [u64],
     arguments: &'static [u32],
     coefficients: &'static [&'static [i64]],
 }
 
-/// ln 2 = 18 artanh(1/26) - 2 artanh(1/4801) + 8 artanh(1/8749): 9.4, 24.5 and 26.2 bits a term.
+/// ln 2 = 18 artanh(1/26) - 2 artanh(1/4801) + 8 artanh(1/8749): 9.4, 24.5 and 26.2 bits per term.
 pub(super) const THREE_TERMS: Basis =
     Basis { primes: &[2], arguments: &[26, 4801, 8749], coefficients: &[&[18, -2, 8]] };
-/// The primes to 7: 15.9, 17.6, 24.5 and 26.2 bits a term (Stormer's numbers of these primes; the sums follow by
-/// inverting the matrix of the exponents).
+/// The primes up to 7: 15.9, 17.6, 24.5 and 26.2 bits per term. The arguments are Stormer's numbers for these
+/// primes, and the coefficients come from inverting the matrix of exponents.
 pub(super) const FOUR_TERMS: Basis = Basis {
     primes: &[2, 3, 5, 7],
     arguments: &[251, 449, 4801, 8749],
     coefficients: &[&[144, 54, -38, 62], &[228, 86, -60, 98], &[334, 126, -88, 144], &[404, 152, -106, 174]],
 };
-/// The primes to 5: ln 2 = 14 artanh(1/31) + 10 artanh(1/49) + 6 artanh(1/161), and so on; 9.9, 11.2 and 14.7 bits a
-/// term.
+/// The primes up to 5, for example ln 2 = 14 artanh(1/31) + 10 artanh(1/49) + 6 artanh(1/161): 9.9, 11.2 and
+/// 14.7 bits per term.
 pub(super) const SMALL_TERMS: Basis = Basis {
     primes: &[2, 3, 5],
     arguments: &[31, 49, 161],
@@ -55,7 +56,7 @@ impl Basis {
         SeriesFormula::sum_of(summands)
     }
 
-    /// The number nearest to n whose primes are all among ours, and its exponents.
+    /// Returns the nearest number to n that is smooth over this basis, and its exponents.
     fn nearest(&self, n: u64) -> (u64, Vec<i64>) {
         let mut best = (1, vec![0; self.primes.len()]);
         self.search(n, 1, &mut vec![0; self.primes.len()], 0, &mut best);
@@ -73,7 +74,7 @@ impl Basis {
         if product.abs_diff(n) < best.0.abs_diff(n) {
             *best = (product, exponents.clone());
         }
-        // Nothing above twice n can be nearest.
+        // No number above 2 n can be the nearest.
         let Some(prime) = self.primes.get(place).filter(|_| product < 2 * n) else { return };
         self.search(n, product, exponents, place + 1, best);
         exponents[place] += 1;

@@ -1,24 +1,27 @@
-//! Long integers that carry their residue modulo a prime, by which a machine that computes wrongly is found out.
+//! Implements big-integer arithmetic that detects hardware faults. Every integer carries its residue modulo a
+//! prime, and every result is checked against its expected residue.
 //!
-//! The prime is `2^61 - 1`, for which residues cost the least. The residue of a product, a sum or a shift follows from those of the
-//! operands by a few instructions on single words, so each long result is compared with the residue that it must have, in time in
-//! proportion to its length:
+//! The prime is `2^61 - 1`, for which reduction is cheapest. The expected residue of a product, sum or shift
+//! follows from the operands' residues in a few word operations, so each check takes linear time. In names, a
+//! *form* is a residue in Montgomery form.
 //!
-//! | result | what is compared |
+//! | result | check |
 //! |---|---|
-//! | first terms of a stretch of a series | P, Q, B and T with those of the plain recurrence modulo the prime |
-//! | merge of two stretches | P, Q, B and T; near the root each product, sum and cut |
-//! | division | `q d + r = n`, and `0 <= r < d` |
-//! | root | `s^2 + r = n` and the length of r; of Newton's iteration each product |
-//! | conversion to decimals | each product and cut; the digits of each piece with the number that they spell |
+//! | leaf of a binary splitting | P, Q, B and T against the term-by-term recurrence modulo the prime |
+//! | merge of two nodes | P, Q, B and T; near the root, each product, sum and truncation |
+//! | division | `q d + r = n` and `0 <= r < d` |
+//! | root | `s^2 + r = n` and the length of r; in a Newton iteration, each product |
+//! | radix conversion | each product and truncation; the digits of each block against the number that they represent |
 //!
-//! A wrong result passes with a probability of about 2^-60. A single wrong bit never does, as the prime divides no power of two, and words
-//! that changed places are seen unless they are a multiple of 61 apart, as nothing in a computer or a transform is. A result that fails
-//! is computed once more, with products by GMP; if it fails again, the computation ends with a [`HardwareFault`].
+//! A wrong result passes with a probability of about 2^-60. A single flipped bit never passes, because the
+//! prime divides no power of two. Swapped limbs are detected unless their distance is a multiple of 61, a
+//! stride that occurs neither in hardware nor in a transform. A result that fails is recomputed once, using
+//! GMP for products. A second failure ends the computation with a [`HardwareFault`].
 //!
-//! What memory damages after a check is seen at the next result into which the number enters. Not covered are the finished string and
-//! words that never become long numbers. The residues take 3.5 % of the processor time of ten million decimals of pi.
-//! [`FaultDrill`](crate::control::FaultDrill) turns over a bit of any result, and `tests/compute/faults.rs` does so in every phase.
+//! Memory corruption after a check is detected by the next operation that uses the number. The finished
+//! string and words that never become big integers are not covered. The checks take 3.5 % of the CPU time for
+//! ten million decimals of pi. [`FaultDrill`](crate::control::FaultDrill) can flip a bit in any result, and
+//! `tests/compute/faults.rs` does so in every phase.
 
 use std::{cell::Cell, sync::Arc};
 
@@ -33,12 +36,12 @@ use crate::{
 
 const _: () = assert!(limb_t::BITS == 64, "residues are taken of words of 64 bits");
 
-/// A bit count as a shift. The limits of the house keep every number far below what an address can hold.
+/// Converts a bit count to a shift amount. The project's limits keep every count far below `usize::MAX`.
 pub(super) fn shift(bits: u64) -> usize {
     usize::try_from(bits).unwrap_or(usize::MAX)
 }
 
-/// An integer and its residue, in Montgomery's form, modulo the prime of its [`Checks`].
+/// An integer with its residue modulo the prime of its [`Checks`], in Montgomery form.
 #[derive(Debug, Clone)]
 pub(super) struct Long {
     value: Integer,
@@ -46,28 +49,26 @@ pub(super) struct Long {
 }
 
 impl Long {
-    /// The integer.
     pub(super) fn value(&self) -> &Integer {
         &self.value
     }
 
-    /// The integer, of which nobody takes the residue any more.
     pub(super) fn into_value(self) -> Integer {
         self.value
     }
 
-    /// Its residue, in Montgomery's form.
+    /// The residue in Montgomery form.
     pub(super) fn form(&self) -> u64 {
         self.form
     }
 
-    /// An upper bound of the magnitude's bits.
+    /// The bit length of the magnitude.
     pub(super) fn bits(&self) -> u64 {
         bits(&self.value)
     }
 }
 
-/// The bits of the magnitude; rug's own count is a `u32`, which the largest sums outgrow.
+/// The bit length of the magnitude. rug returns a `u32`, which the largest sums overflow.
 pub(super) fn bits(value: &Integer) -> u64 {
     match value.as_limbs() {
         [] => 0,
@@ -75,11 +76,12 @@ pub(super) fn bits(value: &Integer) -> u64 {
     }
 }
 
-/// The prime of a computation, and who is told what it shows.
+/// Performs checked arithmetic for one computation, and reports failed checks to its [`Control`].
 pub(super) struct Checks<'c> {
     control: &'c Control,
     reducer: Arc<WordReducer>,
-    /// How results are made that nobody looks at yet: see [`Checks::looking_at_last`].
+    /// Set while checks are deferred, to the multiplication method for the unchecked results. See
+    /// [`Checks::looking_at_last`].
     unseen: Option<Way<'c>>,
 }
 
@@ -96,18 +98,18 @@ impl<'c> Checks<'c> {
         self.reducer.modulus()
     }
 
-    /// The prime with what residues of long numbers take.
     pub(super) fn reducer(&self) -> &WordReducer {
         &self.reducer
     }
 
-    /// A number whose residue is taken from itself: a short one, or one that is judged at once.
+    /// Wraps a value and computes its residue from the value itself. Only for small values, or values that
+    /// are checked immediately.
     pub(super) fn short(&self, value: impl Into<Integer>) -> Long {
         let value = value.into();
         Long { form: self.form(&value), value }
     }
 
-    /// A number that must have this residue. `make` is called again if it has not.
+    /// Computes an integer with `make` and checks it against the residue `form`. Retries once on a mismatch.
     pub(super) fn made(
         &self,
         site: Site,
@@ -124,8 +126,9 @@ impl<'c> Checks<'c> {
         self.judged(site, make, |value| value, judge)
     }
 
-    /// Makes something, lets the drill have one long number of it, and judges it; twice at most. Whoever is cancelled
-    /// makes nothing more, and what was made meanwhile is not looked at: it may have been cut short.
+    /// Runs `make`, lets the drill corrupt the integer that `target` selects, and verifies the result with
+    /// `judge`. Retries once. After a cancellation nothing more is computed, and a pending result is not
+    /// checked because it may be incomplete.
     pub(super) fn judged<T, U>(
         &self,
         site: Site,
@@ -157,8 +160,9 @@ impl<'c> Checks<'c> {
         Err(self.fault(site).into())
     }
 
-    /// Numbers that come of products and sums of whole ones, the longest of them last. Nobody looks at what comes up on the way, which the
-    /// residues of these numbers tell as well.
+    /// Runs `make` with checks deferred, then checks only the final numbers. An error in an intermediate
+    /// value shows in their residues too. `make` may use only exact products and sums, and must return the
+    /// longest number last.
     pub(super) fn looking_at_last<N, const COUNT: usize>(
         &self,
         site: Site,
@@ -185,30 +189,29 @@ impl<'c> Checks<'c> {
         )
     }
 
-    /// What is said of a machine that computes wrongly.
     pub(super) fn fault(&self, site: Site) -> HardwareFault {
         HardwareFault { site, prime: self.prime().value() }
     }
 
-    /// Whether a result has the form that it must have, or nobody looks.
+    /// Returns whether the residues are equal, or true if a drill disables the checks.
     pub(super) fn agree(&self, actual: u64, expected: u64) -> bool {
         actual == expected || self.control.is_blind()
     }
 
-    /// `a b`.
     pub(super) fn product(&self, site: Site, a: &Long, b: &Long) -> Result<Long, Interrupted> {
         let form = self.prime().product(a.form, b.form);
         self.made(site, form, |way| product::product(&a.value, &b.value, way))
     }
 
-    /// `common a` and `common b`, where it is faster to make both together. Each is looked at by itself, and made again by itself.
+    /// Computes the products of `common` with both `factors`. Returns `None` unless computing them together
+    /// is faster. Each product is checked and retried separately.
     pub(super) fn products(
         &self,
         site: Site,
         common: &Long,
         factors: [&Long; 2],
     ) -> Result<Option<[Long; 2]>, Interrupted> {
-        // What was wrong is made again by GMP, one after the other.
+        // A retry uses GMP, one product at a time.
         if matches!(self.unseen, Some(Way::Sure)) {
             return Ok(None);
         }
@@ -225,13 +228,12 @@ impl<'c> Checks<'c> {
         Ok(Some([judged(&first, factors[0])?, judged(&second, factors[1])?]))
     }
 
-    /// `a^2`.
     pub(super) fn square(&self, site: Site, a: &Long) -> Result<Long, Interrupted> {
         let form = self.prime().product(a.form, a.form);
         self.made(site, form, |way| product::square(&a.value, way))
     }
 
-    /// `known - a^2`, where that has at most so many bits.
+    /// Computes `known - a^2`, which must have at most `bits` bits.
     pub(super) fn less_square(
         &self,
         site: Site,
@@ -260,12 +262,11 @@ impl<'c> Checks<'c> {
         })
     }
 
-    /// `-a`.
     pub(super) fn negated(&self, a: &Long) -> Long {
         Long { value: Integer::from(-&a.value), form: self.prime().subtract(0, a.form) }
     }
 
-    /// The form of `a 2^up`.
+    /// The residue of `a 2^up`, in Montgomery form.
     pub(super) fn form_of_shifted(&self, a: &Long, up: u64) -> u64 {
         if up == 0 { a.form } else { self.prime().product(a.form, self.power_of_two(up)) }
     }
@@ -281,7 +282,7 @@ impl<'c> Checks<'c> {
         Ok(self.split(site, a, cut)?.0)
     }
 
-    /// `floor(a / 2^cut)` and the rest, which is not negative and below `2^cut`.
+    /// Returns `floor(a / 2^cut)` and the remainder, which lies in `[0, 2^cut)`.
     pub(super) fn split(&self, site: Site, a: &Long, cut: u64) -> Result<(Long, Long), Interrupted> {
         let up = self.power_of_two(cut);
         let make = |_| {
@@ -297,8 +298,8 @@ impl<'c> Checks<'c> {
         self.judged(site, make, |(high, _)| high, judge)
     }
 
-    /// `a b` in three parts, the lowest first: below bit `middle`, from there to below bit `high`, and the rest. Of factors that are not
-    /// negative; the product is looked at only in its parts.
+    /// Computes `a b` for non-negative factors, split at bits `middle` and `high` into three parts, least
+    /// significant first. The check is applied to the parts, not to the unsplit product.
     pub(super) fn product_in_parts(
         &self,
         site: Site,
@@ -329,7 +330,7 @@ impl<'c> Checks<'c> {
         Ok(self.quotient_and_rest(site, a, b)?.0)
     }
 
-    /// `floor(a / b)` for positive b, and the rest.
+    /// Returns `floor(a / b)` and the remainder, for positive b.
     pub(super) fn quotient_and_rest(
         &self,
         site: Site,
@@ -337,7 +338,7 @@ impl<'c> Checks<'c> {
         b: &Long,
     ) -> Result<(Long, Long), Interrupted> {
         if b.value == 0 {
-            // Nobody divides by zero but a machine that computes wrongly.
+            // The divisor can be zero only after a hardware fault.
             return Err(self.fault(site).into());
         }
         let make = |way| product::quotient_and_rest(&a.value, &b.value, way);
@@ -354,7 +355,7 @@ impl<'c> Checks<'c> {
     pub(super) fn square_root(&self, a: &Long) -> Result<Long, Interrupted> {
         let make = |_| Integer::from(&a.value).sqrt_rem(Integer::new());
         let judge = |(root, rest): (Integer, Integer)| {
-            // The rest is at most twice the root.
+            // The remainder is at most twice the root.
             let is_rest = rest >= 0 && bits(&rest) <= bits(&root) + 1;
             let root = self.short(root);
             let form = self.prime().add(self.prime().product(root.form, root.form), self.form(&rest));
@@ -367,7 +368,7 @@ impl<'c> Checks<'c> {
     pub(super) fn cube_root(&self, a: &Long) -> Result<Long, Interrupted> {
         let make = |_| Integer::from(&a.value).root_rem(Integer::new(), 3);
         let judge = |(root, rest): (Integer, Integer)| {
-            // The rest is at most 3 r^2 + 3 r.
+            // The remainder is at most 3 r^2 + 3 r, where r is the root.
             let is_rest = rest >= 0 && bits(&rest) <= 2 * bits(&root) + 3;
             let root = self.short(root);
             let cube = self.prime().product(self.prime().product(root.form, root.form), root.form);
@@ -377,7 +378,7 @@ impl<'c> Checks<'c> {
         self.judged(Site::Root, make, |(root, _)| root, judge)
     }
 
-    /// The decimal digits of a number that is not negative, checked against its residue.
+    /// Converts a non-negative number to decimal, and checks the digits against its residue.
     pub(super) fn decimals(&self, a: &Long) -> Result<String, Interrupted> {
         let drilled = self.control.next_result(Site::RadixConversion);
         for is_repetition in [false, true] {
@@ -397,12 +398,12 @@ impl<'c> Checks<'c> {
         Err(self.fault(Site::RadixConversion).into())
     }
 
-    /// The form of `2^exponent`.
+    /// The residue of `2^exponent`, in Montgomery form.
     fn power_of_two(&self, exponent: u64) -> u64 {
         self.reducer.power_of_two(exponent)
     }
 
-    /// The form of an integer of any size and sign.
+    /// The residue of any integer, in Montgomery form.
     pub(super) fn form(&self, value: &Integer) -> u64 {
         let form = self.reducer.form(value.as_limbs());
         if *value < 0 { self.prime().subtract(0, form) } else { form }
@@ -410,7 +411,7 @@ impl<'c> Checks<'c> {
 }
 
 impl Drop for Checks<'_> {
-    /// The computation is over, and with it what was kept for further products.
+    /// Frees the buffers cached for further products when the computation ends.
     fn drop(&mut self) {
         if self.unseen.is_some() {
             return;

@@ -1,16 +1,16 @@
-//! How many bits digits take, from above: whoever computes decimals leaves room by it, and whoever audits them asks for that
-//! room.
+//! Bounds the number of bits that decimal digits occupy. The radix conversion uses these upper bounds to
+//! leave a margin against carries, and the audit uses them to require the same margin.
 
-/// Upper bounds of log2(10) and log2(5) in units of 2^-40.
+/// Upper bounds on log2(10) and log2(5), in units of 2^-40.
 pub(crate) const LOG2_10: u128 = 3_652_498_566_965;
 const LOG2_5: u128 = 2_552_986_939_189;
 
-/// `digits log2(base)`, rounded up.
+/// Returns `digits` times a logarithm in units of 2^-40, such as [`LOG2_10`], rounded up.
 pub(crate) fn logarithm(digits: u64, base: u128) -> u64 {
     u64::try_from((u128::from(digits) * base).div_ceil(1 << 40)).unwrap_or(u64::MAX)
 }
 
-/// `width 5^digits <= 2^that`.
+/// Returns a `k` with `width 5^digits <= 2^k`.
 pub(crate) fn margin_bits(digits: u64, width: u64) -> u64 {
     logarithm(digits, LOG2_5) + u64::from(u64::BITS - width.leading_zeros())
 }

@@ -1,4 +1,4 @@
-//! The arithmetic-geometric mean of two numbers (Gauss, 1799): the number of right digits doubles with every step.
+//! Computes the arithmetic-geometric mean (Gauss, 1799). Each step doubles the number of correct digits.
 
 use std::time::{Duration, Instant};
 
@@ -15,15 +15,16 @@ use crate::{
     control::{Interrupted, Site},
 };
 
-/// The mean of `a >= b`, both between 1/2 and 2 and with errors of some units.
+/// The arithmetic-geometric mean of `a >= b`, both between 1/2 and 2 and with errors of a few ulps.
 ///
-/// *Convergence.* `a' - b' = (a - b)^2 / (2 (sqrt(a) + sqrt(b))^2) < (a - b)^2 / 4`, and the mean lies between `b'` and
-/// `a'`. Once `a - b <= 2^(-bits / 2)` the next two are less than half a unit apart.
+/// *Convergence.* `a' - b' = (a - b)^2 / (2 (sqrt(a) + sqrt(b))^2) < (a - b)^2 / 4`, and the mean lies
+/// between `b'` and `a'`. Once `a - b <= 2^(-bits / 2)`, the next pair is less than half an ulp apart.
 ///
-/// *Rounding.* Both means are homogeneous of degree 1 and grow with both numbers: if `a` and `b` are off by factors within
-/// `1 ± r`, so are their means. So the relative error does not grow but for the rounding of each step, of at most
-/// 2 units in a number that is 1/2 or more: `r < (E + 4 n) 2^(1 - bits)` after `n` steps, and the mean, below 2, is off
-/// by less than `4 (E + 4 n + 1)` units with what the convergence lacks.
+/// *Rounding.* The arithmetic and geometric means are homogeneous of degree 1 and increasing in both
+/// arguments. So if `a` and `b` have relative errors of at most `r`, both means do too. The relative error
+/// therefore grows only by the rounding of each step, at most 2 ulps in a number of at least 1/2. With an
+/// input error of E ulps, `r < (E + 4 n) 2^(1 - bits)` after `n` steps. The mean is below 2, so its error,
+/// including the convergence error, is below `4 (E + 4 n + 1)` ulps.
 pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     let checks = reals.checks;
     let error = a.error.max(b.error);
@@ -58,12 +59,12 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
     }
 }
 
-/// How many steps an earlier run has made, and the numbers that it had then.
+/// Loads the step count and the state from an earlier run's latest checkpoint.
 fn taken(keeping: &Keeping<'_>, reals: &Reals<'_, '_>) -> Option<(u64, [Long; 2])> {
     let steps = keeping.furthest()?;
     let state = keeping.take((0, steps), (reals.bits + 64, 0), reals.checks, |taken| {
         let state = taken.numbers()?;
-        // Both are from 1/2 to 2, and whole.
+        // Both numbers must be exact and between 1/2 and 2.
         let is_sound = |number: &Number| {
             let bits = number.mantissa.bits();
             number.is_exact() && number.exponent == 0 && (reals.bits..=reals.bits + 2).contains(&bits)

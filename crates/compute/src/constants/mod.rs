@@ -1,40 +1,41 @@
-//! Decimal digits of constants, truncated and proven.
+//! Computes decimal digits of constants. The digits are truncated, never rounded, and proven correct.
 //!
 //! # Two formulas for each constant
 //!
-//! [`Constant::formulas`] lists the formulas of a constant, the fastest first. A policy with `distinct = ["formula"]`
-//! accepts digits only where workers with different formulas agree, so a wrong formula or a fault in the code of one
-//! of them shows as a dispute.
+//! [`Constant::formulas`] lists the formulas of a constant, fastest first. A policy with
+//! `distinct = ["formula"]` accepts digits only if workers with different formulas agree, so a wrong formula
+//! or a bug in one formula's code causes a dispute.
 //!
-//! The formulas of one constant share no series. The exception is `ln(N)`, whose two formulas may use the same series
-//! for what is left of N (`logarithm.rs`). The way from bits to decimals differs as well (`decimal.rs`): the first
-//! formula uses a divide and conquer that never divides, the others use GMP's radix conversion.
+//! The formulas of one constant share no series. The exception is `ln(N)`, whose two formulas may use the
+//! same series for the non-smooth part of N (`logarithm.rs`). The radix conversion differs as well
+//! (`decimal.rs`): the first formula uses a division-free divide and conquer, and the others use GMP's
+//! conversion.
 //!
-//! Most formulas are sums of series, and a series is data: four polynomials (`table.rs`), summed by one engine
-//! (`splitting.rs`). That a series converges, and how many terms are needed, is proven from its coefficients
-//! ([`job::series::Convergence`]), so a job file may bring its own ([`series_digits`]). The other formulas are
-//! arithmetic-geometric means, continued fractions, Bessel sums and integer roots. Each formula names its source
-//! beside its code.
+//! Most formulas are sums of series. A series is described by four polynomials (`table.rs`) and summed by one
+//! binary splitting routine (`splitting.rs`). Its convergence and the required number of terms are proven
+//! from its coefficients ([`job::series::Convergence`]), so a job file may define its own series
+//! ([`series_digits`]). The other formulas use arithmetic-geometric means, continued fractions, Bessel sums
+//! and integer roots. Each formula cites its source next to its code.
 //!
 //! # How digits are proven
 //!
-//! Every formula yields an *enclosure*: an integer `low` and a small `width` with `low <= x * 2^bits <= low + width`.
-//! The quotients, roots and products that follow a sum are fixed-point numbers which carry a bound on their error
-//! (`fixed.rs`). Digits are given out only when both ends of the enclosure have the same ones; otherwise everything
-//! is computed again with more bits. So the bytes depend neither on the formula, nor on the number of threads, nor on
-//! the version of GMP.
+//! Every formula yields an *enclosure*: an integer `low` and a small `width` with
+//! `low <= x * 2^bits <= low + width`. The quotients, roots and products after a summation use fixed-point
+//! numbers that carry an error bound (`fixed.rs`). Digits are returned only if both ends of the enclosure
+//! yield the same digits; otherwise the computation is repeated with more bits. So the result does not depend
+//! on the formula, the number of threads or the version of GMP.
 //!
-//! A value that is a short decimal fraction, such as exactly 1/2, may have no such proof: its digits go on with zeros
-//! or nines for ever. After about 2,000 digits more than were asked for the computation gives up with
+//! A terminating decimal, such as exactly 1/2, may have no such proof, because the ends of its enclosure
+//! continue with zeros and with nines forever. After about 2,000 extra digits the computation fails with
 //! [`DigitsError::Unsettled`].
 //!
-//! # Faults of the machine, and interruptions
+//! # Hardware faults and interruptions
 //!
-//! Every long number carries its residue modulo a prime, and each result is compared with the residue that it must
-//! have (`long.rs`). A result that is wrong twice ends the computation with [`DigitsError::Hardware`].
+//! Every big integer carries its residue modulo a prime, and each result is checked against its expected
+//! residue (`long.rs`). A result that is wrong twice ends the computation with [`DigitsError::Hardware`].
 //!
-//! Where the [`Control`] has checkpoints, trees and iterations store what they have finished, and begin with what an
-//! earlier run stored ([`crate::checkpoint`]).
+//! If the [`Control`] has checkpoints, trees and iterations save their intermediate results and resume from
+//! those of an earlier run ([`crate::checkpoint`]).
 
 mod decimal;
 mod enclosure;
@@ -77,39 +78,33 @@ use crate::control::{Cancelled, Control, HardwareFault, Interrupted};
 
 pub use witness::{Witness, WitnessPart};
 
-/// Why no digits came out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DigitsError {
-    /// More decimals than the house computes.
     #[error("{decimals} decimals are out of bounds; ask for at most {limit}")]
     TooManyDecimals { decimals: u64, limit: u64 },
-    /// The formula computes something else.
     #[error("the formula `{formula}` does not compute {constant}; use {}", names(*constant))]
     ForeignFormula { constant: Constant, formula: Formula },
-    /// A root of zero, which is no positive integer.
     #[error("sqrt(0) is out of bounds; the number under the root must be from 1 to {SQRT_RADICAND_MAX}")]
     ZeroRadicand,
-    /// A logarithm of a number that has none here.
     #[error(
         "ln({0}) is out of bounds; its number must be from 2 to {LN_ARGUMENT_MAX}, and ln(2) is called ln2"
     )]
     LogarithmArgument(u32),
-    /// A series that cannot be summed with a proof.
+    /// The series is out of bounds or not proven to converge.
     #[error(transparent)]
     Series(#[from] SeriesFault),
-    /// The value is below zero, or cannot be told from it.
-    #[error("the value is not positive, as far as its digits tell; turn the sign of `times` over")]
+    /// The value is negative, or indistinguishable from zero.
+    #[error("the value is not positive at the computed precision; flip the sign of `times`")]
     NotPositive,
-    /// More and more digits did not settle those that were asked for.
+    /// The largest allowed precision did not prove the requested digits.
     #[error(
-        "the digits cannot be proven: thousands more of them are all nines or zeros, or the sum cannot be told from zero; \
-         the value is a short decimal fraction, as it seems, which no enclosure proves"
+        "the digits cannot be proven: thousands of further digits are all nines or zeros, or the sum is \
+         indistinguishable from zero; \
+         the value seems to be a short decimal fraction, which no enclosure can prove"
     )]
     Unsettled,
-    /// The computation was stopped on request.
     #[error(transparent)]
     Cancelled(#[from] Cancelled),
-    /// This machine is broken.
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
 }
@@ -132,18 +127,19 @@ impl From<SumError> for DigitsError {
     }
 }
 
-/// The integer part of `constant`, a point and exactly `decimals` decimals, truncated (never rounded) and proven.
+/// Returns the integer part of `constant`, a point and exactly `decimals` decimals, truncated (never rounded)
+/// and proven.
 ///
-/// With `decimals` = 0 the integer part stands alone, without the point. Every formula of a constant gives the same
-/// bytes. Runs on the rayon pool of the caller; with one thread it does no more work than a sequential computation.
-/// The phases it tells `control` are, as far as the formula has them, `"binary splitting"`, `"product tree"`,
-/// `"iteration"`, `"division and root"`, `"multiplication"`, `"roots"` and `"decimal string"`.
+/// If `decimals` is 0, the point is omitted. Every formula of a constant yields the same string. Runs on the
+/// caller's rayon pool, and on one thread does no more work than a sequential computation. Depending on the
+/// formula, the phases reported to `control` are `"binary splitting"`, `"product tree"`, `"iteration"`,
+/// `"division and root"`, `"multiplication"`, `"roots"` and `"decimal string"`.
 ///
 /// # Errors
-/// [`DigitsError::TooManyDecimals`] beyond [`DECIMALS_MAX`], [`DigitsError::ForeignFormula`] for a formula that is not
-/// among [`Constant::formulas`], [`DigitsError::ZeroRadicand`] for the root of zero,
-/// [`DigitsError::LogarithmArgument`] for the logarithms of 0, 1 and 2, [`DigitsError::Cancelled`] once `control` is
-/// cancelled, and [`DigitsError::Hardware`] when this machine computed something wrongly twice.
+/// [`DigitsError::TooManyDecimals`] above [`DECIMALS_MAX`], [`DigitsError::ForeignFormula`] for a formula
+/// that is not in [`Constant::formulas`], [`DigitsError::ZeroRadicand`] for the root of zero,
+/// [`DigitsError::LogarithmArgument`] for the logarithms of 0, 1 and 2, [`DigitsError::Cancelled`] once
+/// `control` is cancelled, and [`DigitsError::Hardware`] if a result fails its check twice.
 pub fn digits(
     constant: Constant,
     formula: Formula,
@@ -175,11 +171,11 @@ fn is_first(constant: Constant, formula: Formula) -> bool {
     constant.formulas().first() == Some(&formula)
 }
 
-/// As [`digits`], with the witness that an audit of them needs, where the formula is a sum of series. Sums are kept exact for
-/// it, which takes more memory and time where a series converges slowly.
+/// Like [`digits`], but also returns the witness for an audit if the formula is a sum of series. The witness
+/// needs exact sums, which cost more memory and time for a slowly converging series.
 ///
 /// # Errors
-/// As [`digits`].
+/// The same as for [`digits`].
 pub fn digits_with_witness(
     constant: Constant,
     formula: Formula,
@@ -194,10 +190,10 @@ pub fn digits_with_witness(
     witnessed(&series, decimals, is_first(constant, formula), &Checks::new(control))
 }
 
-/// As [`series_digits`], with the witness that an audit of them needs.
+/// Like [`series_digits`], but also returns the witness for an audit.
 ///
 /// # Errors
-/// As [`series_digits`].
+/// The same as for [`series_digits`].
 pub fn series_digits_with_witness(
     formula: &SeriesFormula,
     decimals: u64,
@@ -222,12 +218,12 @@ fn witnessed(
     Ok((text, parts.map(|(steppings, descent)| witness::witness(guards, steppings, descent))))
 }
 
-/// The digits of a formula that a job file brings, as [`digits`] gives those of a constant; `is_first` says which of
-/// the two ways from bits to decimals is taken.
+/// Like [`digits`], for a formula defined in a job file. `is_first` selects the division-free radix
+/// conversion instead of GMP's.
 ///
 /// # Errors
-/// As [`digits`], [`DigitsError::Series`] for a formula that is out of bounds or not proven to converge,
-/// [`DigitsError::NotPositive`], and [`DigitsError::Unsettled`].
+/// The errors of [`digits`], [`DigitsError::Series`] for a formula that is out of bounds or not proven to
+/// converge, [`DigitsError::NotPositive`], and [`DigitsError::Unsettled`].
 pub fn series_digits(
     formula: &SeriesFormula,
     decimals: u64,
@@ -247,7 +243,7 @@ fn bounded(decimals: u64, limit: u64) -> Result<u32, DigitsError> {
     narrow.ok_or(DigitsError::TooManyDecimals { decimals, limit })
 }
 
-/// Which of the two ways from bits to decimals is taken, and what is wanted of it.
+/// Selects one of the two radix conversions, and its output.
 #[derive(Clone, Copy)]
 struct Way {
     is_first: bool,
@@ -277,8 +273,8 @@ fn proven<P>(
     Ok(proven)
 }
 
-/// The series of a formula that is nothing but a sum of them; none for the means, continued fractions and roots, and
-/// for formulas of other constants.
+/// Returns the series of a formula that is purely a sum of series. Returns `None` for means, continued
+/// fractions and roots, and for a formula of another constant.
 pub(crate) fn series_formula(constant: Constant, formula: Formula) -> Option<SeriesFormula> {
     let series = match (constant, formula) {
         (Constant::Pi, Formula::Chudnovsky) => table::chudnovsky(),
@@ -299,7 +295,7 @@ pub(crate) fn series_formula(constant: Constant, formula: Formula) -> Option<Ser
         (Constant::Lemniscate, Formula::LemniscateArcs) => Ok(gamma::lemniscate_arcs()),
         _ => return None,
     };
-    // The table's own polynomials are within bounds.
+    // The built-in polynomials are always within bounds.
     series.ok()
 }
 
@@ -310,7 +306,7 @@ fn pell_series(constant: Constant) -> Option<SeriesFormula> {
     }
 }
 
-/// The value of `constant` by `formula`. The caller has checked that they belong together.
+/// Evaluates `constant` with `formula`. The caller has checked that the formula belongs to the constant.
 fn value(constant: Constant, formula: Formula, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     if let Some(series) = series_formula(constant, formula) {
         return formula::value(&series, reals);
@@ -339,7 +335,7 @@ fn value(constant: Constant, formula: Formula, reals: &Reals<'_, '_>) -> Result<
     }
 }
 
-/// The names of the formulas of `constant`, for an error message.
+/// Lists the formulas of `constant` for an error message.
 fn names(constant: Constant) -> String {
     let names: Vec<String> =
         constant.formulas().iter().map(|formula| format!("`{}`", formula.name())).collect();

@@ -1,8 +1,8 @@
-//! Integers with a power of two beside them and a bound on what they lack: the numbers of a binary splitting.
+//! Implements the numbers used in binary splitting: integers with a binary exponent and an error bound.
 //!
-//! A node near the root of the tree has numbers many times as long as the digits that are asked for. They are cut to
-//! the length that matters, and what was cut off is remembered as a bound: a number stands for every `x` with
-//! `|x - mantissa 2^exponent| < 2^error`. Below the top few levels all numbers are exact.
+//! Near the root of the tree, exact numbers would be many times longer than the requested precision. They are
+//! truncated to the working precision, and the loss is recorded as an error bound: a number represents every
+//! `x` with `|x - mantissa 2^exponent| < 2^error`. Below the top few levels all numbers are exact.
 
 use rug::Integer;
 
@@ -12,17 +12,16 @@ use super::{
 };
 use crate::control::{Interrupted, Site};
 
-/// See the head of this file.
+/// A value `x` with `|x - mantissa 2^exponent| < 2^error`.
 #[derive(Debug, Clone)]
 pub(super) struct Number {
     pub(super) mantissa: Long,
     pub(super) exponent: u64,
-    /// None where the number is exact.
+    /// `None` if the number is exact.
     pub(super) error: Option<u64>,
 }
 
 impl Number {
-    /// An exact number.
     pub(super) fn exact(mantissa: Long, exponent: u64) -> Self {
         Self { mantissa, exponent, error: None }
     }
@@ -31,12 +30,11 @@ impl Number {
         &mut self.mantissa
     }
 
-    /// Whether nothing was cut off.
     pub(super) fn is_exact(&self) -> bool {
         self.error.is_none()
     }
 
-    /// The power of two that was taken out of it; none of zero.
+    /// The binary exponent, or 0 if the number is zero.
     pub(super) fn twos(&self) -> u64 {
         if self.mantissa.value().is_zero() { 0 } else { self.exponent }
     }
@@ -50,12 +48,12 @@ impl Number {
             Ok(count) => low.keep_bits_mut(count),
             Err(_) => low -= Integer::from(&low >> shift(count)) << shift(count),
         }
-        // The room that is left goes back at once.
+        // Free the unused capacity immediately.
         low.shrink_to_fit();
         if is_negative { -low } else { low }
     }
 
-    /// `|x| < 2^that`, with what may be lacking.
+    /// Returns a `k` with `|x| < 2^k`, allowing for the error.
     pub(super) fn bits_at_most(&self) -> u64 {
         let bits = self.mantissa.bits() + self.exponent;
         match self.error {
@@ -64,22 +62,22 @@ impl Number {
         }
     }
 
-    /// `|x| >= 2^that`; none where it may be zero.
+    /// Returns a `k` with `|x| >= 2^k`, or `None` if `x` may be zero.
     pub(super) fn bits_at_least(&self) -> Option<u64> {
         let least = (self.mantissa.bits() + self.exponent).checked_sub(1)?;
         match self.error {
             None => (self.mantissa.bits() > 0).then_some(least),
-            // Half of it stays where at most half is lacking.
+            // If the error is at most half the value, at least half remains.
             Some(error) => (error < least && least > 0).then(|| least - 1),
         }
     }
 
-    /// Cuts the low end off a number of more than `keep + 64` bits, so that `keep` bits stay or a few more.
+    /// Truncates the mantissa to `keep` bits if it has more than `keep + 64`.
     pub(super) fn cut(self, checks: &Checks<'_>, site: Site, keep: u64) -> Result<Self, Interrupted> {
         if self.mantissa.bits() <= keep + 64 { Ok(self) } else { self.shortened(checks, site, keep) }
     }
 
-    /// The same of a number that is needed whole as well.
+    /// Like [`Number::cut`], but leaves `self` intact.
     pub(super) fn shortened(&self, checks: &Checks<'_>, site: Site, keep: u64) -> Result<Self, Interrupted> {
         let bits = self.mantissa.bits();
         if bits <= keep + 64 {
@@ -88,19 +86,19 @@ impl Number {
         let cut = bits - keep;
         let mantissa = checks.cut(site, &self.mantissa, cut)?;
         let exponent = self.exponent + cut;
-        // What is cut off is less than one unit of the new last bit.
+        // Truncation loses less than one ulp of the result.
         let error = self.error.map_or(exponent, |error| error.max(exponent) + 1);
         Ok(Self { mantissa, exponent, error: Some(error) })
     }
 
-    /// `-x`.
     pub(super) fn negated(&self, checks: &Checks<'_>) -> Self {
         Self { mantissa: checks.negated(&self.mantissa), ..*self }
     }
 
-    /// The product, cut to about `keep` bits.
+    /// The product, truncated to about `keep` bits.
     ///
-    /// `|x y - m n| <= |x| E(y) + |y| E(x)` with `|x|, |y|` taken with what they may lack: at most twice the larger.
+    /// The error is `|x y - m n| <= |x| E(y) + |y| E(x)`, where m and n are the approximations, and `|x|` and
+    /// `|y|` include their errors. The sum is at most twice its larger term.
     pub(super) fn times(
         &self,
         other: &Self,
@@ -112,7 +110,7 @@ impl Number {
         self.product_with(other, mantissa).cut(checks, site, keep)
     }
 
-    /// The products with two others, likewise.
+    /// The products with two other numbers, each truncated to about `keep` bits.
     pub(super) fn times_both(
         &self,
         others: [&Self; 2],
@@ -123,7 +121,7 @@ impl Number {
         let [first, second] = others;
         let made = checks.products(site, &self.mantissa, [&first.mantissa, &second.mantissa])?;
         let Some([one, other]) = made else {
-            // One is cut before the other is made.
+            // Truncate the first product before computing the second.
             return Ok([self.times(first, checks, site, keep)?, self.times(second, checks, site, keep)?]);
         };
         Ok([
@@ -132,14 +130,14 @@ impl Number {
         ])
     }
 
-    /// The product with another one, whose mantissa is made already.
+    /// Builds the product with `other` from the already multiplied mantissas.
     fn product_with(&self, other: &Self, mantissa: Long) -> Self {
         let mine = self.error.map(|error| error + other.bits_at_most());
         let theirs = other.error.map(|error| error + self.bits_at_most());
         Self { mantissa, exponent: self.exponent + other.exponent, error: joined(mine, theirs) }
     }
 
-    /// The sum, cut to about `keep` bits.
+    /// The sum, truncated to about `keep` bits.
     pub(super) fn plus(
         &self,
         other: &Self,
@@ -154,7 +152,7 @@ impl Number {
         sum.cut(checks, site, keep)
     }
 
-    /// The number times a short one.
+    /// Multiplies by a small integer.
     pub(super) fn times_word(
         &self,
         word: &Integer,
@@ -168,7 +166,7 @@ impl Number {
     }
 }
 
-/// The bound of a sum of two errors.
+/// Bounds the sum of two errors, each given as a base-2 logarithm.
 fn joined(mine: Option<u64>, theirs: Option<u64>) -> Option<u64> {
     match (mine, theirs) {
         (Some(mine), Some(theirs)) => Some(mine.max(theirs) + 1),

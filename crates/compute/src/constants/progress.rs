@@ -1,10 +1,11 @@
-//! How far a tree of known size is: leaves and merges report their share, from any thread.
+//! Reports the progress of a tree or an iteration of known size. Leaves and merges may report from any
+//! thread.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::control::{Cancelled, Control};
 
-/// Maps the steps of one phase onto a stretch of the thousandths of the whole computation.
+/// Maps the steps of one phase onto a permille range of the whole computation.
 pub(super) struct Progress<'a> {
     control: &'a Control,
     done: AtomicU64,
@@ -14,7 +15,7 @@ pub(super) struct Progress<'a> {
 }
 
 impl<'a> Progress<'a> {
-    /// A tree over `leaves` leaves in which every leaf is touched once a level.
+    /// Progress for a tree in which each leaf counts once per level.
     pub(super) fn tree(control: &'a Control, leaves: u64, from_permille: u16, to_permille: u16) -> Self {
         let levels = u64::from(leaves.max(1).ilog2()) + 1;
         Self {
@@ -26,17 +27,17 @@ impl<'a> Progress<'a> {
         }
     }
 
-    /// So many steps, one after the other.
+    /// Progress for `steps` sequential steps.
     pub(super) fn sequence(control: &'a Control, steps: u64, from_permille: u16, to_permille: u16) -> Self {
         Self { control, done: AtomicU64::new(0), total: steps.max(1), from_permille, to_permille }
     }
 
-    /// Says that `leaves` leaves were merged on every level up to the node that holds them.
+    /// Records a whole subtree of `leaves` leaves as done.
     pub(super) fn skipped(&self, leaves: u64) -> Result<(), Cancelled> {
         self.merged(leaves.saturating_mul(u64::from(leaves.max(1).ilog2()) + 1))
     }
 
-    /// Says that `leaves` leaves were merged once, and asks whether to go on.
+    /// Records one merge over `leaves` leaves, and checks for cancellation.
     pub(super) fn merged(&self, leaves: u64) -> Result<(), Cancelled> {
         self.control.check()?;
         let done = self.done.fetch_add(leaves, Ordering::Relaxed).saturating_add(leaves).min(self.total);

@@ -1,18 +1,20 @@
-//! Series given as data, summed exactly by binary splitting.
+//! Sums a hypergeometric series, given by four polynomials, by binary splitting.
 //!
-//! A stretch of the series `sum over k of a(k) / b(k) * product over j <= k of p(j) / q(j)` comes to the products `P`, `Q`
-//! and `B` of its p, q and b, and to `T` with sum `T / (B Q)`; two neighbours join by
+//! A range of the series `sum over k of a(k) / b(k) * product over j <= k of p(j) / q(j)` is represented by
+//! the products `P`, `Q` and `B` of its p, q and b, and by `T` such that the sum is `T / (B Q)`. Two adjacent
+//! ranges merge by
 //!
 //! ```text
 //! P = P1 P2     Q = Q1 Q2     B = B1 B2     T = B2 Q2 T1 + B1 P1 T2
 //! ```
 //!
-//! (Haible and Papanikolaou, "Fast multiprecision evaluation of series of rational numbers", 1998.) Powers of two are kept
-//! apart, as a shift. Other common divisors of `P1` and `Q2` stay: to find them takes as long as they make the products longer.
+//! (Haible and Papanikolaou, "Fast multiprecision evaluation of series of rational numbers", 1998). Powers of
+//! two are stored separately as exponents. Other common factors of `P1` and `Q2` are not removed, because
+//! finding them costs as much time as the shorter products save.
 //!
-//! Each leaf is compared with the same terms summed modulo a prime by the plain recurrence, and each merge with what
-//! the residues of its children make. Near the root, numbers are cut to the length that matters ([`Number`]). What is
-//! merged may be kept for the case that the computation is interrupted (`kept.rs` below).
+//! Each leaf is checked against the term-by-term recurrence modulo a prime, and each merge against the
+//! residues of its children. Near the root, numbers are truncated to the working precision ([`Number`]).
+//! Merged nodes may be saved as checkpoints (`kept.rs`).
 
 mod kept;
 
@@ -36,30 +38,31 @@ use crate::{
     residues::{HypergeometricSeries, ReducedSeries},
 };
 
-/// Terms that are summed one after the other.
+/// The maximum number of terms in a leaf, where they are summed sequentially.
 const BLOCK_TERMS: u64 = 32;
-/// Nodes of fewer terms stay on one thread.
+/// Nodes with fewer terms are computed on one thread.
 const PARALLEL_TERMS: u64 = 512;
-/// Longer numbers are multiplied one after the other, each product on all threads: together they would take much memory.
+/// Longer numbers are multiplied one product at a time, each on all threads, to limit peak memory.
 const ALONE_BITS: u64 = 1 << 23;
-/// Bits to which numbers near the root are cut, beyond those of the sum: each level may lose some.
+/// Guard bits for numbers truncated near the root, since each level may lose a few bits.
 const KEEP_BITS: u64 = 256;
-/// More bits than any number has.
+/// A precision larger than any number, which disables truncation.
 const KEEP_ALL: u64 = 1 << 60;
 
-/// The value of a series: `numerator / denominator`, with the terms that were left out as part of the error.
+/// The value of a series as `numerator / denominator`. The error bound includes the omitted tail.
 pub(super) struct Sum {
     pub(super) numerator: Number,
     pub(super) denominator: Number,
-    /// How many terms there are in it.
+    /// The number of terms summed.
     pub(super) terms: u64,
 }
 
-/// Sums a series so that what is left out adds less than `2^-bits`.
+/// Sums enough terms of a series that the omitted tail is below `2^-bits`.
 ///
-/// How many terms that takes is estimated, and proven afterwards: the product of the `p / q` up to the last term is below
-/// `2^(bits of P) / |Q|`, and [`Convergence::tail_log2`] bounds all later terms in units of it. With `is_exact` nothing is
-/// cut near the root, so that what comes out is the sum of these terms exactly.
+/// The number of terms is first estimated and then proven sufficient: the product of `p / q` up to the last
+/// term is below `2^(bits of P) / |Q|`, and [`Convergence::tail_log2`] bounds the tail relative to that
+/// product. With `is_exact` nothing is truncated near the root, so the result is the exact sum of these
+/// terms.
 pub(super) fn sum(
     series: &Hypergeometric,
     (bits, is_exact): (u64, bool),
@@ -67,7 +70,7 @@ pub(super) fn sum(
     permille: (u16, u16),
 ) -> Result<Sum, SumError> {
     let convergence = Convergence::of(series)?;
-    // Where terms grow before they fall, sums of some of them are as much longer than the whole.
+    // If the terms grow before they decrease, partial sums exceed the total and need that many more bits.
     let keep = if is_exact { KEEP_ALL } else { bits + KEEP_BITS + convergence.hump_bits() };
     let mut more = 0;
     loop {
@@ -88,13 +91,14 @@ pub(super) fn sum(
             let offset = denominator.times_word(&series.plus.into(), checks, Site::Merge)?;
             t.plus(&offset, checks, Site::Merge, keep)?
         };
-        // Also of exact numbers: what was left out is not in them.
+        // Even exact numbers get an error bound, because they omit the tail.
         numerator.error = Some(numerator.error.map_or(left_out, |error| error.max(left_out) + 1));
         return Ok(Sum { numerator, denominator, terms: count });
     }
 }
 
-/// One and so many terms of a series that need not converge, as a numerator and a denominator of about `keep` bits.
+/// Returns 1 plus the first `count` terms of a possibly divergent series, as a numerator and a denominator of
+/// about `keep` bits.
 pub(super) fn first_terms(
     series: &Hypergeometric,
     count: u64,
@@ -106,7 +110,7 @@ pub(super) fn first_terms(
     Ok((numerator, node.qb))
 }
 
-/// The root of the tree over these terms.
+/// Computes the root node for the terms `from..to`.
 fn splitting_tree(
     series: &Hypergeometric,
     (from, to): (u64, u64),
@@ -122,12 +126,11 @@ fn splitting_tree(
     tree.split(Range { from, to, depth: 0 }, false)
 }
 
-/// `|Q| >= 2^that`, from `B Q` and `B`.
+/// Returns a `k` with `|Q| >= 2^k`, given `B Q` and `B`.
 fn q_below(denominator: &Number, b: &Number) -> Option<u64> {
     Some(denominator.bits_at_least()?.saturating_sub(b.bits_at_most()))
 }
 
-/// Why there is no sum.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SumError {
     #[error(transparent)]
@@ -140,7 +143,7 @@ fn signed(bits: u64) -> i64 {
     i64::try_from(bits).unwrap_or(i64::MAX)
 }
 
-/// The terms `from <= k < to`, at some depth of the tree.
+/// The terms `from <= k < to` of a node at depth `depth`.
 #[derive(Clone, Copy)]
 struct Range {
     from: u64,
@@ -153,7 +156,7 @@ impl Range {
         self.to - self.from
     }
 
-    /// The later terms are longer, so that the earlier half gets a little more of them (Xue's 0.5224).
+    /// Later terms are longer, so the first half gets slightly more terms (Xue's ratio, 0.5224).
     fn halves(self) -> (Self, Self) {
         let first = self.terms() - self.terms() * 4_776 / 10_000;
         let middle = self.from + first.min(self.terms() - 1);
@@ -162,17 +165,17 @@ impl Range {
     }
 }
 
-/// A stretch of the series; see the head of this file.
+/// The values P, B Q, B and T of a range of terms.
 struct Node {
-    /// 1 where nobody wants it.
+    /// Set to 1 if P is not needed.
     p: Number,
-    /// `|P| < 2^that`, also where P was not made.
+    /// `|P| < 2^p_bits`, even if P was not computed.
     p_bits: u64,
-    /// The product of Q and B: nobody needs Q alone.
+    /// The product of Q and B. Q is never needed alone.
     qb: Number,
     b: Number,
     t: Number,
-    /// How long it took, without what is kept of it.
+    /// The computing time that no checkpoint covers.
     lost: Duration,
 }
 
@@ -187,7 +190,7 @@ struct Tree<'t, 'c> {
 }
 
 impl Tree<'_, '_> {
-    /// Sums a stretch, unless an earlier run has done so. At least one term; P only where it is wanted.
+    /// Sums a non-empty range, or loads it from a checkpoint. Computes P only if `wants_p` is set.
     fn split(&self, range: Range, wants_p: bool) -> Result<Node, Interrupted> {
         if range.terms() <= BLOCK_TERMS {
             return self.leaf(range);
@@ -221,7 +224,6 @@ impl Tree<'_, '_> {
         Ok(node)
     }
 
-    /// Joins two neighbours.
     fn merge(&self, left: Node, right: Node, wants_p: bool, parallel: bool) -> Result<Node, Interrupted> {
         let p_bits = left.p_bits.min(left.p.bits_at_most()) + right.p_bits;
         let (left, right) = ([left.p, left.qb, left.b, left.t], [right.p, right.qb, right.b, right.t]);
@@ -239,7 +241,8 @@ impl Tree<'_, '_> {
         Ok(Node { p, p_bits, qb, b, t, lost: Duration::ZERO })
     }
 
-    /// P, Q, B and T of two neighbours, from theirs; Q with the factor B. What has entered its products and was given away goes at once.
+    /// Computes P, B Q, B and T of the union of two adjacent nodes. Owned inputs are freed as soon as their
+    /// products are done.
     fn merged(
         &self,
         [p1, q1, b1, t1]: [Cow<'_, Number>; 4],
@@ -250,7 +253,7 @@ impl Tree<'_, '_> {
     ) -> Result<[Number; 4], Interrupted> {
         let (has_b, has_p, keep) = (self.terms.has_b(), self.terms.has_p(), self.keep);
         let one = || Number::exact(checks.short(1), 0);
-        // Of the numbers of a merge, Q2 and P1 enter two products each.
+        // Q2 and P1 are each a factor of two products.
         let both =
             |common: &Number, others: [&Number; 2]| common.times_both(others, checks, Site::Merge, keep);
         let by_right = move || both(&q2, [&t1, &q1]);
@@ -278,7 +281,8 @@ impl Tree<'_, '_> {
 }
 
 impl Checks<'_> {
-    /// The numbers P, Q, B and T of a few terms, if they have the residues that the plain recurrence gives.
+    /// Computes a leaf with `make`, and checks its P, B Q, B and T against the residues from the term-by-term
+    /// recurrence.
     fn judged_block(
         &self,
         make: impl Fn() -> Block,

@@ -1,4 +1,5 @@
-//! Square roots of integers, and the golden ratio, in two ways: one long integer root, and none.
+//! Computes square roots of integers, and the golden ratio, in two ways: with one big-integer root, or with a
+//! binomial series.
 
 use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
 use rug::Integer;
@@ -9,11 +10,11 @@ use super::{
     formula,
 };
 
-/// Bits of the numerator of the convergent with which the series starts: more make fewer but longer terms.
+/// The size of the numerator of the starting convergent. More bits give fewer but longer terms.
 const CONVERGENT_BITS: u32 = 30;
 
-/// `sqrt(n)` by one integer root: `floor(sqrt(n 4^bits))` is the root in units of `2^-bits`, less than one too small,
-/// and exact for a square.
+/// Computes `sqrt(n)` as the integer root `floor(sqrt(n 4^bits))`. The result is too small by less than one
+/// ulp, and exact for a perfect square.
 pub(super) fn by_integer_root(n: u32, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let control = reals.checks.control();
     let mut root = control.phase("division and root", || reals.square_root(&reals.integer(n.into())?))?;
@@ -33,7 +34,7 @@ pub(super) fn golden_ratio(root: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
     Ok(reals.scaled(&reals.sum(root, &reals.integer(1)?, false)?, -1)?)
 }
 
-/// `sqrt(n)` without any root: a good fraction, and the binomial series for what it lacks.
+/// Computes `sqrt(n)` without a big-integer root, as a rational approximation times a binomial series.
 ///
 /// Let `p / q` be a convergent of the continued fraction of `sqrt(n)`, so that `p^2 - n q^2 = m` is small (Pell's
 /// equation has `m = 1`, but its solution may be huge; any small `m` will do). Then with `z = m / p^2`
@@ -43,7 +44,7 @@ pub(super) fn golden_ratio(root: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
 /// c(k) = c(k-1) (2k - 3) / (2k),    c(0) = 1
 /// ```
 ///
-/// A square has a convergent with `m = 0`, and is exact.
+/// For a perfect square, a convergent has `m = 0` and the result is exact.
 pub(super) fn by_pell_series(n: u32, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     match pell_series(n) {
         Some(series) => formula::value(&series, reals),
@@ -51,7 +52,7 @@ pub(super) fn by_pell_series(n: u32, reals: &Reals<'_, '_>) -> Result<Fixed, Dig
     }
 }
 
-/// The series of [`by_pell_series`]; none for a square.
+/// Returns the series of [`by_pell_series`], or `None` for a perfect square.
 pub(super) fn pell_series(n: u32) -> Option<SeriesFormula> {
     let Convergent { p, q, m } = convergent(n);
     if m == 0 {
@@ -67,7 +68,7 @@ pub(super) fn pell_series(n: u32) -> Option<SeriesFormula> {
         a: Polynomial::constant(1),
         b: Polynomial::constant(1),
     };
-    // Of both there are at most 48 bits.
+    // Both p and q have at most 48 bits.
     let times = Ratio {
         numerator: i64::try_from(p).unwrap_or(i64::MAX),
         denominator: u64::try_from(q).unwrap_or(u64::MAX),
@@ -75,19 +76,19 @@ pub(super) fn pell_series(n: u32) -> Option<SeriesFormula> {
     Some(SeriesFormula::sum_of(vec![Summand { times, series }]))
 }
 
-/// A fraction near the root: `p^2 - n q^2 = m`.
+/// A rational approximation `p / q` of `sqrt(n)`, with `p^2 - n q^2 = m`.
 struct Convergent {
     p: Integer,
     q: Integer,
     m: Integer,
 }
 
-/// The first convergent of `sqrt(n)` whose numerator has more than [`CONVERGENT_BITS`] bits, or the root itself for a
-/// square.
+/// Returns the first convergent of `sqrt(n)` whose numerator has more than [`CONVERGENT_BITS`] bits, or the
+/// exact root for a perfect square.
 ///
-/// The partial quotients of a quadratic irrational follow from `x = (s + sqrt(n)) / d` in small integers (`shift`, `divisor`):
-/// `a = floor(x)`, `s' = a d - s`, `d' = (n - s'^2) / d`, with `s <= sqrt(n)` and `d <= 2 sqrt(n)` throughout. The one
-/// root taken here is that of a machine word, to know `floor(sqrt(n))`.
+/// The complete quotients have the form `x = (s + sqrt(n)) / d` with small integers s (`shift`) and d
+/// (`divisor`). The recurrence is `a = floor(x)`, `s' = a d - s`, `d' = (n - s'^2) / d`, and `s <= sqrt(n)`
+/// and `d <= 2 sqrt(n)` hold throughout. The only root needed is the single-word `floor(sqrt(n))`.
 fn convergent(n: u32) -> Convergent {
     let (radicand, floor_root) = (u64::from(n), u64::from(n.isqrt()));
     let mut p = [Integer::from(1), Integer::from(floor_root)];

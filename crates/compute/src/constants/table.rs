@@ -1,14 +1,14 @@
-//! The table: constants as data. Each entry is what a job file of kind `series` would say.
+//! Defines the built-in series for constants. Each entry has the same form as a job file of kind `series`.
 //!
-//! That an entry converges, and how fast, is proven from its coefficients by the code that reads it
-//! ([`job::series::Convergence`]); that it is the constant is its author's theorem, and the tests compare it with
-//! the other formulas and with MPFR.
+//! [`job::series::Convergence`] proves from an entry's coefficients that it converges, and how fast. That the
+//! sum equals the constant is a theorem from the cited source, and the tests compare each sum with the other
+//! formulas and with MPFR.
 
 use job::series::{Hypergeometric, Polynomial, Ratio, SeriesFault, SeriesFormula, Summand};
 
 use super::logarithm::arc;
 
-/// One series of four polynomials and what stands before the sum.
+/// Parses a series from its first index, its constant term `plus`, and four polynomials.
 fn series(
     (first, plus): (u64, i64),
     (p, q): (&str, &str),
@@ -26,7 +26,7 @@ const fn ratio(numerator: i64, denominator: u64) -> Ratio {
     Ratio { numerator, denominator }
 }
 
-/// pi: 47.11 bits a term (D. V. and G. V. Chudnovsky, 1988).
+/// pi: 47.11 bits per term (D. V. and G. V. Chudnovsky, 1988).
 ///
 /// `1 / pi = 12 / C^(3/2) * sum of (-1)^k (6k)! (A + B k) / ((3k)! k!^3 C^(3k))`, C = 640320.
 pub(super) fn chudnovsky() -> Result<SeriesFormula, SeriesFault> {
@@ -38,7 +38,7 @@ pub(super) fn chudnovsky() -> Result<SeriesFormula, SeriesFault> {
     Ok(SeriesFormula { root: 10_005, inverts: true, ..single(ratio(426_880, 1), series) })
 }
 
-/// pi: 26.5 bits a term (Ramanujan, "Modular equations and approximations to pi", 1914).
+/// pi: 26.5 bits per term (Ramanujan, "Modular equations and approximations to pi", 1914).
 ///
 /// `1 / pi = 2 sqrt(2) / 9801 * sum of (4k)! (1103 + 26390 k) / (k!^4 396^(4k))`; `1 / (2 sqrt(2)) = sqrt(2) / 4`.
 pub(super) fn ramanujan() -> Result<SeriesFormula, SeriesFault> {
@@ -46,7 +46,7 @@ pub(super) fn ramanujan() -> Result<SeriesFormula, SeriesFault> {
     Ok(SeriesFormula { root: 2, inverts: true, ..single(ratio(9_801, 4), series) })
 }
 
-/// pi: arc tangents of 11.7, 15.8, 18.8 and 27.3 bits a term (Stormer, 1896).
+/// pi: arc tangents of 11.7, 15.8, 18.8 and 27.3 bits per term (Stormer, 1896).
 ///
 /// `pi = 176 arctan(1/57) + 28 arctan(1/239) - 48 arctan(1/682) + 96 arctan(1/12943)`.
 pub(super) fn arc_tangents() -> SeriesFormula {
@@ -55,32 +55,32 @@ pub(super) fn arc_tangents() -> SeriesFormula {
     SeriesFormula::sum_of(tangents.map(summand).to_vec())
 }
 
-/// e: the sum of 1 / k!, of which term k gives log2 k bits (Euler, 1748).
+/// e: the sum of 1 / k!, where term k gains log2 k bits (Euler, 1748).
 pub(super) fn factorials() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(Ratio::ONE, series((1, 1), ("1", "k"), ("1", "1"))?))
 }
 
-/// ln 2: 11.92 bits a term (Zuniga, "Log(2) (2024-ii)", published as a formula of y-cruncher and on mathoverflow.net,
+/// ln 2: 11.92 bits per term (Zuniga, "Log(2) (2024-ii)", published as a formula of y-cruncher and on mathoverflow.net,
 /// question 463436, where a beta integral proves it; also "Fast Ramanujan-type series for logarithms. Part I", 2025).
 ///
 /// `720 ln 2 = sum of (598 k + 499) product over j = 1..k of j (2j - 1) / (216 (6j + 1) (6j + 5))`.
 ///
-/// *Proof.* With `v = s (1 - s^2) / 24`, the beta integrals of `s^4 v^(2k)` and `s^2 (1 - s^2) v^(2k)` over s from 0 to
-/// 1 are the product times `(2k + 3) / 15` and `(2k + 1) 2 / 15`, so that the term is that of
-/// `(15 / 2) (s^4 + 199 s^2) v^(2k)`, and the sum that of `(15 / 2) (s^4 + 199 s^2) / (1 - v^2)`. As
-/// `576 (1 - v^2) = (9 - s^2) (s^4 + 7 s^2 + 64)`, this is `720` times the derivative of
-/// `ln((3 + s) / (3 - s)) - 16 artanh(v)`, which is 0 at s = 0 and `ln 2` at s = 1. A test compares terms and
-/// derivative in exact fractions.
+/// *Proof.* Let `v = s (1 - s^2) / 24`, and integrate over s from 0 to 1. The beta integrals of `s^4 v^(2k)`
+/// and `s^2 (1 - s^2) v^(2k)` equal the product above times `(2k + 3) / 15` and `(2k + 1) 2 / 15`. So term k
+/// is the integral of `(15 / 2) (s^4 + 199 s^2) v^(2k)`, and the sum is the integral of
+/// `(15 / 2) (s^4 + 199 s^2) / (1 - v^2)`. Since `576 (1 - v^2) = (9 - s^2) (s^4 + 7 s^2 + 64)`, this
+/// integrand is `720` times the derivative of `ln((3 + s) / (3 - s)) - 16 artanh(v)`, which is 0 at s = 0 and
+/// `ln 2` at s = 1. Tests check the terms and the derivative in exact rationals.
 pub(super) fn zuniga() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 499), ("k*(2*k-1)", "216*(6*k+1)*(6*k+5)"), ("598*k+499", "1"))?;
     Ok(single(ratio(1, 720), series))
 }
 
-/// zeta(3): 39.4 bits a term (Zuniga, "Zeta(3) (2023-vi)", published as a formula of y-cruncher and on mathoverflow.net, question
+/// zeta(3): 39.4 bits per term (Zuniga, "Zeta(3) (2023-vi)", published as a formula of y-cruncher and on mathoverflow.net, question
 /// 454929, where it follows from Dougall's sum by the WZ method).
 ///
 /// `48 zeta(3) = sum over k >= 1 of (-1)^(k-1) P(k) / (k^5 (2k-1)^3 (3k-1) (3k-2) (4k-1) (4k-3) (6k-1) (6k-5) B(k))` with `B(k) =
-/// C(5k,k) C(5k,2k) C(9k,4k) C(10k,5k) C(12k,6k)`, here from k + 1.
+/// C(5k,k) C(5k,2k) C(9k,4k) C(10k,5k) C(12k,6k)`, reindexed from 0 here.
 pub(super) fn zuniga_zeta() -> Result<SeriesFormula, SeriesFault> {
     let series = series(
         (1, 2_539_221_463_380),
@@ -99,7 +99,7 @@ pub(super) fn zuniga_zeta() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(ratio(1, 2_112_397_056_000), series))
 }
 
-/// zeta(3): 16.7 bits a term (Wedeniwski, 1998, after Amdeberhan and Zeilberger's method).
+/// zeta(3): 16.7 bits per term (Wedeniwski, 1998, after Amdeberhan and Zeilberger's method).
 ///
 /// `24 zeta(3) = sum of (-1)^k ((2k+1)! (2k)! k!)^3 A(k) / ((3k+2)! (4k+3)!^3)`.
 pub(super) fn wedeniwski() -> Result<SeriesFormula, SeriesFault> {
@@ -111,7 +111,7 @@ pub(super) fn wedeniwski() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(ratio(1, 10_368), series))
 }
 
-/// zeta(3): 10 bits a term (Amdeberhan and Zeilberger, "Hypergeometric series acceleration via the WZ method", 1997).
+/// zeta(3): 10 bits per term (Amdeberhan and Zeilberger, "Hypergeometric series acceleration via the WZ method", 1997).
 ///
 /// `64 zeta(3) = sum of (-1)^k k!^10 (205 k^2 + 250 k + 77) / (2k+1)!^5`.
 pub(super) fn amdeberhan_zeilberger() -> Result<SeriesFormula, SeriesFault> {
@@ -119,15 +119,15 @@ pub(super) fn amdeberhan_zeilberger() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(ratio(1, 64), series))
 }
 
-/// Catalan's constant: 7.5 bits a term (Pilehrood and Pilehrood, "Series acceleration formulas for beta values", 2010).
+/// Catalan's constant: 7.5 bits per term (Pilehrood and Pilehrood, "Series acceleration formulas for beta values", 2010).
 ///
-/// `64 G = sum over k >= 1 of 256^k (580k^2 - 184k + 15) / (k^3 (2k-1) C(6k,3k) C(6k,4k) C(4k,2k))`, here from k + 1.
+/// `64 G = sum over k >= 1 of 256^k (580k^2 - 184k + 15) / (k^3 (2k-1) C(6k,3k) C(6k,4k) C(4k,2k))`, reindexed from 0 here.
 pub(super) fn pilehrood() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 411), ("32*k^3*(2*k-1)", "9*(6*k+1)^2*(6*k+5)^2"), ("580*k^2+976*k+411", "1"))?;
     Ok(single(ratio(1, 450), series))
 }
 
-/// Catalan's constant: 3 bits a term (Guillera, "Hypergeometric identities for 10 extended Ramanujan-type series",
+/// Catalan's constant: 3 bits per term (Guillera, "Hypergeometric identities for 10 extended Ramanujan-type series",
 /// 2008).
 ///
 /// `2 G = sum of (-8)^k (3k+2) / ((2k+1)^3 C(2k,k)^3)`.
@@ -135,13 +135,13 @@ pub(super) fn guillera() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(ratio(1, 2), series((1, 2), ("-k^3", "(2*k+1)^3"), ("3*k+2", "1"))?))
 }
 
-/// The series in [`super::gamma::quarter_by_series`]: 7.4 bits a term.
+/// The series in [`super::gamma::quarter_by_series`]: 7.4 bits per term.
 pub(super) fn brown_quarter() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 1), ("(6*k-5)*(2*k-1)*(6*k-1)", "11979*k^3"), ("1", "1"))?;
     Ok(single(Ratio::ONE, series))
 }
 
-/// The series in [`super::gamma::third_by_series`]: 12.8 bits a term.
+/// The series in [`super::gamma::third_by_series`]: 12.8 bits per term.
 pub(super) fn brown_third() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 1), ("-(6*k-5)*(2*k-1)*(6*k-1)", "512000*k^3"), ("1", "1"))?;
     Ok(single(Ratio::ONE, series))
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn the_integrand_of_zunigas_series_is_the_derivative_that_its_proof_says() {
-        // Numerators and denominators are of degree 8 at most: equal at 20 points, they are equal.
+        // Numerators and denominators have degree at most 8, so equality at 20 points proves the identity.
         for numerator in 1..=20 {
             let s = Rational::from((numerator, 23));
             let square = Rational::from(s.square_ref());

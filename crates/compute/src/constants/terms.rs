@@ -1,14 +1,14 @@
-//! The terms of a series as machine words, as far as they fit.
+//! Evaluates the leaves of a binary splitting term by term, using machine words for the factors that fit.
 
 use job::series::{Factor, Hypergeometric, Polynomial};
 use rug::{Assign, Integer};
 
 use super::long::shift;
 
-/// Bits that few terms have more of.
+/// A bit length that few terms exceed, used to preallocate.
 const TERM_BITS: u64 = 192;
 
-/// A series, ready to be evaluated term by term.
+/// A series prepared for term-by-term evaluation.
 pub(super) struct Terms {
     p: Product,
     q: Product,
@@ -18,7 +18,7 @@ pub(super) struct Terms {
     has_b: bool,
 }
 
-/// A few terms: P is `p 2^p_twos`, Q B is `qb 2^qb_twos`.
+/// The values of a leaf. P is `p 2^p_twos`, and Q B is `qb 2^qb_twos`.
 pub(super) struct Block {
     pub(super) p: Integer,
     pub(super) p_twos: u64,
@@ -34,19 +34,19 @@ impl Terms {
         Self { p, q, a, b, has_p: !series.p.is_one(), has_b: !series.b.is_one() }
     }
 
-    /// Whether p is anything but 1.
+    /// Returns whether p differs from the constant 1.
     pub(super) fn has_p(&self) -> bool {
         self.has_p
     }
 
-    /// Whether b is anything but 1.
+    /// Returns whether b differs from the constant 1.
     pub(super) fn has_b(&self) -> bool {
         self.has_b
     }
 
-    /// Sums a few terms one after the other: `T <- T q b + P a B`.
+    /// Sums the terms `from..to` sequentially with `T <- T q b + P a B`.
     pub(super) fn block(&self, from: u64, to: u64) -> Block {
-        // Room for all of them at once: numbers that grow word by word are moved again and again.
+        // Preallocate, because integers that grow one limb at a time are reallocated repeatedly.
         let room = shift((to - from) * TERM_BITS);
         let number = |value: u32| {
             let mut number = Integer::with_capacity(room);
@@ -87,7 +87,6 @@ impl Terms {
     }
 }
 
-/// A polynomial as a product.
 struct Product {
     constant: i128,
     factors: Vec<WordFactor>,
@@ -99,7 +98,7 @@ struct WordFactor {
 }
 
 impl WordFactor {
-    /// Its value; none beyond 127 bits.
+    /// Evaluates the factor at `k`. Returns `None` if the value exceeds 127 bits.
     fn at(&self, k: u64) -> Option<i128> {
         let k = i128::from(k);
         let mut value: i128 = 0;
@@ -123,7 +122,7 @@ impl Product {
         Self { constant: polynomial.constant, factors: factors.collect() }
     }
 
-    /// Its value, as odd words and a power of two.
+    /// Evaluates the polynomial at `k` into `words`.
     fn at(&self, k: u64, words: &mut Words) {
         words.clear();
         words.put(self.constant);
@@ -136,7 +135,7 @@ impl Product {
     }
 }
 
-/// A value as a product of few words and a power of two.
+/// An integer as a sign, a power of two, and a product of a few words and big integers.
 #[derive(Default)]
 struct Words {
     is_negative: bool,
@@ -176,7 +175,7 @@ impl Words {
         }
     }
 
-    /// Multiplies by the value without its power of two.
+    /// Multiplies `number` by this value, excluding its power of two.
     fn multiply(&self, number: &mut Integer) {
         if self.is_zero {
             *number = Integer::new();

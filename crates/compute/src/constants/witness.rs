@@ -1,4 +1,5 @@
-//! What a computation of digits leaves for an audit: nearly all of the long integers on the way from the sums to the digits.
+//! Builds the witness for an audit of digits. It holds nearly all intermediate big integers between the sums
+//! and the digits.
 
 mod parts;
 
@@ -11,7 +12,7 @@ use parts::Writer;
 
 pub use parts::{Witness, WitnessPart};
 
-/// The witness of digits that were computed so. The numbers become its parts.
+/// Builds a witness from the traces of a computation. The big integers are moved into it, not copied.
 pub(super) fn witness(guards: Guards, steppings: Steppings, descent: Descent) -> Witness {
     let mut writer = Writer::default();
     writer.field(guards.bits);

@@ -1,33 +1,34 @@
-//! The AVX2 path: four terms in a register, ten registers side by side, powers of two in doubles that hold integers.
+//! Sums BBP terms with AVX2 and FMA. It processes four terms per register and interleaves ten registers,
+//! computing modular powers of two in doubles that hold integers.
 //!
-//! AVX2 has no wide integer product, but a fused multiply-add gives both halves of a product of doubles. So doubles
-//! multiply 53-bit integers exactly. Only quotients are rounded, and one that is off leaves a residue that is a
-//! little larger, not a wrong one.
+//! AVX2 has no wide integer product, but a fused multiply-add yields both halves of a product of doubles, so
+//! doubles can multiply 53-bit integers exactly. Only quotients are rounded. An inexact quotient leaves a
+//! slightly larger residue, never a wrong one.
 //!
-//! *A squaring.* For q < 2^52 and an integer y in a double, let h be `y^2` rounded to a double and `l = y^2 - h`,
-//! which is a double and comes from one fused multiply-subtract. With v the double next to 1/q, n is `h v` rounded to
-//! an integer: one fused multiply-add with `3 * 2^51`, which is subtracted again. Then `r = (h - n q) + l` is
-//! `y^2 - n q`, exactly, as `h - n q` and r are integers below 2^53. As v is off by at most `2^-53 / q` and l is at
-//! most `2^-53 y^2`,
+//! *Squaring.* For q < 2^52 and an integer y in a double, let h be `y^2` rounded to a double. Then
+//! `l = y^2 - h` is a double and comes from one fused multiply-subtract. Let v be the double nearest to 1/q,
+//! and n be `h v` rounded to an integer by a fused multiply-add of `3 * 2^51`, which is then subtracted. Then
+//! `r = (h - n q) + l` is exactly `y^2 - n q`, since `h - n q` and r are integers below 2^53. The error of v
+//! is at most `2^-53 / q`, and l is at most `2^-53 y^2`, so
 //!
 //! ```text
 //! |r| <= (1/2 + 2^-52 Q) q        Q = y^2 / q, at most 2^51 for the rounding
 //! ```
 //!
-//! *Doublings.* The exponent is read W bits at a time: W squarings, then one addition to the double's exponent field,
-//! which multiplies r by up to `2^(2^W - 1)`. If `|r| <= s q`, then `Q <= 4 s^2 q` for `W = 1` and `64 s^2 q` for
-//! `W = 2`. With `s = 0.59` the bound reproduces itself for q < 2^48 (`W = 1`) and q < 2^44 (`W = 2`), as
-//! `s = 1/2 + s^2 / 4` has a root there, and Q stays below `1.4 * 2^48`. For q < 2^26 (`W = 1`) and q < 2^24
-//! (`W = 2`) `y^2` is below 2^53, so l is 0 and is not computed.
+//! *Doublings.* The exponent is processed W bits at a time: W squarings, then one addition to the double's
+//! exponent field, which multiplies r by up to `2^(2^W - 1)`. If `|r| <= s q`, then `Q <= 4 s^2 q` for
+//! `W = 1` and `Q <= 64 s^2 q` for `W = 2`. The bound with `s = 0.59` is invariant for q < 2^48 (`W = 1`) and
+//! q < 2^44 (`W = 2`), because `s = 1/2 + s^2 / 4` has a root near 0.59. Q then stays below `1.4 * 2^48`. For
+//! q < 2^26 (`W = 1`) and q < 2^24 (`W = 2`), `y^2` is below 2^53, so l is 0 and is not computed.
 //!
-//! For q from 2^48 to 2^52 a doubling has a reduction of its own. From `|y| <= 0.63 q`, Q is at most `0.4 q < 2^51`
-//! and `|r| <= 0.9 q`, so `2 r` is below 2^53. Its quotient is below 2 and rounded rightly but for 2^-51, and what is
-//! left is at most `(1/2 + 2^-51) q`.
+//! For q from 2^48 to 2^52, each doubling is reduced separately. If `|y| <= 0.63 q`, then Q is at most
+//! `0.4 q < 2^51` and `|r| <= 0.9 q`, so `2 r` is below 2^53. The quotient `2 r / q` is below 2 and is
+//! rounded correctly up to 2^-51, so the remainder is at most `(1/2 + 2^-51) q`.
 //!
-//! *The end.* r is reduced once more, and q is added where it is negative: r is canonical. The limbs of T have 32
-//! bits here: `t = r (-1/q) mod 2^32` and `r <- (r + t q) / 2^32`, which stays in `[0, q)`. For q = 1 the addition to
-//! the exponent field of 0 gives a number far below 1, which no later step brings near 1, and the limbs are 0. No
-//! double leaves this computation, so the outcome is the same on every machine.
+//! *Final step.* r is reduced once more, and q is added if r is negative, which makes r canonical. The limbs
+//! of T have 32 bits here: `t = r (-1/q) mod 2^32` and `r <- (r + t q) / 2^32`, which stays in `[0, q)`. For
+//! q = 1, adding to the exponent field of 0 gives a number far below 1. No later step brings it near 1, so
+//! the limbs are 0. Only integers leave this computation, so the outcome is the same on every machine.
 
 use std::arch::x86_64::{
     __m256d, __m256i, _CMP_LT_OQ, _mm_cvtsi64_si128, _mm256_add_epi64, _mm256_add_pd, _mm256_and_pd,
@@ -40,40 +41,39 @@ use std::arch::x86_64::{
 
 use super::{stretch::Stretch, wide::Sums};
 
-/// Terms in a register.
+/// Terms per register.
 const LANES: usize = 4;
-/// Registers side by side, so that one's multiplications fill the waits of the others.
+/// The number of interleaved registers, which hides the latency of the multiplications.
 const REGISTERS: usize = 10;
-/// Terms in one round.
+/// Terms per round.
 const ROUND: u64 = (LANES * REGISTERS) as u64;
-/// Up to which denominators a square is a double, when the exponent is read two bits at a time and one.
+/// The maximum denominator bits for which a square fits in a double, for windows of two bits and of one bit.
 const NARROW_BITS: [u32; 2] = [24, 26];
-/// Up to which denominators one reduction serves for a square and its doublings, when the exponent is read two bits at
-/// a time and one.
+/// The maximum denominator bits for which one reduction covers a squaring and its doublings, for windows of
+/// two bits and of one bit.
 const WIDE_BITS: [u32; 2] = [44, 48];
-/// Up to which denominators this path serves, where a doubling has a reduction of its own.
+/// The maximum denominator bits for this path, reached by reducing each doubling separately.
 pub(super) const DENOMINATOR_BITS_MAX: u32 = 52;
-/// 32-bit limbs of the widest fraction.
+/// The number of 32-bit limbs in the widest fraction.
 const LIMBS_MAX: usize = 8;
-/// Its last bits are an integer's where the number is below 2^52.
+/// Adding this to an integer below 2^52 puts the integer in the low mantissa bits.
 const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
-/// Added and subtracted again, it rounds what is below 2^51 in magnitude to the nearest integer.
+/// Adding and then subtracting this rounds a value below 2^51 in magnitude to the nearest integer.
 const ROUNDER: f64 = 1.5 * TWO_TO_52;
 
-/// Whether this processor has what the path needs.
 pub(super) fn is_available() -> bool {
     is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma")
 }
 
-/// Adds the terms of k from `first` on, in whole rounds, and says before which k it stopped; none are added where a
-/// denominator up to `end` is too large or the processor is another.
+/// Adds terms from `first` on, in whole rounds, and returns the first k that was not added. Adds nothing if a
+/// denominator before `end` is too large or the CPU lacks AVX2 or FMA.
 pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) -> u64 {
     let bits = stretch.denominator_bits(end - 1);
     if bits > DENOMINATOR_BITS_MAX || !is_available() {
         return first;
     }
     let rounds = (end - first) / ROUND;
-    // SAFETY: the processor has avx2 and fma: `is_available` has just said so.
+    // SAFETY: `is_available` has just confirmed that the CPU has avx2 and fma.
     let limbs = unsafe {
         if bits <= NARROW_BITS[0] {
             add_by_width::<true, true, 2>(stretch, first, rounds)
@@ -97,8 +97,8 @@ pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums
     first + rounds * ROUND
 }
 
-/// `EXACT`: squares are below 2^53. `SINGLE`: denominators are below 2^32. `WINDOW`: bits of the exponent between two
-/// reductions of the doublings; 0 for one whose doublings are reduced by themselves.
+/// `EXACT` means that squares are below 2^53, and `SINGLE` that denominators are below 2^32. `WINDOW` is the
+/// number of exponent bits whose doublings are applied together, or 0 if each doubling is reduced separately.
 #[target_feature(enable = "avx2,fma")]
 fn add_by_width<const EXACT: bool, const SINGLE: bool, const WINDOW: u32>(
     stretch: &Stretch,
@@ -113,8 +113,8 @@ fn add_by_width<const EXACT: bool, const SINGLE: bool, const WINDOW: u32>(
     }
 }
 
-/// Sums of the limbs of floor(2^exponent / denominator), by lane. A sum of 2^32 limbs would leave 64 bits, and no chunk
-/// has so many.
+/// Returns per-lane sums of the limbs of floor(2^exponent / denominator). Overflowing 64 bits would take 2^32
+/// terms, far more than a chunk has.
 #[target_feature(enable = "avx2,fma")]
 fn add_rounds<const EXACT: bool, const SINGLE: bool, const WINDOW: u32, const LIMBS: usize>(
     stretch: &Stretch,
@@ -124,7 +124,7 @@ fn add_rounds<const EXACT: bool, const SINGLE: bool, const WINDOW: u32, const LI
     let exponent_bits = 64 - stretch.exponent(first).leading_zeros();
     let head_bits = stretch.head_bits(first);
     let window = WINDOW.max(1);
-    // Windows fill the rest.
+    // Round the remaining bits up to whole windows.
     let tail_bits = (exponent_bits - head_bits).next_multiple_of(window);
     let mut sums = [_mm256_setzero_si256(); LIMBS];
     for round in 0..rounds {
@@ -135,8 +135,8 @@ fn add_rounds<const EXACT: bool, const SINGLE: bool, const WINDOW: u32, const LI
             (registers[number], powers[number]) = opened(stretch, k, tail_bits);
         }
         for place in (0..tail_bits / window).rev() {
-            // Moves the next bits of the exponent to where doubles have theirs; no tail has more than 52 bits, as
-            // positions end at 10^16.
+            // Shift the next exponent bits into the exponent field of a double. `tail_bits` is at most 52,
+            // because positions are limited to 10^16.
             let shift = _mm_cvtsi64_si128(52 - i64::from(place * window));
             let bits = splat(((1 << window) - 1) << 52);
             for (register, power) in registers.iter().zip(&mut powers) {
@@ -162,7 +162,7 @@ fn add_rounds<const EXACT: bool, const SINGLE: bool, const WINDOW: u32, const LI
     lanes
 }
 
-/// Four terms on their way, less the power.
+/// The per-term constants of four terms. Their running powers are stored separately.
 #[derive(Clone, Copy)]
 struct Register {
     exponent: __m256i,
@@ -176,7 +176,7 @@ impl Register {
     // SAFETY: both are 32 bytes of plain numbers, and every bit pattern is valid in either.
     const ZERO: Self = unsafe { std::mem::transmute([0_u64; 3 * LANES]) };
 
-    /// The residue next to zero of a whole number that is below 2^51 times the modulus.
+    /// Returns the residue nearest to zero of an integer below 2^51 times the modulus.
     #[inline]
     #[target_feature(enable = "avx2,fma")]
     fn reduced(&self, value: __m256d) -> __m256d {
@@ -193,8 +193,8 @@ impl Register {
         if EXACT { residue } else { _mm256_add_pd(residue, _mm256_fmsub_pd(power, power, high)) }
     }
 
-    /// Adds the 32-bit limbs of the quotients: each is what makes the residue divisible by 2^32 once its multiple of
-    /// the modulus is added.
+    /// Adds the 32-bit limbs of the quotients by Hensel division: each limb t makes `residue + t modulus`
+    /// divisible by 2^32.
     #[inline]
     #[target_feature(enable = "avx2,fma")]
     fn add_limbs<const SINGLE: bool, const LIMBS: usize>(&self, power: __m256d, sums: &mut [__m256i; LIMBS]) {
@@ -207,7 +207,7 @@ impl Register {
         let inverse = negative_inverse(modulus);
         let modulus_high = _mm256_srli_epi64::<32>(modulus);
         for sum in sums {
-            // The upper half of the inverse is 0, and so that of the product is.
+            // The upper half of the inverse is 0, so the upper half of the product is 0 too.
             let limb = _mm256_mullo_epi32(residue, inverse);
             *sum = _mm256_add_epi64(*sum, limb);
             let product = _mm256_mul_epu32(limb, modulus);
@@ -223,11 +223,13 @@ impl Register {
     }
 }
 
-/// Four k in a row, and two to the power of what stands in their exponents above the last `tail_bits` bits.
+/// Sets up four consecutive terms from `k`. Also returns their initial powers of two, which cover the
+/// exponent bits above the lowest `tail_bits`.
 #[inline]
 #[target_feature(enable = "avx2,fma")]
 fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> (Register, __m256d) {
-    // Below 2^52 where a double is exact; what wraps on the way to an exponent wraps back.
+    // Denominators are below 2^52, so doubles hold them exactly. Intermediate wraparound in the exponents
+    // cancels out.
     let ramp = |by: u64| {
         let by = by.cast_signed();
         _mm256_setr_epi64x(0, by, by.wrapping_mul(2), by.wrapping_mul(3))
@@ -248,14 +250,15 @@ fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> (Register, __m256d) {
     (register, register.reduced(power))
 }
 
-/// Adds to the exponents of doubles that are not 0; what would be 0 modulo 1 becomes a number far below 1.
+/// Adds to the exponent fields of nonzero doubles. A zero, which occurs for modulus 1, becomes a number far
+/// below 1.
 #[inline]
 #[target_feature(enable = "avx2,fma")]
 fn times_power_of_two(value: __m256d, exponent: __m256i) -> __m256d {
     _mm256_castsi256_pd(_mm256_add_epi64(_mm256_castpd_si256(value), exponent))
 }
 
-/// Integers below 2^52 as doubles.
+/// Converts integers below 2^52 to doubles.
 #[inline]
 #[target_feature(enable = "avx2,fma")]
 fn as_double(value: __m256i) -> __m256d {
@@ -263,7 +266,7 @@ fn as_double(value: __m256i) -> __m256d {
     _mm256_sub_pd(_mm256_castsi256_pd(_mm256_or_si256(value, _mm256_castpd_si256(offset))), offset)
 }
 
-/// Whole numbers from 0 to below 2^52 as integers.
+/// Converts doubles that hold integers in `[0, 2^52)` to integers.
 #[inline]
 #[target_feature(enable = "avx2,fma")]
 fn as_integer(value: __m256d) -> __m256i {
@@ -271,7 +274,7 @@ fn as_integer(value: __m256d) -> __m256i {
     _mm256_xor_si256(_mm256_castpd_si256(_mm256_add_pd(value, offset)), _mm256_castpd_si256(offset))
 }
 
-/// -1 / odd modulo 2^32 in the low halves, by Newton's iteration from five correct bits.
+/// Computes `-1 / odd` modulo 2^32 in the low half of each lane, by Newton iteration from five correct bits.
 #[inline]
 #[target_feature(enable = "avx2,fma")]
 fn negative_inverse(odd: __m256i) -> __m256i {

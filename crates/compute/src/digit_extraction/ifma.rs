@@ -1,15 +1,17 @@
-//! The AVX-512-IFMA path: eight terms in a register, six registers side by side, 52-bit Montgomery powers of two.
+//! Sums BBP terms with AVX-512-IFMA. It processes eight terms per register and interleaves six registers,
+//! computing powers of two with 52-bit Montgomery multiplication.
 //!
-//! The arithmetic is that of the portable path with R = 2^52, M = q, and one more way to begin: the first five or six
-//! bits of the exponent, h, are taken at once. `2^(h + 52)` modulo q comes from three reductions in doubles (as in
-//! `fma.rs`): of `2^h`, and twice of 2^26 times what is left. Six bits need q > 2^14, so that 2^63 < 2^51 q.
+//! The arithmetic is that of `scalar.rs` with R = 2^52 and M = q, but the start differs: the top five or six
+//! exponent bits, h, are handled at once. `2^(h + 52)` modulo q takes three reductions in doubles, as in
+//! `fma.rs`: one of `2^h`, and two of 2^26 times the previous residue. Six bits require q > 2^14, so that
+//! 2^63 < 2^51 q.
 //!
-//! For q < 2^48 nothing is reduced on the way. For q < 2^50 one conditional subtraction a step keeps x below 2M:
-//! `x' < 4 M^2 / R + M <= 2M`, as `M <= R/4`. For q < 2^52 two of them keep x below M: x' lies between 0 and 2M, is
-//! reduced, doubled where the exponent has a bit, and reduced again, and no value passes `2M < 2^53`. Larger
-//! denominators are the portable path's.
+//! For q < 2^48 no intermediate value is reduced. For q < 2^50, one conditional subtraction per step keeps x
+//! below 2M: `x' < 4 M^2 / R + M <= 2M`, since `M <= R/4`. For q < 2^52, two conditional subtractions keep x
+//! below M: x' lies between 0 and 2M, is reduced, doubled if the exponent bit is set, and reduced again, so
+//! no value exceeds `2M < 2^53`. The scalar path handles larger denominators.
 //!
-//! A register sums the limbs of at most 2^12 terms before it is emptied, which stays below 2^64.
+//! An accumulator sums the limbs of at most 2^12 terms before it is flushed, so it stays below 2^64.
 
 use std::arch::x86_64::{
     __m512i, _CMP_LT_OQ, _mm_cvtsi64_si128, _mm512_add_epi64, _mm512_add_pd, _mm512_and_si512,
@@ -23,34 +25,32 @@ use std::arch::x86_64::{
 
 use super::{stretch::Stretch, wide::Sums};
 
-/// Terms in a register.
+/// Terms per register.
 const LANES: usize = 8;
-/// Registers side by side, so that one's multiplications fill the waits of the others.
+/// The number of interleaved registers, which hides the latency of the multiplications.
 const REGISTERS: usize = 6;
-/// Terms in one round.
+/// Terms per round.
 const ROUND: u64 = (LANES * REGISTERS) as u64;
-/// Rounds after which sums of 52-bit limbs could leave 64 bits.
+/// With more rounds, sums of 52-bit limbs could overflow 64 bits.
 const ROUNDS_MAX: u64 = (1 << 12) / REGISTERS as u64;
-/// 52-bit limbs of the widest fraction.
+/// The number of 52-bit limbs in the widest fraction.
 const LIMBS_MAX: usize = 5;
-/// Up to which denominators nothing is reduced on the way.
+/// The maximum denominator bits for which no conditional subtraction is needed.
 const LAZY_BITS: u32 = 48;
-/// Up to which denominators one subtraction a step is enough.
+/// The maximum denominator bits for which one conditional subtraction per step suffices.
 const SINGLE_BITS: u32 = 50;
-/// The last bits of such a double are an integer's that is below 2^52.
+/// Adding this to an integer below 2^52 puts the integer in the low mantissa bits.
 const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
-/// Up to which denominators this path serves.
 pub(super) const DENOMINATOR_BITS_MAX: u32 = 52;
 
-/// Whether this processor has what the path needs.
 pub(super) fn is_available() -> bool {
     is_x86_feature_detected!("avx512f")
         && is_x86_feature_detected!("avx512cd")
         && is_x86_feature_detected!("avx512ifma")
 }
 
-/// Adds the terms of k from `first` on, in whole rounds, and says before which k it stopped; none are added where a
-/// denominator up to `end` is too large or the processor is another.
+/// Adds terms from `first` on, in whole rounds, and returns the first k that was not added. Adds nothing if a
+/// denominator before `end` is too large or the CPU lacks the required features.
 pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) -> u64 {
     let bits = stretch.denominator_bits(end - 1);
     if bits > DENOMINATOR_BITS_MAX || !is_available() {
@@ -59,7 +59,7 @@ pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums
     let mut k = first;
     while end - k >= ROUND {
         let rounds = ((end - k) / ROUND).min(ROUNDS_MAX);
-        // SAFETY: the processor has avx512f, avx512cd and avx512ifma: `is_available` has just said so.
+        // SAFETY: `is_available` has just confirmed that the CPU has avx512f, avx512cd and avx512ifma.
         let limbs = unsafe {
             if bits <= LAZY_BITS {
                 add_wide::<0>(stretch, k, rounds)
@@ -93,7 +93,8 @@ fn add_wide<const SUBTRACTIONS: u32>(
     }
 }
 
-/// Sums of the limbs of floor(2^exponent / denominator), by lane, with so many conditional subtractions a step.
+/// Returns per-lane sums of the limbs of floor(2^exponent / denominator), using `SUBTRACTIONS` conditional
+/// subtractions per step.
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
 fn add_rounds<const SUBTRACTIONS: u32, const LIMBS: usize>(
     stretch: &Stretch,
@@ -126,7 +127,7 @@ fn add_rounds<const SUBTRACTIONS: u32, const LIMBS: usize>(
     lanes
 }
 
-/// Eight terms on their way.
+/// The state of the exponentiation for eight terms.
 #[derive(Clone, Copy)]
 struct Register {
     exponent: __m512i,
@@ -147,7 +148,7 @@ impl Register {
         power: Self::ZERO_LANES,
     };
 
-    /// Squares the power, divides by 2^52, and doubles it where the exponent has the bit.
+    /// Performs a Montgomery squaring, then doubles the lanes whose exponent has `bit` set.
     #[inline]
     #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
     fn step<const SUBTRACTIONS: u32>(&mut self, bit: __m512i) {
@@ -167,7 +168,7 @@ impl Register {
         };
     }
 
-    /// Adds the limbs of the quotients: see the portable path.
+    /// Adds the limbs of the quotients by Hensel division, as in `scalar.rs`.
     #[inline]
     #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
     fn add_limbs<const LIMBS: usize>(&self, sums: &mut [__m512i; LIMBS]) {
@@ -184,7 +185,8 @@ impl Register {
     }
 }
 
-/// Eight k in a row, with the bits of their exponents done that stand above the last `tail_bits`.
+/// Sets up eight consecutive terms from `k`, with the exponent bits above the lowest `tail_bits` already
+/// processed.
 #[inline]
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
 fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> Register {
@@ -212,7 +214,8 @@ fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> Register {
     Register { exponent, modulus, inverse, power: power_of_two(head, modulus) }
 }
 
-/// 2^(head + 52) modulo the modulus, for heads that one reduction takes: see the AVX2 path.
+/// Computes `2^(head + 52)` modulo `modulus`. One reduction in doubles must suffice for `2^head`; see
+/// `fma.rs`.
 #[inline]
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
 fn power_of_two(head: __m512i, modulus: __m512i) -> __m512i {
@@ -233,11 +236,11 @@ fn power_of_two(head: __m512i, modulus: __m512i) -> __m512i {
     _mm512_xor_si512(_mm512_castpd_si512(_mm512_add_pd(power, offset)), offset_bits)
 }
 
-/// What is left of values below twice the bound once it is subtracted where it can be.
+/// Conditional subtraction: reduces values below twice `bound` to below `bound`.
 #[inline]
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
 fn reduced(values: __m512i, bound: __m512i) -> __m512i {
-    // Below the bound the difference wraps above every value.
+    // For a value below the bound, the difference wraps and exceeds the value.
     _mm512_min_epu64(values, _mm512_sub_epi64(values, bound))
 }
 

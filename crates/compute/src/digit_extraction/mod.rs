@@ -1,42 +1,44 @@
-//! Hexadecimal digits of a constant at any position, without those before them.
+//! Computes hexadecimal digits of a constant at any position, without computing the preceding digits.
 //!
-//! A task asks for the sum modulo 1 of a stretch of a BBP-type series, each term truncated on its own
-//! ([`job::hex_digits::HexTerms`]). [`reference_sum`] does what the definition says, by long division, and
-//! everything else is held to it. [`partial_sum`] gives the same bytes by modular powers and exact division, on the
-//! fastest [`Path`] of this processor. The GPU kernel `digit_extraction` gives them, too.
+//! A task is the sum modulo 1 of a range of a BBP-type series, with each term truncated separately
+//! ([`job::hex_digits::HexTerms`]). [`reference_sum`] implements the definition by long division, and all
+//! other implementations are tested against it. [`partial_sum`] yields the same bytes by modular
+//! exponentiation and exact division, on the fastest [`Path`] of this CPU. The GPU kernel `digit_extraction`
+//! also yields the same bytes.
 //!
 //! # From the definition to a residue
 //!
-//! A term is `T = floor(2^E / D) mod 2^F`, with F the bits of the fraction. Let `D = 2^z q` with q odd, `e = E - z`
-//! and `r = 2^e mod q`, `0 <= r < q`. Then `floor(2^E / D) = (2^e - r) / q`, a division without a rest. For `e >= F`
-//! the first summand is 0 modulo `2^F`, so
+//! A term is `T = floor(2^E / D) mod 2^F`, where F is the number of fraction bits. Let `D = 2^z q` with q
+//! odd, `e = E - z` and `r = 2^e mod q` with `0 <= r < q`. Then `floor(2^E / D) = (2^e - r) / q` is an exact
+//! division. For `e >= F`, `2^e` is 0 modulo `2^F`, so
 //!
 //! ```text
 //! T = r (-1/q) mod 2^F
 //! ```
 //!
-//! and no quotient is estimated. The few terms with a smaller E, about `(F + 64) / c` of a series that gives c bits a
-//! term, are summed by long division; for q = 1, T is 0.
+//! and no quotient needs to be estimated. The few terms with a smaller E are summed by long division; a
+//! series that gains c bits per term has about `(F + 64) / c` of them. For q = 1, T is 0.
 //!
-//! With `R = 2^B` and B the bits of a word, the limbs of T follow from the lowest up (Hensel's division):
-//! `t = r (-1/q) mod R` is the lowest limb, and `(r + t q) / R`, which is `r / R mod q`, takes the place of r for the
-//! next one. So a limb costs one product modulo R and one reduction.
+//! With `R = 2^B` for the word size B, Hensel division yields the limbs of T from the lowest up. The lowest
+//! limb is `t = r (-1/q) mod R`, and `(r + t q) / R`, which is `r / R mod q`, replaces r for the next limb.
+//! So a limb costs one product modulo R and one reduction.
 //!
-//! Sums wrap modulo `2^F`, so neither the cut into stretches nor the order of threads changes a bit. Nothing but each
-//! term is rounded, once and downwards; [`HexWindow`](job::hex_digits::HexWindow) says which digits that
-//! proves.
+//! Sums wrap modulo `2^F`, so the result depends neither on the split into ranges nor on the order of
+//! threads. The only rounding is one truncation per term; [`HexWindow`](job::hex_digits::HexWindow)
+//! determines which digits are then proven.
 //!
 //! # The kernel
 //!
-//! One dispatch sums a stretch of one component. Its power is in Montgomery's form: with `y(u) = 2^u mod m` and
-//! `R = 2^64`, the product of `y(u)` and `y(v)` is `y(u + v - 64)`. So `y(64 + s)` squares to `y(64 + 2 s)`, and a
-//! doubling gives `y(64 + 2 s + 1)`: binary powering from the highest bit of the exponent down. The first three bits
-//! are taken by at most 7 doublings, which cost less than three squarings. All terms of a dispatch read their
-//! exponents with the length of the largest, as a leading zero squares `y(64)` into `y(64)`.
+//! One dispatch sums a range of one component, with powers in Montgomery form. With `y(u) = 2^u mod m` and
+//! `R = 2^64`, the Montgomery product of `y(u)` and `y(v)` is `y(u + v - 64)`. So `y(64 + s)` squares to
+//! `y(64 + 2 s)`, and a doubling gives `y(64 + 2 s + 1)`, which is left-to-right binary exponentiation. The
+//! first three exponent bits are handled by at most 7 doublings, which cost less than three squarings. All
+//! terms of a dispatch process as many exponent bits as the largest exponent has, since a leading zero just
+//! squares `y(64)` into `y(64)`.
 //!
-//! Denominators are below 2^63, so `z <= 62`, and the kernel takes the terms with `E >= F + 63`. Where every modulus
-//! of a dispatch is below 2^32, which holds for pi by Bellard's formula up to 10^9 digits, it computes with R = 2^32
-//! on single limbs, at a fifth of the price. The result does not depend on R.
+//! Denominators are below 2^63, so `z <= 62`, and the kernel handles the terms with `E >= F + 63`. If every
+//! modulus of a dispatch is below 2^32, the kernel uses R = 2^32 and single limbs, at a fifth of the cost.
+//! That holds for pi by Bellard's formula up to 10^9 digits. The result does not depend on R.
 
 #[cfg(target_arch = "x86_64")]
 mod fma;
@@ -63,33 +65,33 @@ use crate::control::{Cancelled, Control};
 
 pub use reference::reference_sum;
 
-/// How many k of one component are summed between two looks at the control: milliseconds.
+/// The number of terms of one component between cancellation checks. A chunk takes milliseconds.
 const CHUNK_TERMS: u64 = 1 << 16;
 
-/// Why there is no sum.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum HexSumError {
-    /// Nobody waits for it any more.
     #[error(transparent)]
     Cancelled(#[from] Cancelled),
-    /// Nobody can compute it.
+    /// The task is invalid on every machine.
     #[error(transparent)]
     Fault(#[from] HexTermsFault),
 }
 
-/// A way to sum terms on a processor; all give the same bytes.
+/// A CPU implementation of the summation. All yield the same bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Path {
     /// 64-bit integers.
     Scalar,
-    /// AVX2 with fused multiply-add, four terms to a register, for denominators below 2^52; beyond, [`Path::Scalar`].
+    /// AVX2 with FMA, four terms per register. Falls back to [`Path::Scalar`] for denominators of 2^52 and
+    /// above.
     Avx2,
-    /// AVX-512-IFMA, eight terms to a register, for denominators below 2^52; beyond, [`Path::Scalar`].
+    /// AVX-512-IFMA, eight terms per register. Falls back to [`Path::Scalar`] for denominators of 2^52 and
+    /// above.
     Ifma,
 }
 
 impl Path {
-    /// The paths of this processor, the fastest first.
+    /// The paths that this CPU supports, fastest first.
     #[must_use]
     pub fn available() -> &'static [Self] {
         #[cfg(target_arch = "x86_64")]
@@ -113,18 +115,19 @@ impl fmt::Display for Path {
     }
 }
 
-/// The outcome of a task, on the fastest path and the rayon pool of the caller.
+/// Computes the outcome of a task with the fastest path, on the caller's rayon pool.
 ///
 /// # Errors
-/// [`HexSumError`] when it was cancelled, or when nobody can compute the task.
+/// [`HexSumError`] if the task is cancelled or invalid.
 pub fn partial_sum(task: &HexTerms, control: &Control) -> Result<Fraction, HexSumError> {
     partial_sum_by(Path::available()[0], task, control)
 }
 
-/// As [`partial_sum`], on a path of [`Path::available`]; one that is not there falls back to [`Path::Scalar`].
+/// Like [`partial_sum`], with a given path. A path that is not in [`Path::available`] falls back to
+/// [`Path::Scalar`].
 ///
 /// # Errors
-/// [`HexSumError`] when it was cancelled, or when nobody can compute the task.
+/// [`HexSumError`] if the task is cancelled or invalid.
 pub fn partial_sum_by(path: Path, task: &HexTerms, control: &Control) -> Result<Fraction, HexSumError> {
     task.check()?;
     let done = AtomicU64::new(0);
@@ -149,7 +152,7 @@ pub fn partial_sum_by(path: Path, task: &HexTerms, control: &Control) -> Result<
     Ok(Fraction::from_limbs(&total.0[..task.limbs()]))
 }
 
-/// The terms of one component from `first` to before `end`, with signs and coefficient.
+/// Sums the terms `first..end` of one component, with their signs and coefficient.
 fn chunk(
     path: Path,
     task: &HexTerms,

@@ -1,13 +1,14 @@
-//! The definition, to the letter and slowly: 128-bit modular powers and schoolbook long division.
+//! Implements the definition of the sum directly, with 128-bit modular powers and schoolbook long division.
+//! It is slow, and serves as the reference for the other paths.
 
 use job::hex_digits::{Fraction, HexTerms, HexTermsFault, SeriesComponent};
 
 use super::wide::{Wide, low};
 
-/// The outcome of a task, by long division.
+/// Computes the outcome of a task by long division.
 ///
 /// # Errors
-/// [`HexTermsFault`] when nobody can compute the task.
+/// [`HexTermsFault`] if the task is invalid.
 pub fn reference_sum(task: &HexTerms) -> Result<Fraction, HexTermsFault> {
     task.check()?;
     let mut sum = vec![0; task.limbs()];
@@ -21,7 +22,7 @@ pub fn reference_sum(task: &HexTerms) -> Result<Fraction, HexTermsFault> {
     Ok(Fraction::from_limbs(&sum))
 }
 
-/// Adds T(component, k), without sign and coefficient.
+/// Adds the term `k` of `component`, without its sign and coefficient.
 pub(super) fn add_term(
     task: &HexTerms,
     component: &SeriesComponent,
@@ -36,13 +37,14 @@ pub(super) fn add_term(
     Ok(())
 }
 
-/// The low limbs of floor(2^exponent / denominator), the least significant first; zero where the exponent is negative
-/// and the denominator above 1.
+/// Returns the low limbs of floor(2^exponent / denominator), least significant first. The result is zero for
+/// a negative exponent.
 fn truncated_quotient(exponent: i128, denominator: u64, limbs: usize) -> Vec<u64> {
     let bits = 64 * limbs as i128;
     let mut quotient = vec![0; limbs];
     let Ok(exponent) = u64::try_from(exponent) else { return quotient };
-    // 2^exponent = 2^(exponent - bits) * 2^bits, of which the first factor may be reduced; or one bit below 2^bits.
+    // Write 2^exponent = 2^(exponent - bits) * 2^bits and reduce the first factor. If exponent < bits, the
+    // dividend is a single bit instead.
     let (mut remainder, place) = match u64::try_from(i128::from(exponent) - bits) {
         Ok(above) => (power_of_two(above, denominator), None),
         Err(_) => (0, Some(exponent)),
@@ -60,7 +62,6 @@ fn truncated_quotient(exponent: i128, denominator: u64, limbs: usize) -> Vec<u64
     quotient
 }
 
-/// 2^exponent modulo `modulus`.
 fn power_of_two(exponent: u64, modulus: u64) -> u64 {
     let modulus = u128::from(modulus);
     let mut power = 1 % modulus;

@@ -1,38 +1,39 @@
-//! The portable path: 64-bit Montgomery powers of two, several terms at a time.
+//! Sums BBP terms portably, computing powers of two with 64-bit Montgomery multiplication.
 //!
-//! Each step waits for three multiplications in a row, so four terms run side by side. Here R = 2^64, and q is the
-//! odd part of a denominator.
+//! Each step is a chain of three dependent multiplications, so four terms are interleaved to hide the
+//! latency. Here R = 2^64, and q is the odd part of a denominator.
 //!
-//! *A modulus of a fixed size.* For q < 2^60 powers are taken modulo `M = q (2^j + 1)`, with j such that M lies
-//! between 2^58 and 2^60 (j = 0 stands for the factor 1). What is congruent modulo M is congruent modulo q. So R
-//! modulo M is 2^58 doubled six times, each with one conditional subtraction, and no division begins the computation.
-//! `1/q mod R` is `(2^j + 1) / M`.
+//! *A modulus of fixed size.* For q < 2^60, powers are computed modulo `M = q (2^j + 1)`, with j chosen so
+//! that M lies between 2^58 and 2^60 (j = 0 denotes the factor 1). Congruence modulo M implies congruence
+//! modulo q. R modulo M is then 2^58 doubled six times, each time with one conditional subtraction, so the
+//! setup needs no division. `1/q mod R` is `(2^j + 1) / M`.
 //!
-//! *Powers without reductions.* From x, which represents `2^g R`, a step makes
-//! `x' = floor(x^2 / R) + M - floor(t M / R)` with `t = x^2 (1/M) mod R`. As `x^2` and `t M` have the same low half,
-//! this is `(x^2 - t M) / R + M`, which is positive and represents `2^(2g) R`. It is doubled where the exponent has a
-//! bit. If `M < R/16` and `x < R/4`, then `x' < R/16 + R/16 = R/8`, and doubled `x' < R/4`: the bound holds for ever
-//! with no comparison. For q from 2^60 to 2^63 a borrow and a conditional subtraction keep x below the modulus.
+//! *Lazy reduction.* If x represents `2^g R`, a step computes `x' = floor(x^2 / R) + M - floor(t M / R)` with
+//! `t = x^2 (1/M) mod R`. Since `x^2` and `t M` have the same low half, x' equals `(x^2 - t M) / R + M`,
+//! which is positive and represents `2^(2g) R`. It is doubled if the exponent bit is set. If `M < R/16` and
+//! `x < R/4`, then `x' < R/16 + R/16 = R/8`, and `x' < R/4` after doubling. So the bound is invariant without
+//! any comparison. For q from 2^60 to 2^63, a borrow test and a conditional subtraction keep x below the
+//! modulus.
 //!
-//! *The limbs, and why the last power needs no comparison.* Let y be any representative of `2^e R mod q` with
-//! `0 < y < R`, and `t = y (-1/q) mod R`. Then `r' = (y + t q) / R < 1 + q` represents `2^e`, which is not 0 modulo q
-//! where `q > 1`. So `r' != q`, and r' is the canonical residue. The same step from there gives one limb after the
-//! other. The low halves of y and `t q` are not 0, so they add up to exactly R, and r' is the high half of `t q` plus
-//! 1: two multiplications a limb, and no carry to look at.
+//! *Limbs, without a final reduction.* Let y be any representative of `2^e R mod q` with `0 < y < R`, and
+//! `t = y (-1/q) mod R`. Then `r' = (y + t q) / R < 1 + q` represents `2^e`, which is not 0 modulo q if
+//! `q > 1`. So `r' != q`, and r' is the canonical residue. Repeating this step yields one limb after another.
+//! The low halves of y and `t q` are nonzero, so they sum to exactly R, and r' is the high half of `t q`
+//! plus 1. A limb thus costs two multiplications and no carry test.
 
 use super::{
     stretch::Stretch,
     wide::{Sums, low},
 };
 
-/// How many terms run side by side.
+/// The number of interleaved terms.
 const LANES: usize = 4;
-/// Up to which denominators nothing is reduced on the way.
+/// The maximum denominator bits for lazy reduction.
 const LAZY_BITS: u32 = 60;
-/// The power of two below every modulus from which the powers start.
+/// The exponentiation starts from `2^START_BITS`, which is below every scaled modulus.
 const START_BITS: u32 = LAZY_BITS - 2;
 
-/// Adds the terms of k from `first` to before `end`.
+/// Adds the terms `first..end`.
 pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) {
     if stretch.denominator_bits(end - 1) <= LAZY_BITS {
         add_by::<false>(stretch, first, end, sums);
@@ -82,7 +83,7 @@ fn add_to<const LIMBS: usize>(sums: &mut [u128; LIMBS], term: &[u64; LIMBS]) {
     }
 }
 
-/// A modulus and its inverse modulo 2^64.
+/// The state of the exponentiation for one term. Inverses are modulo 2^64.
 #[derive(Clone, Copy, Default)]
 struct Lane {
     exponent: u64,
@@ -93,8 +94,8 @@ struct Lane {
     power: u64,
 }
 
-/// floor(2^exponent / denominator) modulo 2^(64 LIMBS) for as many k in a row as there are lanes. No exponent has more
-/// than `exponent_bits` bits, and none is below 64 LIMBS.
+/// Computes floor(2^exponent / denominator) modulo 2^(64 LIMBS) for `LANES` consecutive terms. Every exponent
+/// must have at most `exponent_bits` bits and be at least 64 LIMBS.
 #[inline]
 fn quotients<const REDUCE: bool, const LIMBS: usize, const LANES: usize>(
     stretch: &Stretch,
@@ -123,7 +124,8 @@ fn quotients<const REDUCE: bool, const LIMBS: usize, const LANES: usize>(
     lanes.map(closed)
 }
 
-/// The lane of one k, with the first two bits of its exponent done: 2^64 times that power, modulo the modulus.
+/// Sets up the lane for `k`, with the top two exponent bits already processed. The power is in Montgomery
+/// form.
 #[inline]
 fn opened<const REDUCE: bool>(stretch: &Stretch, k: u64, exponent_bits: u32) -> Lane {
     let denominator = stretch.denominator(k);
@@ -134,9 +136,9 @@ fn opened<const REDUCE: bool>(stretch: &Stretch, k: u64, exponent_bits: u32) -> 
     let factor = if REDUCE || shift == 0 { 1 } else { (1 << shift) + 1 };
     let modulus = denominator * factor;
     let modulus_inverse = inverse(modulus);
-    // (q c)^-1 c = q^-1, here with its sign changed.
+    // (q c)^-1 c = q^-1, which is stored negated.
     let inverse = modulus_inverse.wrapping_mul(factor).wrapping_neg();
-    // A reduced modulus may be small where the denominators of a stretch begin small.
+    // With `REDUCE` the modulus is not scaled, so it may be small at the start of a range.
     let start_bits = if REDUCE { modulus.ilog2() } else { START_BITS };
     let mut power = 1 << start_bits;
     for _ in start_bits..64 {
@@ -149,11 +151,11 @@ fn opened<const REDUCE: bool>(stretch: &Stretch, k: u64, exponent_bits: u32) -> 
     Lane { exponent, denominator, inverse, modulus, modulus_inverse, power }
 }
 
-/// Limb by limb from below: each is what makes the remainder divisible by 2^64 once its multiple of q is added.
+/// Hensel division, lowest limb first: each limb t makes `remainder + t q` divisible by 2^64.
 #[inline]
 fn closed<const LIMBS: usize>(lane: Lane) -> [u64; LIMBS] {
-    // Above 1 no power of two is a multiple of q, so a carry always comes out of the low half, and the first step,
-    // whose limb is not wanted, leaves the remainder between 0 and q.
+    // For q > 1 no power of two is a multiple of q, so the low half always carries. The first step, whose
+    // limb is discarded, leaves the remainder between 0 and q.
     let step = |remainder: u64| {
         let limb = remainder.wrapping_mul(lane.inverse);
         (limb, high(u128::from(limb) * u128::from(lane.denominator)) + 1)
@@ -163,17 +165,17 @@ fn closed<const LIMBS: usize>(lane: Lane) -> [u64; LIMBS] {
     for limb in &mut limbs {
         (*limb, remainder) = step(remainder);
     }
-    // 2^exponent itself, and the exponent is not below the width.
+    // For q = 1 the quotient is 2^exponent, which is zero modulo 2^(64 LIMBS).
     if lane.denominator == 1 { [0; LIMBS] } else { limbs }
 }
 
 #[inline]
 fn reduced(value: u64, modulus: u64) -> u64 {
-    // Below the modulus the difference wraps above every value.
+    // For a value below the modulus, the difference wraps and exceeds the value.
     value.min(value.wrapping_sub(modulus))
 }
 
-/// The inverse of an odd number modulo 2^64, by Newton's iteration from five correct bits.
+/// The inverse of an odd number modulo 2^64, by Newton iteration from five correct bits.
 #[inline]
 fn inverse(odd: u64) -> u64 {
     let mut inverse = odd.wrapping_mul(3) ^ 2;

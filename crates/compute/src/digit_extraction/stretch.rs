@@ -1,26 +1,27 @@
-//! The terms of one component that are summed by powers: everything a path needs to know of them.
+//! Describes the terms of one series component that are summed by modular exponentiation. All CPU paths work
+//! from this description.
 
 use job::hex_digits::{HexTerms, SeriesComponent};
 
-/// From which odd denominators on 2^63 is less than 2^51 times the denominator, with room to spare.
+/// From this odd denominator on, 2^63 is safely below 2^51 times the denominator.
 const SIX_BITS_FROM: u64 = 1 << 14;
 
 /// One component of a task whose [`HexTerms::check`] has passed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Stretch {
-    /// F + 4N + d.
+    /// The exponent at k = 0: F + 4N + d, in the notation of [`HexTerms`].
     top: u64,
     bits_per_term: u64,
     pub(super) step: u64,
     pub(super) start: u64,
     pub(super) is_squared: bool,
-    /// 64-bit limbs of the fraction.
+    /// The number of 64-bit limbs in the fraction.
     pub(super) limbs: usize,
 }
 
 impl Stretch {
-    /// The component, and the k before which it may be summed by powers: up to there the exponent, less the twos of a
-    /// denominator below 2^63, is not below the width of the fraction.
+    /// Also returns the exclusive bound on k for modular exponentiation. Below that bound, the exponent minus
+    /// the factors of two of any denominator below 2^63 is at least the width of the fraction.
     pub(super) fn new(task: &HexTerms, component: &SeriesComponent) -> (Self, u64) {
         let stretch = Self {
             top: u64::try_from(task.exponent(component, 0)).unwrap_or(0),
@@ -48,15 +49,15 @@ impl Stretch {
         if self.is_squared { base * base } else { base }
     }
 
-    /// Bits of the denominator at k; no earlier one has more.
+    /// The bit length of the denominator at k, which bounds all earlier denominators too.
     pub(super) fn denominator_bits(&self, k: u64) -> u32 {
         64 - self.denominator(k).leading_zeros()
     }
 
-    /// How many of the first bits of an exponent, from the k on, one reduction in doubles does: 2 to the power of what
-    /// they say must be below 2^51 times the odd part of the denominator.
+    /// The number of leading exponent bits that one reduction in doubles can handle, for terms from `first`
+    /// on. With h the value of these bits, `2^h` must be below 2^51 times the odd part of the denominator.
     pub(super) fn head_bits(&self, first: u64) -> u32 {
-        // Where the start has fewer twos than the step, all denominators have as many as the first.
+        // If `start` has fewer factors of two than `step`, all denominators have equally many.
         let is_even_alike = self.start.trailing_zeros() < self.step.trailing_zeros();
         let denominator = self.denominator(first);
         let is_large = is_even_alike && denominator >> denominator.trailing_zeros() >= SIX_BITS_FROM;

@@ -1,6 +1,6 @@
-//! Sums modulo 2^256, of which a fraction keeps the low bits: whatever wraps above does not matter below.
+//! Accumulates sums modulo 2^256. A fraction uses only the low bits, which overflow does not affect.
 
-/// A number modulo 2^256, the least significant limb first.
+/// An integer modulo 2^256, least significant limb first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Wide(pub(super) [u64; 4]);
 
@@ -33,7 +33,7 @@ impl Wide {
     }
 }
 
-/// Sums of truncated terms, those with an even k and those with an odd one apart.
+/// Separate sums of the truncated terms with even k and with odd k.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Sums {
     pub(super) even: Wide,
@@ -41,13 +41,13 @@ pub(super) struct Sums {
 }
 
 impl Sums {
-    /// The sum for k of this parity.
+    /// Returns the sum for the parity of `k`.
     pub(super) fn of(&mut self, k: u64) -> &mut Wide {
         if k.is_multiple_of(2) { &mut self.even } else { &mut self.odd }
     }
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "the low half is meant")]
+#[expect(clippy::cast_possible_truncation, reason = "truncation is intended")]
 pub(super) fn low(value: u128) -> u64 {
     value as u64
 }

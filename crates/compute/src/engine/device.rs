@@ -1,11 +1,11 @@
-//! The name of the processor, as it stands in ballots.
+//! Determines the CPU name that ballots record as their device.
 
 use std::sync::OnceLock;
 
 use wire::limits::NAME_BYTES_MAX;
 
-/// What this machine computes on: the processor's model where the system tells it, else its architecture.
-/// It is read once: ballots are many.
+/// Returns the CPU model if the system reports one, and otherwise the architecture. The name is cached,
+/// because every ballot needs it.
 pub fn processor_name() -> String {
     static NAME: OnceLock<String> = OnceLock::new();
     NAME.get_or_init(read_processor_name).clone()

@@ -1,7 +1,7 @@
-//! Runs tasks: the one door through which a worker computes.
+//! Runs tasks on the CPU. This module is the worker's entry point for computing an outcome.
 //!
-//! A task goes in with the formula that its lease names, the one canonical outcome comes out. Which engine did it is
-//! part of the ballot, so an engine also says on what device it runs.
+//! The input is a task and the formula named in its lease, and the output is the canonical outcome. A ballot
+//! records the engine and the device, so this module also reports the CPU's name.
 
 mod device;
 
@@ -15,19 +15,19 @@ use crate::{audit::Witness, control::Control, kinds};
 pub use crate::kinds::{EXPRESSION_BYTES, EngineError};
 pub use device::processor_name;
 
-/// Computes a task on the processor, on the rayon pool of the caller.
+/// Computes a task on the caller's rayon pool.
 ///
 /// # Errors
-/// [`EngineError`] when it was cancelled, or is over a bound of this machine.
+/// [`EngineError`] if the task is cancelled or exceeds a limit of this machine.
 pub fn run_on_cpu(task: &Task, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
     kinds::of(task).compute(formula, control)
 }
 
-/// Computes a task and what an audit of its outcome needs beside it ([`crate::audit`]); none where no audit of this task
-/// and formula needs anything.
+/// Computes a task and the witness for its audit ([`crate::audit`]). The witness is `None` if audits of this
+/// task and formula need none.
 ///
 /// # Errors
-/// As [`run_on_cpu`].
+/// The same as for [`run_on_cpu`].
 pub fn run_on_cpu_with_witness(
     task: &Task,
     formula: Formula,
@@ -36,14 +36,15 @@ pub fn run_on_cpu_with_witness(
     kinds::of(task).compute_with_witness(formula, control)
 }
 
-/// Most bytes that a task takes on so many threads of the processor, its outcome and what an audit needs beside it included.
-/// Expressions, ranges and hexadecimal digits take none worth a name, or [`EXPRESSION_BYTES`] a thread.
+/// An upper bound on the memory that a task needs on `threads` threads, including its outcome and witness.
+/// Expressions, ranges and hexadecimal digits count as 0: they need a negligible amount, or
+/// [`EXPRESSION_BYTES`] per thread.
 #[must_use]
 pub fn memory_bytes(task: &Task, formula: Formula, with_witness: bool, threads: NonZeroUsize) -> u64 {
     kinds::of(task).memory_bytes(formula, with_witness, threads)
 }
 
-/// Most bytes that the audit of a task's outcome takes, with what is fetched for it.
+/// An upper bound on the memory that an audit of the task needs, including the fetched outcome and witness.
 #[must_use]
 pub fn audit_memory_bytes(task: &Task) -> u64 {
     kinds::of(task).audit_memory_bytes()

@@ -1,4 +1,4 @@
-//! What an audit of any kind is given, and what it may come to.
+//! Defines the inputs and results that audits of all kinds share.
 
 use std::ops::Range;
 
@@ -11,30 +11,30 @@ use crate::{
     residues::{HypergeometricSeries, Modulus, SeriesResiduesError, StretchResidues, series_residues},
 };
 
-/// An outcome that is to be tested, and by what.
+/// An outcome to audit, with the inputs of the audit.
 pub(crate) struct Challenge<'a> {
-    /// By which the outcome was computed.
+    /// The formula that computed the outcome.
     pub(crate) formula: Formula,
-    /// Its canonical bytes, as somebody claims.
+    /// The claimed canonical bytes.
     pub(crate) outcome: &'a [u8],
-    /// More than these no right outcome has.
+    /// The maximum size of a correct outcome.
     pub(crate) outcome_bytes_max: usize,
-    /// What came with it, in one piece or several.
+    /// The witness, as one or more slices.
     pub(crate) witness: Option<&'a [&'a [u8]]>,
-    /// Random bytes, drawn after outcome and witness were received.
+    /// Random bytes, drawn after the outcome and the witness were received.
     pub(crate) seed: &'a [u8; 32],
     pub(crate) sums: &'a dyn SeriesSums,
     pub(crate) control: &'a Control,
 }
 
 impl Challenge<'_> {
-    /// The outcome.
+    /// Decodes the outcome.
     pub(super) fn outcome(&self) -> Result<Outcome, AuditFault> {
         Outcome::from_bytes(self.outcome, self.outcome_bytes_max)
             .map_err(|error| AuditFault::Outcome { reason: error.to_string() })
     }
 
-    /// The outcome as digits, where they lie.
+    /// Borrows the digits from the outcome's bytes, without copying.
     pub(super) fn digits(&self) -> Result<&str, AuditFault> {
         match Outcome::digits_in(self.outcome) {
             Some(digits) if self.outcome.len() <= self.outcome_bytes_max => Ok(digits),
@@ -43,25 +43,24 @@ impl Challenge<'_> {
     }
 }
 
-/// How much it says that nothing wrong was found.
+/// The guarantee that a passed audit gives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strength {
-    /// Whatever the outcome and the witness are, if the outcome is wrong they pass with at most this probability over
-    /// the random primes.
+    /// For any wrong outcome and any witness, the probability of passing is at most `2^log2`, over the choice
+    /// of the random primes.
     ErrorBelow {
-        /// Its logarithm to base 2.
         log2: i64,
     },
-    /// So many members were computed again.
+    /// `checked` out of `members` items were recomputed.
     Sampled { checked: u64, members: u128 },
 }
 
-/// Why an audit ends before it is through.
+/// Why an audit ended without passing.
 pub(crate) enum Stop {
-    /// The outcome, or the witness that came with it, is wrong.
+    /// The outcome or its witness is wrong.
     Fault(AuditFault),
     Cancelled(Cancelled),
-    /// This machine cannot test it, and why.
+    /// This machine cannot run the audit. Holds the reason.
     Impossible(String),
 }
 
@@ -77,12 +76,12 @@ impl From<Cancelled> for Stop {
     }
 }
 
-/// Sums a series modulo primes for an audit: on the processor, or on an engine of another kind.
+/// Sums a series modulo primes for an audit, on the CPU or on another engine.
 pub trait SeriesSums: Sync {
-    /// As [`series_residues`].
+    /// See [`series_residues`].
     ///
     /// # Errors
-    /// As [`series_residues`].
+    /// The same as for [`series_residues`].
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
@@ -92,7 +91,7 @@ pub trait SeriesSums: Sync {
     ) -> Result<Vec<StretchResidues>, SeriesResiduesError>;
 }
 
-/// The processor, on the rayon pool of the caller.
+/// Sums series on the caller's rayon pool.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Processor;
 

@@ -1,8 +1,7 @@
-//! Numbers of a challenge: each follows from the seed, which was drawn when the outcome was fixed.
+//! Derives the random numbers of an audit from its seed, which was drawn after the outcome was fixed.
 
 use wire::digest::{Domain, Hasher};
 
-/// Numbers that follow from the seed of a challenge.
 pub(super) struct Draw {
     hasher: Hasher,
     counter: u64,
@@ -16,14 +15,15 @@ impl Draw {
         Self { hasher, counter: 0 }
     }
 
-    /// A number below `bound`, as good as uniform: 256 bits are reduced by 128.
+    /// Returns a number below `bound`. A 256-bit digest is reduced modulo a bound of at most 128 bits, so the
+    /// bias is negligible.
     pub(super) fn below(&mut self, bound: u128) -> u128 {
         let mut block = self.hasher.clone();
         block.update(&self.counter.to_le_bytes());
         self.counter += 1;
         let digest = block.finish().0;
         let byte = |rest: u128, byte: &u8| {
-            // One bit after the other, as a byte at a time could overflow.
+            // Reduce bit by bit, because a whole byte could overflow.
             (0..8).rev().fold(rest, |rest, bit| {
                 let doubled = if rest >= bound - rest { rest - (bound - rest) } else { rest + rest };
                 let next = doubled + u128::from(byte >> bit & 1);

@@ -1,7 +1,8 @@
-//! The other half of each kind of job: how its tasks are computed, how much memory that takes, and how outcomes are audited.
-//! The first half, what is asked and what comes out, stands in `crates/job/src/kinds/`.
+//! Implements the compute side of each kind of job: how its tasks are computed, how much memory they need,
+//! and how their outcomes are audited. The tasks and outcomes themselves are defined in
+//! `crates/job/src/kinds/`.
 //!
-//! Each kind has a folder here, and [`of`] lists them: nobody else asks of which kind a task is.
+//! Each kind has a module here. [`of`] is the only place that dispatches on the kind of a task.
 
 mod challenge;
 mod digits;
@@ -27,7 +28,7 @@ pub use challenge::{Processor, SeriesSums, Strength};
 pub use expressions::EXPRESSION_BYTES;
 pub use fault::AuditFault;
 
-/// What a task is computed and audited by.
+/// Returns the implementation that computes and audits `task`.
 pub(crate) fn of(task: &Task) -> &dyn Kind {
     match task {
         Task::Digits(task) => task,
@@ -42,23 +43,22 @@ pub(crate) fn of(task: &Task) -> &dyn Kind {
 /// Why a task has no outcome on this machine.
 #[derive(Debug, thiserror::Error)]
 pub enum EngineError {
-    /// Nobody waits for it any more.
     #[error(transparent)]
     Cancelled(#[from] Cancelled),
-    /// This machine computes wrongly, and must compute nothing more.
+    /// This machine is faulty and must not compute anything else.
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
-    /// It cannot be computed; its kind says why.
+    /// The task cannot be computed. The error is specific to its kind.
     #[error(transparent)]
     Impossible(Box<dyn Error + Send + Sync>),
 }
 
-/// A task of some kind, for whoever computes it or audits what came of it. Everything runs on the rayon pool of the caller.
+/// Computes and audits tasks of one kind. All methods run on the caller's rayon pool.
 pub(crate) trait Kind {
-    /// Computes it on the processor. Every formula gives the same outcome.
+    /// Computes the task on the CPU. Every formula yields the same outcome.
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError>;
 
-    /// As [`Kind::compute`], with what an audit needs beside the outcome, where it needs anything.
+    /// Like [`Kind::compute`], but also returns the witness if an audit needs one.
     fn compute_with_witness(
         &self,
         formula: Formula,
@@ -67,27 +67,25 @@ pub(crate) trait Kind {
         Ok((self.compute(formula, control)?, None))
     }
 
-    /// Most bytes that computing it takes on so many threads, with the outcome and the witness; 0 for none worth a name.
+    /// An upper bound on the memory for the computation, including outcome and witness, or 0 if negligible.
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
         0
     }
 
-    /// Most bytes that an audit takes, with what is fetched for it; 0 for none worth a name.
+    /// An upper bound on the memory for an audit, including the fetched data, or 0 if negligible.
     fn audit_memory_bytes(&self) -> u64 {
         0
     }
 
-    /// Whether outcomes by this formula can be audited.
     fn is_auditable(&self, _formula: Formula) -> bool {
         false
     }
 
-    /// Most bytes that a witness may have; 0 where none is needed.
+    /// The maximum size of a witness, or 0 if the audit needs none.
     fn witness_bytes_max(&self, _formula: Formula) -> u64 {
         0
     }
 
-    /// Tests an outcome.
     fn audit(&self, _challenge: &Challenge<'_>) -> Result<Strength, Stop> {
         Err(AuditFault::NotAuditable.into())
     }

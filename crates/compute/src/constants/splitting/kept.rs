@@ -1,9 +1,10 @@
-//! Nodes of a binary splitting on their way to a checkpoint and back.
+//! Saves nodes of a binary splitting to checkpoints, and loads and validates them.
 //!
-//! Earlier versions took common divisors out of a node, but never out of its quotients: with `P0`, `Q0`, `B0`, `T0` those of
-//! the plain recurrence, `T / (B Q) = T0 / (B0 Q0)`, `P / (B Q) = P0 / (B0 Q0)` and `B = B0`. Modulo a prime that is drawn
-//! from the digest of the piece this costs a few instructions a term. Numbers that were cut near the root are approximate
-//! and have no such relation: of them only digest and residues are looked at.
+//! A stored node may have had common factors removed, so validation compares ratios. With `P0`, `Q0`, `B0`
+//! and `T0` from the term-by-term recurrence, it requires `T / (B Q) = T0 / (B0 Q0)`,
+//! `P / (B Q) = P0 / (B0 Q0)` and `B = B0`. The check runs modulo a prime derived from the checkpoint's
+//! digest, and costs a few instructions per term. Numbers truncated near the root satisfy no such relation,
+//! so only their digest and residues are checked.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use crate::{
 };
 
 impl Tree<'_, '_> {
-    /// The node that an earlier run left for a stretch.
+    /// Loads the node for `range` from an earlier run's checkpoint.
     pub(super) fn take(&self, range: Range, wants_p: bool) -> Option<Node> {
         let Range { from, to, .. } = range;
         let bits_max = self.bits_max(range);
@@ -29,16 +30,18 @@ impl Tree<'_, '_> {
         })
     }
 
-    /// Keeps a node, if losing it would hurt: the root of whatever has taken long, as all that follows needs it.
+    /// Saves a node if a checkpoint is due. The root of a long summation is always saved, because all later
+    /// stages need it.
     pub(super) fn keep(&self, Range { from, to, depth }: Range, node: &mut Node) {
         let Node { p, p_bits, qb, b, t, lost } = node;
         self.keeping.keep(((from, to), depth == 0), lost, || {
-            // Behind the bits stood how many primes of P were known, and these.
+            // The stored format has a count of P's known prime factors after `p_bits`. It is always written
+            // as 0.
             Kept { words: vec![*p_bits, 0], numbers: vec![p, qb, b, t] }
         });
     }
 
-    /// More bits than any number of a stretch has.
+    /// An upper bound on the bit length of every number in the node for `range`.
     fn bits_max(&self, range: Range) -> u64 {
         let series = self.series;
         let term: u64 = [&series.p, &series.q, &series.a, &series.b]
@@ -46,7 +49,7 @@ impl Tree<'_, '_> {
             .into_iter()
             .sum();
         let whole = term.saturating_mul(range.terms()).saturating_add(128);
-        // Cut numbers have a power of two beside them, which stays within the whole number's length.
+        // The exponent of a truncated number is also bounded by the length of the exact number.
         whole.max(KEEP_BITS)
     }
 
@@ -67,7 +70,7 @@ impl Tree<'_, '_> {
     }
 }
 
-/// Whether the numbers have the quotients of the plain recurrence, as far as they are exact.
+/// Returns whether the exact numbers have the same ratios as those of the term-by-term recurrence.
 fn is_stretch(taken: &Taken, numbers: [&Number; 4], plain: &StretchResidues, has_p: bool) -> bool {
     let prime: &Modulus = taken.prime();
     let [p, qb, b, t] = numbers.map(|number| taken.form(number));
@@ -78,11 +81,11 @@ fn is_stretch(taken: &Taken, numbers: [&Number; 4], plain: &StretchResidues, has
     let is_p = !has_p || !p_exact || !qb_exact || alike(p, p0);
     let is_t = !t_exact || !qb_exact || alike(t, t0);
     let is_b = !b_exact || b == b0;
-    // All zeros would have all the quotients.
+    // An all-zero node would satisfy every ratio, so reject it.
     is_p && is_t && is_b && (!qb_exact || qb != 0 || qb0 == 0)
 }
 
-/// A polynomial has at most so many bits at indices below `to`.
+/// An upper bound on the bit length of the polynomial's values at indices below `to`.
 fn bits_at_most(polynomial: &Polynomial, to: u64) -> u64 {
     let length = |value: i128| u64::from(u128::BITS - value.unsigned_abs().leading_zeros());
     let index = u64::from(u64::BITS - to.leading_zeros());

@@ -1,50 +1,49 @@
-//! A witness as whoever computed has it: its words in parts, of which the long ones are the numbers themselves.
+//! Holds a witness in the worker's memory as a list of parts, so that its large integers need not be copied.
 //!
-//! Nearly all of a witness are a few numbers of millions of words that exist anyway. They are not copied: each becomes a part,
-//! and the words between them are gathered into parts of their own. One after the other the parts are the bytes that an
-//! auditor reads. A number never lies in two parts, but the word in front of it may lie in another one.
+//! Nearly all of a witness consists of a few integers with millions of limbs, which the computation produces
+//! anyway. Each becomes one part, and the words between them are buffered into parts of their own. The
+//! auditor reads the concatenation of all parts. An integer never spans two parts, but its header word may be
+//! in the preceding part.
 
 use rug::Integer;
 
-/// Numbers of fewer words are copied: a part of its own costs more.
+/// Integers with fewer limbs are copied, which is cheaper than a separate part.
 const OWN_PART_WORDS_MIN: usize = 512;
 
-/// What an audit of digits needs beside them.
+/// The data that an audit of digits needs in addition to the digits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Witness(Vec<WitnessPart>);
 
-/// Some of the bytes of a [`Witness`], where they lie.
+/// A contiguous range of the bytes of a [`Witness`].
 #[derive(Debug, Clone)]
 pub struct WitnessPart(Words);
 
 #[derive(Debug, Clone)]
 enum Words {
     Gathered(Vec<[u8; 8]>),
-    /// The magnitude of a number.
+    /// Only the limbs of the magnitude count as bytes.
     #[cfg(target_endian = "little")]
     Number(Integer),
 }
 
 impl Witness {
-    /// Its parts, which one after the other are its bytes.
+    /// Returns the parts, whose concatenation is the encoded witness.
     #[must_use]
     pub fn into_parts(self) -> Vec<WitnessPart> {
         self.0
     }
 
-    /// The bytes of its parts, in their order.
+    /// Returns the bytes of each part, in order.
     #[must_use]
     pub fn pieces(&self) -> Vec<&[u8]> {
         self.0.iter().map(AsRef::as_ref).collect()
     }
 
-    /// How many bytes it has.
     #[must_use]
     pub fn length_bytes(&self) -> u64 {
         self.pieces().iter().map(|piece| piece.len() as u64).sum()
     }
 
-    /// A copy of all its bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         self.pieces().concat()
@@ -58,8 +57,8 @@ impl AsRef<[u8]> for WitnessPart {
             #[cfg(target_endian = "little")]
             Words::Number(number) => {
                 let limbs = number.as_limbs();
-                // SAFETY: the words are plain, initialized memory for as long as the number is borrowed, bytes may lie anywhere, and
-                // the length is that of the slice.
+                // SAFETY: the limbs are initialized plain memory while the number is borrowed, bytes need no
+                // alignment, and the length is the size of the limb slice.
                 unsafe { std::slice::from_raw_parts(limbs.as_ptr().cast(), size_of_val(limbs)) }
             }
         }
@@ -74,7 +73,6 @@ impl PartialEq for WitnessPart {
 
 impl Eq for WitnessPart {}
 
-/// Writes a witness.
 #[derive(Debug, Default)]
 pub(super) struct Writer {
     parts: Vec<WitnessPart>,
@@ -86,7 +84,7 @@ impl Writer {
         self.gathered.push(field.to_le_bytes());
     }
 
-    /// Twice the count of words, one more for a negative number; then the words.
+    /// Writes a header word (twice the limb count, plus one if negative), then the limbs.
     pub(super) fn long(&mut self, value: Integer) {
         let limbs = value.as_limbs();
         self.field(2 * limbs.len() as u64 + u64::from(value < 0));
@@ -110,14 +108,14 @@ impl Writer {
     }
 }
 
-/// The words of a number where they lie, without the room behind them.
+/// Wraps the integer without copying its limbs, and frees its unused capacity.
 #[cfg(target_endian = "little")]
 fn part_of(mut value: Integer) -> WitnessPart {
     value.shrink_to_fit();
     WitnessPart(Words::Number(value))
 }
 
-/// The words of a number with their lowest bytes first.
+/// Copies the limbs in little-endian byte order.
 #[cfg(not(target_endian = "little"))]
 fn part_of(value: Integer) -> WitnessPart {
     WitnessPart(Words::Gathered(value.as_limbs().iter().map(|limb| limb.to_le_bytes()).collect()))

@@ -1,16 +1,16 @@
-//! Hexadecimal digits of the constant itself, at a random place, by a series that shares nothing with the one that
-//! was summed.
+//! Checks claimed decimals against hexadecimal digits of the constant at a random position, computed with an
+//! independent series.
 //!
-//! The relations of an audit say that the digits are those of the series in the table. That this series is the
-//! constant is a theorem, which a program can have copied wrongly, on every worker alike. A few hexadecimal digits of
-//! pi, ln 2 and Catalan's constant can be computed without those before them (Bailey, Borwein and Plouffe, "On the
-//! rapid computation of various polylogarithmic constants", 1997). So an audit takes 16 of them after a place that
-//! follows from the challenge, and compares them with the decimals: with t the first d decimals as a fraction, t and
-//! `t + 10^-d` have the same digits there, or the place says nothing (one in 2^64).
+//! The relations of an audit prove only that the digits belong to the series in the table. If that series was
+//! transcribed wrongly, all workers share the error. For pi, ln 2 and Catalan's constant, a few hexadecimal
+//! digits can be computed without the preceding ones (Bailey, Borwein and Plouffe, "On the rapid computation
+//! of various polylogarithmic constants", 1997). The audit computes 16 of them at a position derived from the
+//! challenge, and compares them with the decimals. With t the fraction formed by the first d decimals, t and
+//! `t + 10^-d` must have the same digits in that window; otherwise (one case in 2^64) the check is skipped.
 //!
-//! Only a 64th of the decimals are looked at, from 1,000 to 16,384 of them: a wrong table or a library that is wrong
-//! everywhere in the same way is wrong from the first digits on, and later faults are the matter of the relations.
-//! The stated probability does not count this check.
+//! Only the first 1/64 of the decimals is used, at least 1,000 and at most 16,384. A wrong table entry or a
+//! systematically wrong library shows in the first digits, and the relations catch later faults. The reported
+//! error probability does not include this check.
 
 use job::{
     digits::Constant,
@@ -24,16 +24,16 @@ use crate::{
     kinds::{AuditFault, Stop, draw::Draw},
 };
 
-/// Digits of a window.
+/// The number of hexadecimal digits in a window.
 const DIGITS: u32 = 16;
-/// Bits that the window has to spare: a carry through them is never met.
+/// Enough guard bits that a carry practically never propagates through them.
 const GUARD_BITS: u32 = 64;
-/// One decimal of so many is looked at, but not fewer than the least and not more than the most.
+/// The check uses the first `1 / SHARE` of the decimals, clamped to the two limits below.
 const SHARE: usize = 64;
 const DECIMALS_MIN: usize = 1000;
 const DECIMALS_MAX: usize = 16_384;
 
-/// The constants whose hexadecimal digits can be had anywhere.
+/// Returns `None` unless the constant has a digit extraction formula.
 fn extracted(constant: Constant) -> Option<HexConstant> {
     match constant {
         Constant::Pi => Some(HexConstant::Pi),
@@ -43,9 +43,9 @@ fn extracted(constant: Constant) -> Option<HexConstant> {
     }
 }
 
-/// That the decimals behind the point, of which the text is known to be made, are those of the constant at a place that
-/// follows from the seed. Constants for which no series gives digits anywhere pass, and so do too few decimals for a
-/// window.
+/// Checks the decimals against the constant at a position derived from `seed`. The syntax of `text` must
+/// already be validated. Passes if the constant has no digit extraction formula, or if there are too few
+/// decimals for a window.
 pub(super) fn check(constant: Constant, text: &str, seed: &[u8; 32], control: &Control) -> Result<(), Stop> {
     let Some(hexadecimal) = extracted(constant) else { return Ok(()) };
     let places = text.split_once('.').map_or("", |(_, places)| places);
@@ -66,20 +66,21 @@ pub(super) fn check(constant: Constant, text: &str, seed: &[u8; 32], control: &C
         Ok(computed) if computed != claimed => {
             Err(AuditFault::Hexadecimal { after, claimed, computed }.into())
         }
-        // A carry that is not settled says nothing.
+        // A window with an undetermined carry is inconclusive.
         Ok(_) | Err(_) => Ok(()),
     }
 }
 
-/// The last place at which so many decimals settle a window, with bits to spare; none where there are too few.
+/// Returns the last position at which `decimals` decimals determine a window and its guard bits, or `None` if
+/// there are too few decimals.
 fn last_place(decimals: usize) -> Option<u64> {
     // log2(10) > 3.32.
     let bits = decimals as u64 * 332 / 100;
     bits.checked_sub(u64::from(4 * DIGITS + GUARD_BITS)).map(|bits| bits / 4)
 }
 
-/// The hexadecimal digits after the first `after`, of the fraction with these decimals; none where the decimals that
-/// follow would change them.
+/// Returns the hexadecimal window after the first `after` digits of the fraction with the decimals `places`.
+/// Returns `None` if further decimals could change the window.
 fn window_of(places: &str, after: u64) -> Option<String> {
     let shift = u32::try_from(4 * (after + u64::from(DIGITS))).ok()?;
     let one = Integer::from(10).pow(u32::try_from(places.len()).ok()?);

@@ -1,9 +1,9 @@
-//! How much memory decimals take: a bound, known before they are computed.
+//! Bounds the memory needed to compute or audit decimals, before the work starts.
 //!
-//! Digits take memory in proportion to their number. The figures are peaks of `worker compute` (resident, less 10 MB of the
-//! program itself), in bytes a digit:
+//! Memory is proportional to the number of digits. The table shows the peak resident memory of
+//! `worker compute` in bytes per digit, excluding 10 MB for the program itself:
 //!
-//! | | threads | digits | measured | said here |
+//! | | threads | digits | measured | bound |
 //! |---|---|---|---|---|
 //! | pi, Chudnovsky | 1 | 10,000,000 | 15 | 22 |
 //! | pi, Chudnovsky | 2 | 10,000,000 | 19 | 28 |
@@ -16,24 +16,25 @@ use std::num::NonZeroUsize;
 
 use wire::formula::Formula;
 
-/// Takes memory while there are few digits: tables for products, which grow with their lengths up to some.
+/// The multiplication tables grow with the number of digits up to this limit.
 const TABLES_DIGITS_MAX: u64 = 1_000_000;
-/// For each of those digits.
+/// The size of those tables per digit.
 const TABLES_BYTES: u64 = 24;
-/// More threads than these find nothing more to do at once.
+/// Further threads add no concurrent work, and therefore no memory.
 const THREADS_MAX: u64 = 8;
-/// Longer numbers are multiplied one after the other, and take less beside them.
+/// The memory per additional thread stops growing here, because longer numbers are multiplied one product at
+/// a time.
 const SHARED_DIGITS_MAX: u64 = 20_000_000;
-/// Whatever the digits.
+/// The fixed overhead.
 const LEAST_BYTES: u64 = 8 * 1024 * 1024;
 
-/// Most bytes that computing so many decimals takes, where the numbers are `weight` times as long as those of the Chudnovskys'
-/// series.
+/// An upper bound on the memory to compute `decimals` decimals with a formula whose numbers are `weight`
+/// times as long as those of the Chudnovsky series.
 pub(crate) fn memory_bytes(decimals: u64, weight: u64, with_witness: bool, threads: NonZeroUsize) -> u64 {
-    // Merges side by side each have their own products.
+    // Concurrent merges each hold their own products.
     let others = (threads.get() as u64).min(THREADS_MAX) - 1;
     let shared = 5 * others * decimals.min(SHARED_DIGITS_MAX);
-    // Sums are kept exact for an audit, which the slow ones feel.
+    // A witness needs exact sums, which are much longer for slowly converging series.
     let weight = if with_witness { 2 * weight } else { weight };
     let of_digits = weight.saturating_mul(decimals.saturating_mul(16).saturating_add(shared));
     let tables = decimals.min(TABLES_DIGITS_MAX) * TABLES_BYTES;
@@ -41,7 +42,7 @@ pub(crate) fn memory_bytes(decimals: u64, weight: u64, with_witness: bool, threa
     LEAST_BYTES + expected.saturating_add(expected / 6)
 }
 
-/// How much longer the numbers of a formula are than those of the Chudnovskys' series.
+/// The length of a formula's numbers relative to those of the Chudnovsky series.
 pub(super) fn weight(formula: Formula) -> u64 {
     match formula {
         Formula::Chudnovsky
@@ -56,8 +57,8 @@ pub(super) fn weight(formula: Formula) -> u64 {
     }
 }
 
-/// Most bytes that an audit of so many decimals takes, with what is fetched for it.
+/// An upper bound on the memory to audit `decimals` decimals, including the fetched outcome and witness.
 pub(crate) fn audit_memory_bytes(decimals: u64) -> u64 {
-    // Measured: 7 bytes a digit of 3,000,000, and 11 of 1,000,000.
+    // Measured: 7 bytes per digit at 3,000,000 digits, and 11 at 1,000,000.
     LEAST_BYTES + decimals.saturating_mul(16)
 }

@@ -1,5 +1,6 @@
-//! Decimals of a constant. [`crate::constants`] computes them, [`audit`] tests the sums of series behind them, and for some
-//! constants a window of hexadecimal digits is compared as well.
+//! Computes and audits tasks for the decimals of a constant. [`crate::constants`] computes the decimals, and
+//! [`audit`] checks the sums of series behind them. For some constants the audit also compares a window of
+//! hexadecimal digits.
 
 mod audit;
 mod hexadecimal;

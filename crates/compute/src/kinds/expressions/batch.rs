@@ -1,5 +1,5 @@
-//! A batch of expressions. Its audit computes 8 of them again, drawn at random, checksums included; where there are no more than
-//! that, all.
+//! Computes and audits a batch of expressions. The audit recomputes 8 random expressions, including their
+//! checksums, or all of them if the batch has at most 8.
 
 use job::{
     expressions::{Answer, Batch},
@@ -14,7 +14,7 @@ use crate::{
     kinds::{AuditFault, Challenge, EngineError, Kind, Stop, Strength, draw::Draw},
 };
 
-/// Expressions that are computed again.
+/// The number of expressions that an audit recomputes.
 const EXPRESSIONS: u64 = 8;
 
 impl Kind for Batch {
@@ -58,13 +58,12 @@ impl Kind for Batch {
     }
 }
 
-/// How the expressions of a batch are answered.
 fn rules(batch: &Batch) -> Rules {
     Rules { agree_digits: batch.agree_digits, answers: batch.answers }
 }
 
-/// The answers to a batch. Checks of small integers take less time than to hand them to another thread would, so they are
-/// answered first, on this one; what is left is spread over the threads.
+/// Evaluates a batch. Checks on small integers cost less than a handoff to another thread, so they run first,
+/// on the calling thread. The remaining expressions run in parallel.
 fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
     control.check()?;
     let (rules, expressions) = (rules(batch), &batch.expressions);

@@ -1,8 +1,10 @@
-//! Answers to expressions, in batches and over ranges. [`crate::expression`] finds them, and an audit finds some of them again.
+//! Computes and audits tasks that evaluate expressions, in batches or over ranges. [`crate::expression`]
+//! evaluates them, and an audit recomputes a sample.
 
 mod batch;
 mod range;
 
-/// What one expression may take while it is answered, and a value of a range: numbers of at most
-/// [`EXACT_HELD_BITS_MAX`](wire::limits::EXACT_HELD_BITS_MAX) bits, and what a product of two takes beside them.
+/// The memory limit for evaluating one expression or one value of a range. It covers numbers of up to
+/// [`EXACT_HELD_BITS_MAX`](wire::limits::EXACT_HELD_BITS_MAX) bits and the scratch space for multiplying two
+/// of them.
 pub const EXPRESSION_BYTES: u64 = 48 * 1024 * 1024;

@@ -1,10 +1,16 @@
-//! The integers of a witness of digits, in the order of its bytes.
+//! Parses the witness of a digit computation into the integers that it claims.
 //!
-//! First come the bits behind the point and how many of them are guards. For each series follow its count of terms,
-//! the low end of the dividend, the divisor, and the rest of their division, with the quotient where there are
-//! several series. Then come the reciprocal where a sum of several is inverted, root and product where there is a
-//! root, the guards that were cut off where they do not follow from the rest, and the steps from bits to decimals.
-//! What follows from these integers modulo a prime is left out.
+//! The witness contains, in this order:
+//!
+//! 1. the number of fractional bits and the number of guard bits;
+//! 2. for each series, the number of terms, the low bits of the dividend, the divisor, the quotient (if there
+//!    are several series) and the remainder;
+//! 3. the reciprocal, if a sum of several series is inverted;
+//! 4. the root and the product with it, if the formula has a root;
+//! 5. the truncated guard bits, unless they follow from the other fields;
+//! 6. the steps of the radix conversion.
+//!
+//! Values whose residues follow from these integers are omitted.
 
 use job::series::SeriesFormula;
 
@@ -13,35 +19,35 @@ use super::{
     witness::{Long, Reader},
 };
 
-/// Steps from bits to decimals, at most: each halves what is left.
+/// The maximum number of radix conversion steps. Each step halves the remaining digits.
 const STEPS_MAX: u64 = 40;
 
-/// See the head of this file. Fields are those of the engine, as it writes them.
+/// A parsed witness. The fields correspond to those that the engine writes.
 pub(super) struct Claims<'w> {
-    /// Bits behind the point of quotients, roots and products.
+    /// The number of fractional bits in quotients, roots and products.
     pub(super) bits: u64,
-    /// How many of them are cut off before the decimals are read.
+    /// The number of guard bits, which are truncated before the radix conversion.
     pub(super) guard: u64,
     pub(super) series: Vec<SeriesClaim<'w>>,
     pub(super) reciprocal: Option<Division<'w>>,
     pub(super) root: Option<RootClaim<'w>>,
-    /// The guards of the value; none where it is a sum of quotients, which are known whole.
+    /// The value of the guard bits. `None` if the value is a sum of quotients, which are known exactly.
     pub(super) below: Option<Long<'w>>,
     pub(super) steps: Vec<StepClaim<'w>>,
-    /// What is left when the last digits are taken out.
+    /// The remainder after the last digits are extracted.
     pub(super) rest: Long<'w>,
 }
 
 pub(super) struct SeriesClaim<'w> {
     pub(super) terms: u64,
-    /// The power of two that was taken out of the dividend.
+    /// The exponent of the power of two factored out of the dividend.
     pub(super) dividend_twos: u64,
-    /// Those bits of the rest of it that did not enter the division.
+    /// The low bits of the dividend's mantissa, truncated before the division.
     pub(super) low: Long<'w>,
     pub(super) divisor: Scaled<'w>,
-    /// Low bits of the dividend's and the divisor's mantissa that did not enter the division.
+    /// The numbers of low bits truncated from the mantissas of the dividend and the divisor.
     pub(super) cuts: (u64, u64),
-    /// None of a lone series: there it follows from the others.
+    /// `None` for a single series, whose quotient follows from the other fields.
     pub(super) quotient: Option<Long<'w>>,
     pub(super) rest: Long<'w>,
 }
@@ -58,8 +64,8 @@ pub(super) struct Division<'w> {
     pub(super) rest: Long<'w>,
 }
 
-/// `s0 = n y`, `s0^2 + defect = n 4^width`, `s = s0 2^k + (defect y - lost) 2^-c`; and of the product `z s` what is
-/// below the bits.
+/// With y = `inverse`: `s0 = n y`, `s0^2 + defect = n 4^width` and `s = s0 2^k + (defect y - lost) 2^-c`.
+/// `low` holds the bits truncated from the product `z s`.
 pub(super) struct RootClaim<'w> {
     pub(super) width: u64,
     pub(super) inverse: Long<'w>,
@@ -68,7 +74,7 @@ pub(super) struct RootClaim<'w> {
     pub(super) low: Long<'w>,
 }
 
-/// `F 5^digits = (the digits that come out) 2^point + (the next F) 2^cut + low`.
+/// `F 5^digits = (extracted digits) 2^point + (next F) 2^cut + low`.
 pub(super) struct StepClaim<'w> {
     pub(super) digits: u64,
     pub(super) cut: u64,

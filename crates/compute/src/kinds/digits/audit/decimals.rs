@@ -1,30 +1,32 @@
-//! From bits back to decimals: that the digits are those of the number, and that no neighbours are.
+//! Audits the radix conversion: proves that the claimed digits, and no neighbouring digit string, belong to
+//! the binary value.
 //!
-//! A fraction `F / 2^B` times `10^h` has its next h decimals before the point, and
-//! `F 10^h / 2^B = F 5^h / 2^(B - h)`. The steps j = 0, 1, … take off `h_j` decimals each, along those pieces of the
-//! engine's own divide and conquer that end where the digits end. With `q_j` the number that these decimals spell
-//! (`q_0` with the digits before the point), `B_0` the bits of `F_0`, and `B_(j+1) = B_j - h_j - cut_j`:
+//! Multiplying a fraction `F / 2^B` by `10^h` moves its next h decimals before the point, and
+//! `F 10^h / 2^B = F 5^h / 2^(B - h)`. Step j = 0, 1, … extracts `h_j` decimals. The steps follow the blocks
+//! of the engine's divide and conquer that hold the last digits. Let `q_j` be the integer formed by the
+//! decimals of step j (`q_0` includes the digits before the point), `B_0` the fractional bits of `F_0`, and
+//! `B_(j+1) = B_j - h_j - cut_j`:
 //!
 //! ```text
 //! (7)   F_j 5^(h_j) = q_j 2^(B_j - h_j) + F_(j+1) 2^(cut_j) + o_j          0 <= o_j < 2^(cut_j)
 //! (8)   F_k 5^m     = q_k 2^(B_k - m) + rho                                0 <= rho < 2^(B_k - m)
 //! ```
 //!
-//! The last step has the m decimals that are left. The witness has `h_j`, `cut_j`, `o_j` and `rho`; residues of `q_j`
-//! are taken from the text of the outcome. (7) defines each F from the one before, and (8) is tested: everything
-//! before is in it.
+//! The last step extracts the remaining m decimals. The witness contains `h_j`, `cut_j`, `o_j` and `rho`, and
+//! the residues of `q_j` come from the outcome's digit string. Relation (7) defines each F from its
+//! predecessor. Relation (8) is checked, and depends on all earlier relations.
 //!
-//! Cutting only takes away. If `F_j <= X 2^(B_j) <= F_j + W_j`, then what is left, `X 10^(h_j) - q_j`, lies from
-//! `F_(j+1)` to at most `W_j 10^(h_j) 2^(B_(j+1) - B_j) + 1` units of `2^-B_(j+1)` above it, beginning with
-//! `W_0 = 3`. So in the end `x 10^D` lies from N, the number that all digits spell, to
-//! `N + (rho + W_k 5^m) / 2^(B_k - m)`, and if also
+//! Truncation only decreases a value. If `F_j <= X 2^(B_j) <= F_j + W_j`, then the remainder
+//! `X 10^(h_j) - q_j`, in units of `2^-B_(j+1)`, lies between `F_(j+1)` and `F_(j+1) + W_(j+1)`, where
+//! `W_(j+1) = W_j 10^(h_j) 2^(B_(j+1) - B_j) + 1` and `W_0 = 3`. So `x 10^D` lies between N, the integer
+//! formed by all digits, and `N + (rho + W_k 5^m) / 2^(B_k - m)`. If also
 //!
 //! ```text
 //! (9)   rho + W_k 5^m < 2^(B_k - m)
 //! ```
 //!
-//! then `N <= x 10^D < N + 1`: the digits are those of x, truncated. An engine takes more guards until its witness
-//! has (9).
+//! then `N <= x 10^D < N + 1`, so the digits are the truncated digits of x. An engine adds guard bits until
+//! its witness satisfies (9).
 
 use super::{
     AuditFault,
@@ -34,10 +36,10 @@ use super::{
 };
 use crate::constants::margin::{LOG2_10, logarithm, margin_bits};
 
-/// Digits that are looked at together.
+/// The number of digits validated per chunk.
 const PIECE_DIGITS: usize = 4096;
 
-/// The digits of an outcome: those before the point and those behind it.
+/// The digits of an outcome, split at the decimal point.
 pub(super) struct Text<'t> {
     whole: &'t [u8],
     places: &'t [u8],
@@ -53,7 +55,7 @@ impl<'t> Text<'t> {
         if places.len() as u64 != decimals {
             return Err(malformed("it has another number of decimals"));
         }
-        // All are looked at, as many at a time as the processor likes.
+        // Scan without an early exit, so that the loop can be vectorized.
         let is_digits = |part: &[u8]| {
             let others = |piece: &[u8]| {
                 piece.iter().fold(0, |others, byte| others | u8::from(byte.wrapping_sub(b'0') > 9))
@@ -72,12 +74,12 @@ impl<'t> Text<'t> {
 }
 
 impl Text<'_> {
-    /// How many digits stand before the point.
+    /// The number of digits before the point.
     pub(super) fn whole_digits(&self) -> usize {
         self.whole.len()
     }
 
-    /// Every number with these digits is below two to this.
+    /// Returns a `k` such that every number with these digits is below `2^k`.
     pub(super) fn log2_at_most(&self) -> i64 {
         match self.whole {
             b"0" => {
@@ -93,7 +95,8 @@ fn malformed(reason: &str) -> AuditFault {
     AuditFault::Outcome { reason: reason.to_owned() }
 }
 
-/// That the number, which is at least `low / 2^(bits - guard)` and at most three units more, has these digits.
+/// Checks that a number between `low` and `low + 3`, in units of `2^-(bits - guard)`, has the digits in
+/// `text`.
 pub(super) fn read_back(
     claims: &Claims<'_>,
     low: Form,
@@ -102,7 +105,7 @@ pub(super) fn read_back(
 ) -> Result<(), AuditFault> {
     let mut fraction = low;
     let mut bits = claims.bits - claims.guard;
-    // The number is at most so many units above the fraction.
+    // The number exceeds `fraction` by at most `width` ulps.
     let mut width: u64 = 3;
     let mut places = text.places;
     let mut before = field.decimals(text.whole);
@@ -118,7 +121,7 @@ pub(super) fn read_back(
         let digits = field.sum(field.product(before, field.power(10, step.digits)), field.decimals(taken));
         let theta = left_over(field, fraction, step.digits, (digits, point));
         fraction = field.shifted(field.difference(theta, field.long(step.low)), -signed(step.cut));
-        // A unit becomes 10^digits as large, and is counted in larger ones.
+        // The error grows by 10^digits, and is then counted in the larger ulps of the next step.
         let growth = signed(logarithm(step.digits, LOG2_10)) - (signed(bits) - signed(next_bits));
         let grown =
             u32::try_from(growth.max(0)).ok().and_then(|places| width.checked_mul(1 << places.min(40)));
@@ -142,7 +145,8 @@ fn left_over(field: &Field, fraction: Form, count: u64, (digits, point): (Form, 
     field.difference(scaled, field.shifted(digits, signed(point)))
 }
 
-/// Whether `rest + width 5^digits < 2^point`, so that no carry reaches the digits; nearly sharp.
+/// Returns true only if `rest + width 5^digits < 2^point`, so that no carry reaches the digits. The test is
+/// nearly sharp.
 fn leaves_room(rest: Long<'_>, point: u64, digits: u64, width: u64) -> bool {
     // width 5^digits <= 2^from.
     let from = margin_bits(digits, width);

@@ -1,21 +1,21 @@
-//! Numbers modulo two primes at once, which is all that an audit knows of long ones.
+//! Implements arithmetic modulo the two random primes of an audit. The audit represents each big integer by
+//! its two residues.
 
 use rug::Integer;
 
 use super::{AuditFault, witness::Long};
 use crate::residues::{Modulus, StretchResidues, WordReducer, forms, forms_of_decimals, random_primes};
 
-/// How many primes a challenge draws.
+/// The number of primes per challenge.
 pub(super) const PRIMES: usize = 2;
 
-/// A number modulo each prime, in Montgomery's form.
+/// The residues of a number modulo each prime, in Montgomery form.
 pub(super) type Form = [u64; PRIMES];
 
-/// The primes of a challenge.
 pub(super) struct Field([WordReducer; PRIMES]);
 
 impl Field {
-    /// The primes that follow from the seed of a challenge.
+    /// Derives the primes from the seed of a challenge.
     pub(super) fn new(seed: &[u8; 32]) -> Self {
         let primes = random_primes(seed, PRIMES);
         Self(std::array::from_fn(|place| WordReducer::new(primes[place])))
@@ -41,7 +41,7 @@ impl Field {
         self.each(|reducer, place| reducer.modulus().subtract(a[place], b[place]))
     }
 
-    /// `a / b`; a prime that divides b says nothing of the quotient.
+    /// Returns `a / b`. Fails if a prime divides b, because the quotient is then undefined.
     pub(super) fn quotient(&self, what: &'static str, a: Form, b: Form) -> Result<Form, AuditFault> {
         if let Some(place) = (0..PRIMES).find(|place| b[*place] == 0) {
             return Err(AuditFault::Divisor { what, prime: self.0[place].modulus().value() });
@@ -49,7 +49,7 @@ impl Field {
         Ok(self.each(|reducer, place| reducer.modulus().product(a[place], inverse(reducer, b[place]))))
     }
 
-    /// `2^exponent`, negative ones included: two divides none of the primes.
+    /// `2^exponent`. The exponent may be negative, since the primes are odd.
     pub(super) fn power_of_two(&self, exponent: i64) -> Form {
         self.each(|reducer, _| {
             let power = reducer.power_of_two(exponent.unsigned_abs());
@@ -57,7 +57,6 @@ impl Field {
         })
     }
 
-    /// `base^exponent`.
     pub(super) fn power(&self, base: u64, exponent: u64) -> Form {
         self.each(|reducer, _| reducer.modulus().power(reducer.modulus().enter(base), exponent))
     }
@@ -91,7 +90,7 @@ impl Field {
         if is_negative { self.difference([0; PRIMES], form) } else { form }
     }
 
-    /// `floor(magnitude / 2^cut)` and what is cut off.
+    /// Returns the residues of `floor(magnitude / 2^cut)` and of the truncated bits.
     pub(super) fn split(&self, long: Long<'_>, cut: u64) -> (Form, Form) {
         let zero = [0; PRIMES];
         let place = usize::try_from(cut / 64).unwrap_or(usize::MAX);
@@ -109,12 +108,12 @@ impl Field {
         )
     }
 
-    /// The number that decimal digits spell.
+    /// The residues of the integer formed by decimal digits.
     pub(super) fn decimals(&self, digits: &[u8]) -> Form {
         forms_of_decimals(self.0.each_ref(), digits)
     }
 
-    /// `B Q` and `T + plus B Q` of a stretch, from its residues modulo each prime.
+    /// Returns `B Q` and `T + plus B Q` of a range of terms, given its residues modulo each prime.
     pub(super) fn sum_of_series(&self, residues: &[StretchResidues], plus: i64) -> (Form, Form) {
         let part = |get: fn(&StretchResidues) -> u64| {
             self.each(|reducer, place| {
@@ -126,7 +125,7 @@ impl Field {
         (denominator, self.sum(part(|part| part.t), offset))
     }
 
-    /// That both sides are the same.
+    /// Checks that both sides of the relation `what` are equal.
     pub(super) fn hold(&self, what: &'static str, left: Form, right: Form) -> Result<(), AuditFault> {
         match (0..PRIMES).find(|place| left[*place] != right[*place]) {
             None => Ok(()),
@@ -135,7 +134,7 @@ impl Field {
     }
 }
 
-/// `1 / a`, by Fermat's theorem.
+/// Computes `1 / a` by Fermat's little theorem.
 fn inverse(reducer: &WordReducer, a: u64) -> u64 {
     reducer.modulus().power(a, reducer.modulus().value() - 2)
 }

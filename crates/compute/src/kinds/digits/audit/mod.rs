@@ -1,7 +1,8 @@
-//! The audit of digits: the whole computation as equations between integers, tested modulo two random primes.
+//! Audits decimal digits by expressing the whole computation as integer equations and checking them modulo
+//! two random primes.
 //!
-//! Nothing long is multiplied or divided here. The auditor knows the length, the sign and two residues of each
-//! integer in the witness, and nothing else.
+//! The audit performs no multiplication or division of two big integers. The auditor uses only the bit
+//! length, the sign and two residues of each integer in the witness.
 //!
 //! # The number and its witness
 //!
@@ -12,64 +13,69 @@
 //! S_i = plus_i + sum over k >= first_i of a_i(k) / b_i(k) * product over j <= k of p_i(j) / q_i(j)
 //! ```
 //!
-//! with rationals t and `c_i`, a positive integer n, and polynomials with integer coefficients. Let b be the bits
-//! behind the point, g of them guards that are cut off before decimals are read, and D the number of decimals. The
-//! witness has these integers, with powers of two beside them where that makes them shorter:
+//! where t and `c_i` are rationals, n is a positive integer, and the polynomials have integer coefficients.
+//! Let b be the number of fractional bits, g the number of guard bits truncated before the radix conversion,
+//! and D the number of decimals. The witness contains the following integers, with powers of two factored out
+//! where that shortens them:
 //!
-//! | symbol | what it is |
+//! | symbol | meaning |
 //! |---|---|
-//! | `m_i` | how many terms of `S_i` were summed |
-//! | `d_i` | the divisor whose quotient is the sum: its denominator, or its numerator where a lone series is inverted |
-//! | `e_i` | the low end of the dividend, which did not enter the division |
-//! | `r_i` | the rest of the division, of dividend and divisor cut to the bits that matter |
-//! | `z_i` | the quotient, where there are several series |
-//! | `z'`, `r'` | the reciprocal of a sum of several series, and the rest of that division |
-//! | `w`, `y`, `f`, `l` | of the root: its width, `1 / sqrt(n)` to w bits, and what Newton's last step left |
-//! | `u`, `u'` | what was cut off the product with the root: its low b bits, and the g guards above them |
+//! | `m_i` | the number of terms of `S_i` that were summed |
+//! | `d_i` | the divisor: the denominator of the sum, or its numerator if a single series is inverted |
+//! | `e_i` | the low bits of the dividend, truncated before the division |
+//! | `r_i` | the remainder of dividing the truncated dividend by the truncated divisor |
+//! | `z_i` | the quotient, if there are several series |
+//! | `z'`, `r'` | the reciprocal of a sum of several series, and the remainder of that division |
+//! | `w`, `y`, `f`, `l` | for the root: a precision, `1 / sqrt(n)` to w bits, and the residual and truncated bits of the last Newton step |
+//! | `u`, `u'` | the bits truncated from the product with the root: its low b bits, and the g guard bits above them |
 //!
-//! What leads from there to decimals stands in `decimals.rs`, with relations (7) to (9).
+//! `decimals.rs` covers the radix conversion, with relations (7) to (9).
 //!
-//! # What a witness can do
+//! # Hostile witnesses
 //!
-//! Nearly all of its numbers exist anyway where digits are computed. The auditor reads them once, so an audit takes linear
-//! time and little more memory than they have. A hostile witness can make an audit fail. It cannot make wrong digits pass
-//! but by the stated chance, and it cannot cost more than an honest one:
+//! The computation produces nearly all of the witness's integers anyway. The auditor reads them once, so an
+//! audit takes linear time and little more memory than the witness. A hostile witness can make an audit fail.
+//! It cannot make wrong digits pass, except with the stated probability, and it cannot cost more than an
+//! honest witness:
 //!
-//! - Its bytes are bounded by [`witness_bytes_max`], from series and decimals alone, before it is fetched.
-//! - Its lengths are only compared with the bytes that are there, and long integers are read in place.
-//! - It may claim at most four times the terms that the series needs.
-//! - Powers of two that it names are bounded by the same limit, and enter the probability.
+//! - Its size is bounded before it is fetched by [`witness_bytes_max`], which depends only on the series and
+//!   the decimals.
+//! - Its length fields are only compared with the available bytes, and big integers are read in place.
+//! - It may claim at most four times as many terms as the series needs.
+//! - Its exponents of two are bounded by the same size limit, and are included in the error probability.
 //!
-//! A machine that computed wrongly may fail although its digits are right.
+//! A faulty machine may fail the audit even if its digits are correct.
 //!
-//! Summing the series modulo the primes is the only part whose work grows with the number of terms. An engine of another
-//! kind can do it ([`SeriesSums`]); everything else stays on the processor.
+//! Only the summation modulo the primes takes work that grows with the number of terms. Another engine can
+//! perform it ([`SeriesSums`]); everything else runs on the CPU.
 //!
 //! # The relations
 //!
-//! A number that is not in the witness is *defined* by the relation that names it. A division by a number whose
-//! residue is zero fails the audit.
+//! A number that is not in the witness is *defined* by the relation in which it appears. A division by a
+//! number whose residue is zero fails the audit.
 //!
-//! With P, Q, B and T the integers of binary splitting for the first m terms, whose sum is `T / (B Q)`:
+//! Let P, Q, B and T be the binary splitting integers of the first m terms, whose sum is `T / (B Q)`:
 //!
 //! ```text
 //! (1)   dividend = divisor S        S = (T + plus B Q) / (B Q)
-//!       dividend = divisor / S      for a lone series that is inverted
+//!       dividend = divisor / S      for a single series that is inverted
 //! ```
 //!
-//! The residues of P, Q, B and T follow from the plain recurrence, term by term. `B Q` is not zero:
-//! [`Convergence::of`] proves it from the coefficients. Common factors that were taken out of the divisor do not
-//! matter, as the dividend is defined beside it.
+//! The residues of P, Q, B and T follow from the term-by-term recurrence. [`Convergence::of`] proves from the
+//! coefficients that `B Q` is not zero. Common factors removed from the divisor do not matter, because the
+//! dividend is defined relative to the divisor.
 //!
-//! Let n be the dividend without its low end, `dividend = n 2^c + e`, and d the divisor without its lowest bits, both
-//! multiplied by the small integers of the rationals. With up = b + the powers of two that belong to n - those of d,
+//! Let n be the dividend without its low bits, so that `dividend = n 2^c + e`, and let d be the divisor
+//! without its low bits. Both are then multiplied by the small integers of the rational factors. With `up`
+//! equal to b plus the binary exponent of n minus that of d,
 //!
 //! ```text
 //! (2)   n 2^up = z d + r          (up < 0: n = z d 2^-up + r)
 //! ```
 //!
-//! defines z for a lone series, and is tested where the witness has z. Sums of several `z_i` and the factor t are
-//! computed on the integers themselves. The reciprocal of such a sum Z, and the root with `s0 = n y`, are
+//! defines z for a single series, and is checked if the witness contains z. The sum of several `z_i` and the
+//! product with t are computed on the integers themselves. The relations for the reciprocal of such a sum Z,
+//! and for the root with `s0 = n y`, are
 //!
 //! ```text
 //! (3)   4^b = abs(Z) z' + r'
@@ -77,57 +83,59 @@
 //! (5)   s = s0 2^(b - w) + (f y - l) / 2^(3 w + 1 - b)
 //! ```
 //!
-//! With z the value so far and s the root, this defines `F_0`, the number with b - g bits that the digits are read
-//! from:
+//! With z the value so far and s the root, the next relation defines `F_0`, the number with b - g fractional
+//! bits that is converted to decimal:
 //!
 //! ```text
 //! (6)   z s = ((F_0 + 1) 2^g + u') 2^b + u          0 <= u < 2^b,  0 <= u' < 2^g
 //! ```
 //!
-//! Without a root it is `z = (F_0 + 1) 2^g + u'` for a lone series; the sum of several is known whole.
+//! Without a root, the relation is `z = (F_0 + 1) 2^g + u'` for a single series. A sum of several series is
+//! known exactly.
 //!
 //! # The bounds
 //!
-//! Errors are in units of `2^-b`, and only their exponents are kept: sums are rounded up to a power of two. No bound
-//! relies on what the engine says about its own rounding. `|x|` is the length of x in bits.
+//! Errors are in units of `2^-b`. Only their exponents are tracked, so sums are rounded up to a power of two.
+//! No bound relies on the engine's claims about its own rounding. `|x|` denotes the bit length of x.
 //!
-//! - *Terms left out* add at most `2^tau` (`tail.rs`).
-//! - *Size.* The length of a z that is not in the witness follows from the digits: by (7) to (9)
-//!   `F_0 < (N + 1) 2^(b - g) / 10^D`, where N is the number that all digits spell, and by (6) `z <= (F_0 + 2) 2^g`,
-//!   as the root is above `2^b`.
-//! - *Quotient.* The rest changes it by at most `2^(|r| - |d| + 1)`, and the low end of the dividend by
-//!   `2^(up - |d| + 1)`. A cut that leaves L >= 4 bits of d changes it by at most `2^(|z| + 2 - L)`. The tail adds
-//!   `2^(tau + b)` times the rational. To a lone series that is inverted it adds `2^(sigma + 2)` times the quotient,
-//!   where `2^sigma >= 2^tau / abs(S)` must be below 1/4; the size of the quotient bounds `1 / abs(S)`.
-//! - *Reciprocal.* With an error of `2^e` in Z and `e <= |Z| - 3` it is off by at most
-//!   `2^(e + 2 b + 1 - 2 (|Z| - 1))`, and by `r' / Z`.
-//! - *Root.* Write `s0 = sqrt(n) 2^w (1 + E)`. By (4) `f = -n 4^w (2 E + E^2)`, and as y > 0,
-//!   `abs(E) <= abs(f) / (n 4^w)`, which must be below 1/4. Newton's step gives
-//!   `sqrt(n) 2^b (1 - 3 E^2 / 2 - E^3 / 2)`, off by at most `2 E^2 sqrt(n) 2^b`; by (5) s is that, but for
-//!   `l / 2^(3 w + 1 - b)`.
-//! - *Product.* `E(z) s / 2^b + E(s) (z + E(z)) / 2^b`, with `s / 2^b < 2^17`.
-//! - *Guards.* The sum of all this must be at most `2^(g - 1)`. Then by (6) `F_0 <= x 2^(b - g) <= F_0 + 3`.
+//! - *Omitted terms* add at most `2^tau` (`tail.rs`).
+//! - *Size.* If z is not in the witness, its length follows from the digits. By (7) to (9),
+//!   `F_0 < (N + 1) 2^(b - g) / 10^D`, where N is the integer formed by all digits. By (6),
+//!   `z <= (F_0 + 2) 2^g`, since the root exceeds `2^b`.
+//! - *Quotient.* The remainder changes the quotient by at most `2^(|r| - |d| + 1)`, and the low bits of the
+//!   dividend change it by at most `2^(up - |d| + 1)`. Truncating d to L >= 4 bits changes it by at most
+//!   `2^(|z| + 2 - L)`. The tail adds `2^(tau + b)` times the rational factor. For a single inverted series,
+//!   the tail instead adds `2^(sigma + 2)` times the quotient, where `2^sigma >= 2^tau / abs(S)` must be
+//!   below 1/4; the size of the quotient bounds `1 / abs(S)`.
+//! - *Reciprocal.* If Z has an error of `2^e` with `e <= |Z| - 3`, the error of the reciprocal is at most
+//!   `2^(e + 2 b + 1 - 2 (|Z| - 1))` plus `r' / Z`.
+//! - *Root.* Write `s0 = sqrt(n) 2^w (1 + E)`. By (4), `f = -n 4^w (2 E + E^2)`. Since y > 0,
+//!   `abs(E) <= abs(f) / (n 4^w)`, which must be below 1/4. The Newton step gives
+//!   `sqrt(n) 2^b (1 - 3 E^2 / 2 - E^3 / 2)`, with an error of at most `2 E^2 sqrt(n) 2^b`. By (5), s differs
+//!   from that value by `l / 2^(3 w + 1 - b)`.
+//! - *Product.* The error is `E(z) s / 2^b + E(s) (z + E(z)) / 2^b`, with `s / 2^b < 2^17`.
+//! - *Guard bits.* The total error must be at most `2^(g - 1)`. Then by (6), `F_0 <= x 2^(b - g) <= F_0 + 3`.
 //!
-//! With that, (7) to (9) prove that the digits are those of x, truncated. The bounds are checked outright; what is
-//! left to chance is that an equation which does not hold is not seen.
+//! Given this enclosure, (7) to (9) prove that the digits are the truncated digits of x. The bounds are
+//! checked deterministically. The only probabilistic risk is that a false equation goes undetected.
 //!
 //! # The probability
 //!
-//! The two primes are drawn from those between 2^60 and 2^61, of which there are more than 2^54
-//! ([`crate::residues`]).
+//! The two primes are drawn from the more than 2^54 primes between 2^60 and 2^61 ([`crate::residues`]).
 //!
-//! An equation that does not hold, with all definitions put in and all divisions multiplied out, is one between
-//! integers with a difference that is not zero. If each side is below `2^L`, at most `(L + 1) / 60` primes of this
-//! size divide the difference. It was fixed before the primes were drawn, so both divide it with a probability of at
-//! most
+//! After substituting all definitions and clearing all denominators, a false equation is an integer equation
+//! whose sides have a nonzero difference. If each side is below `2^L`, at most `(L + 1) / 60` primes of this
+//! size divide the difference. The difference was fixed before the primes were drawn, so both primes divide
+//! it with a probability of at most
 //!
 //! ```text
 //! ((L / 60 + 1) / 2^54)^2
 //! ```
 //!
-//! A wrong outcome needs only one equation that fails, so nothing is summed. L is taken from above: twice the bits of
-//! the whole witness and of all powers of two that it names, 16 b, and the bits that the plain recurrence can give
-//! `B Q` and T. For ten million decimals of pi the probability is 2^-58.
+//! Wrong digits imply at least one false equation, and detecting one is enough, so no union bound is needed.
+//! The upper bound on L adds twice the bits of the whole witness and of all powers of two that it names, 16
+//! b, and the maximum bit length of `B Q` and T from the recurrence. For ten million decimals of pi the
+//! probability is 2^-58.
 
 mod bounds;
 mod claims;
@@ -152,21 +160,21 @@ use crate::{
 
 pub(crate) use bounds::witness_bytes_max;
 
-/// Of the primes from 2^60 to 2^61 there are more than two to this: 2^54.5.
+/// There are about 2^54.5 primes between 2^60 and 2^61, so more than `2^PRIMES_LOG2`.
 const PRIMES_LOG2: i64 = 54;
 
-/// A long number whose residues are known, in units of `2^-bits`, with its error.
+/// A fixed-point number in units of `2^-bits`, known by its residues, with bounds on its size and error.
 struct Value {
     form: Form,
-    /// Its magnitude is below two to this.
+    /// The magnitude is below `2^length`.
     length: i64,
-    /// It is at most `2^error` units off.
+    /// The error is at most `2^error` units.
     error: i64,
-    /// What it is when the guards are cut off (rounded down), where it is known whole.
+    /// The residues of `floor(value / 2^guard)`, if the exact integer is known.
     above_guard: Option<Form>,
 }
 
-/// What the recurrence of a series comes to.
+/// The residues of the denominator and numerator of a summed series.
 struct Summed {
     /// `B Q`.
     below: Form,
@@ -174,10 +182,10 @@ struct Summed {
     above: Form,
 }
 
-/// Audits decimals by a formula that is a sum of series.
+/// Audits decimals that were computed with a sum of series.
 ///
-/// The method is Freivalds' ("Probabilistic machines can use less running time", 1977), with the primes of Rabin and
-/// Karp.
+/// The method is due to Freivalds ("Probabilistic machines can use less running time", 1977), with random
+/// primes as in Rabin-Karp fingerprinting.
 pub(crate) fn audit(
     formula: &SeriesFormula,
     decimals: u64,
@@ -219,9 +227,9 @@ pub(crate) fn audit(
     Ok(Strength::ErrorBelow { log2: error_log2(bits) })
 }
 
-/// A bound of the bits of both sides of every relation, without what the recurrence of a series adds. Once all
-/// divisions are multiplied out, each side is made of numbers of the witness, none of them more than twice; of powers
-/// of two that it names; of the digits and a power of five, which are no longer than the bits behind the point; and of
+/// Bounds the bit length of both sides of every relation, excluding the recurrences of the series. With all
+/// denominators cleared, each side is built from the witness's integers (each at most twice), the powers of
+/// two that the witness names, the digits and a power of five (neither longer than the fractional bits), and
 /// a few words.
 fn relation_bits(claims: &Claims<'_>, witness_bytes: usize, whole_digits: usize) -> i64 {
     let fields = claims.series.iter().map(|claim| {
@@ -232,8 +240,8 @@ fn relation_bits(claims: &Claims<'_>, witness_bytes: usize, whole_digits: usize)
     2 * (i64::try_from(lengths).unwrap_or(i64::MAX / 64) + fields) + 1024
 }
 
-/// log2 of the probability that two random primes divide a number of so many bits that is not zero: at most `bits / 60`
-/// primes from 2^60 on do.
+/// Returns log2 of the probability that two random primes both divide a nonzero number of `bits` bits. At
+/// most `bits / 60` primes above 2^60 divide such a number.
 fn error_log2(bits: i64) -> i64 {
     let divisors = i64::from((bits / 60 + 1).unsigned_abs().ilog2()) + 1;
     2 * (divisors - PRIMES_LOG2)
@@ -248,7 +256,8 @@ struct Audit<'a, 'w> {
 }
 
 impl Audit<'_, '_> {
-    /// What the series come to, and the bits of the longest number of their recurrences.
+    /// Sums each series modulo the primes. Also returns a bound on the bit length of the numbers in the
+    /// recurrences.
     fn sums(&self) -> Result<(Vec<Summed>, i64), Stop> {
         let (mut sums, mut longest) = (Vec::new(), 0);
         for (number, (summand, claim)) in (1..).zip(self.formula.summands.iter().zip(&self.claims.series)) {
@@ -274,12 +283,13 @@ impl Audit<'_, '_> {
         Ok((sums, longest))
     }
 
-    /// The sum or its reciprocal, times the rational; numbers with these digits are below `2^number_log2`.
+    /// Derives the sum or its reciprocal, times the rational factor. Every number with the claimed digits is
+    /// below `2^number_log2`.
     fn value(&self, sums: &[Summed], number_log2: i64) -> Result<Value, Stop> {
         let ([first, others @ ..], [sum, ..]) = (&self.claims.series[..], sums) else {
             return Err(AuditFault::NotAuditable.into());
         };
-        // If all relations hold, the digits tell how large the value is: below (F_0 + 2) 2^guard.
+        // If all relations hold, the digits bound the value: it is below (F_0 + 2) 2^guard.
         let length = (signed(self.claims.bits) + number_log2 + 2).max(signed(self.claims.guard) + 3);
         if others.is_empty() {
             let (form, error) = self.quotient(1, (first, sum), length)?;
@@ -307,7 +317,7 @@ impl Audit<'_, '_> {
         Ok(Value { form: self.field.integer(&total), length: self::length(&total), error, above_guard })
     }
 
-    /// A value without its guards, which are what the witness says they are.
+    /// Removes from a value the guard bits that the witness claims.
     fn without_guards(&self, value: Form) -> Result<Form, AuditFault> {
         let guard = signed(self.claims.guard);
         let below = self.claims.below.filter(|below| below.bits() <= guard);
@@ -315,8 +325,9 @@ impl Audit<'_, '_> {
         Ok(self.field.shifted(self.field.difference(value, self.field.long(below)), -guard))
     }
 
-    /// The quotient of a series, which is as long as it says or, of a lone one, shorter than `length_max`, and how far
-    /// it may be off. Of a lone series it is the whole sum, with the rational in front and perhaps upside down.
+    /// Returns the quotient of a series and log2 of its error bound. With several series, the witness
+    /// supplies the quotient and thus its length. A single series has a quotient shorter than `length_max`,
+    /// which includes the formula's rational factor and inversion.
     fn quotient(
         &self,
         number: usize,
@@ -347,7 +358,7 @@ impl Audit<'_, '_> {
         if claim.low.bits() > cut {
             return Err(AuditFault::Witness { what: "low end of the dividend" }.into());
         }
-        // The dividend is what it must be beside this divisor: (n 2^cut + low) 2^twos.
+        // Derive the dividend, (n 2^cut + low) 2^twos, from the divisor and the sum.
         let ratio = field.quotient("denominator of a sum", over, under)?;
         let twos = signed(divisor.twos) - signed(claim.dividend_twos);
         let dividend = field.product(field.shifted(field.long(divisor.mantissa), twos), ratio);
@@ -367,21 +378,21 @@ impl Audit<'_, '_> {
             }
             None => (field.quotient("divisor", whole, divisor)?, length_max),
         };
-        // |d| >= 2^(that), as it stands in the relation.
+        // The divisor, as it appears in the relation, has magnitude at least 2^d_least.
         let d_least = d_bits - 1 + length(&below) - 1 + (-up).max(0);
         let of_rest = if claim.rest.is_zero() { i64::MIN } else { claim.rest.bits() - d_least };
-        // What was cut off the dividend is less than one of its units.
+        // Truncation removed less than one ulp from the dividend.
         let of_low = if cut == 0 { i64::MIN } else { length(&above) + up.max(0) - d_least };
         let size = larger(own_length, larger(of_rest, of_low));
-        // A relative error of 2^(1 - bits) of the divisor, twice for its quotient.
+        // The truncated divisor has a relative error of 2^(1 - d_bits), which is doubled for the quotient.
         let of_cut = if claim.cuts.1 == 0 { i64::MIN } else { size + 2 - d_bits };
         let coefficient = (length(&above), length(&below));
         let of_tail = self.tail_error(number, claim.terms, (inverts, size), coefficient)?;
         Ok((form, larger(larger(of_rest, of_tail), larger(of_low, of_cut))))
     }
 
-    /// What the terms that were left out add to a quotient of about this size, in front of which stands a rational of
-    /// such lengths.
+    /// Returns log2 of the error that the omitted terms cause in a quotient of about `size` bits. `above` and
+    /// `below` are the bit lengths of the rational factor's numerator and denominator.
     fn tail_error(
         &self,
         number: usize,
@@ -392,7 +403,7 @@ impl Audit<'_, '_> {
         let series = &self.formula.summands[number - 1].series;
         let convergence = Convergence::of(series).map_err(AuditFault::Series)?;
         let last = series.first + terms - 1;
-        // The terms that are left out must be where the proof of convergence holds.
+        // The omitted terms must lie in the range where the convergence proof holds.
         if (last + 1) >> convergence.settled_log2 == 0 {
             return Err(AuditFault::Terms { series: number, terms }.into());
         }
@@ -402,16 +413,17 @@ impl Audit<'_, '_> {
         if !inverts {
             return Ok(left_out + bits + above - below + 1);
         }
-        // Relative to the sum, whose reciprocal times the rational is below 2^(size + 1 - bits).
+        // The tail relative to the sum. The sum's reciprocal times the rational factor is below 2^(size + 1 -
+        // bits).
         let relative = left_out + size + 1 - bits + below - above + 1;
         if relative > -2 {
             return Err(AuditFault::Terms { series: number, terms }.into());
         }
-        // Half as much again for what the cuts make of the quotient.
+        // Allow 50 % more for the effect of the truncations on the quotient.
         Ok(size + relative + 2)
     }
 
-    /// That `4^bits = |total| quotient + rest`, and how far the reciprocal may be off.
+    /// Checks `4^bits = |total| quotient + rest`, and returns log2 of the reciprocal's error bound.
     fn reciprocal(&self, total: &Integer, error: i64, division: &Division<'_>) -> Result<i64, Stop> {
         let (field, bits) = (self.field, signed(self.claims.bits));
         let Division { quotient, rest } = division;
@@ -429,7 +441,7 @@ impl Audit<'_, '_> {
         Ok(larger(of_rest, error.saturating_add(2 * bits + 1 - 2 * (size - 1))))
     }
 
-    /// That the root is right, and the product with it.
+    /// Checks the root, and returns the product of `value` with it.
     fn times_root(&self, claim: &RootClaim<'_>, value: &Value) -> Result<Value, Stop> {
         let (field, bits, width) = (self.field, signed(self.claims.bits), signed(claim.width));
         let n = Integer::from(self.formula.root);
@@ -448,7 +460,7 @@ impl Audit<'_, '_> {
         if relative > -2 {
             return Err(AuditFault::TooCoarse { what: "error of the root" }.into());
         }
-        // 2 e^2 sqrt(n) 2^bits, and what the last cut lost.
+        // The error is 2 e^2 sqrt(n) 2^bits plus the loss from the last truncation.
         let of_root = larger(2 * relative + 1 + 16 + bits, claim.lost.bits() - lost_places);
         // z s = cut 2^bits + low.
         if claim.low.bits() > bits {
@@ -456,14 +468,15 @@ impl Audit<'_, '_> {
         }
         let product = field.product(value.form, root);
         let cut = field.shifted(field.difference(product, field.long(claim.low)), -bits);
-        // |s| < 2^(bits + 17); the product of both errors is less than either.
+        // |s| < 2^(bits + 17), and the product of the two errors is smaller than either error.
         let size = larger(value.length, value.error) - bits;
         let error = larger(larger(value.error, 0) + 17, larger(of_root, 0) + larger(size, 0));
         Ok(Value { form: cut, length: value.length, error: error + 1, above_guard: None })
     }
 }
 
-/// A series out of bounds is the fault of whoever claims so many terms.
+/// Converts a summation error. A series that is out of bounds is blamed on the witness, which chose the
+/// number of terms.
 fn stop_of_series(error: &SeriesResiduesError, otherwise: AuditFault) -> Stop {
     match error {
         SeriesResiduesError::Cancelled(cancelled) => (*cancelled).into(),
@@ -471,12 +484,12 @@ fn stop_of_series(error: &SeriesResiduesError, otherwise: AuditFault) -> Stop {
     }
 }
 
-/// The bits of numerator and denominator as the plain recurrence makes them, from above.
+/// An upper bound on the bit length of the numerator and denominator from the term-by-term recurrence.
 fn sum_bits(series: &Hypergeometric, terms: u64) -> i64 {
     signed(bounds::sum_bits(series, terms))
 }
 
-/// The error of a sum of two: `2^a + 2^b <= 2^(max + 1)`.
+/// Bounds the sum of two errors, given as base-2 logarithms: `2^a + 2^b <= 2^(max + 1)`.
 fn larger(a: i64, b: i64) -> i64 {
     if a == i64::MIN || b == i64::MIN { a.max(b) } else { a.max(b) + 1 }
 }
@@ -491,7 +504,7 @@ fn length(value: &Integer) -> i64 {
     }
 }
 
-/// Fields of a witness are far below 2^63.
+/// Converts a witness field, which is always far below 2^63.
 fn signed(field: u64) -> i64 {
     i64::try_from(field).unwrap_or(i64::MAX / 64)
 }

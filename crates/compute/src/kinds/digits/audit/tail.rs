@@ -1,24 +1,25 @@
-//! What a series leaves out after some terms, bounded from its polynomials alone.
+//! Bounds the tail of a series, the sum of its omitted terms, from its polynomials alone.
 //!
-//! The product of `|p(k) / q(k)|` up to the last term is taken in numbers of 64 bits with an exponent, numerators rounded
-//! up and denominators rounded down. Small indices are evaluated one by one. For larger ones a factor
-//! `f(k) = f_d k^d + …` is taken as `k^d` times `f_d + f_(d-1) / k + …`, each summand of which lies, for all k of a
-//! stretch, between its values at both ends; stretches are a sixteenth of their first index. As the degree of q is not
-//! below that of p, what is left of the powers of k divides, and is multiplied up one by one.
+//! The product of `|p(k) / q(k)|` up to the last term is computed with 64-bit mantissas and an exponent,
+//! rounding numerators up and denominators down. Small indices are evaluated individually. Larger indices are
+//! grouped into segments whose length is 1/16 of their first index. There, a factor `f(k) = f_d k^d + …` is
+//! written as `k^d` times `f_d + f_(d-1) / k + …`, and each summand lies between its values at the ends of
+//! the segment. Since the degree of q is at least that of p, the remaining powers of k belong to the
+//! denominator, and are multiplied in one at a time.
 
 use job::series::{Convergence, Factor, Hypergeometric, Polynomial};
 use rug::Integer;
 
 use crate::control::{Cancelled, Control};
 
-/// Indices below this are evaluated one by one.
+/// Indices below this are evaluated individually.
 const SINGLE_BELOW: u64 = 64;
-/// A stretch is this part of its first index.
+/// The length of a segment is its first index divided by this.
 const STRETCH_PART: u64 = 16;
-/// Bits behind the point of `f(k) / k^d`.
+/// The number of fractional bits of `f(k) / k^d`.
 const POINT: u32 = 64;
 
-/// `mantissa 2^exponent`, with 64 bits or zero.
+/// `mantissa 2^exponent`, where the mantissa is zero or has exactly 64 bits.
 #[derive(Debug, Clone, Copy)]
 struct Magnitude {
     mantissa: u64,
@@ -42,7 +43,7 @@ impl Magnitude {
         let magnitude = Integer::from(value.abs_ref());
         let wide = if length > 127 {
             let top = Integer::from(&magnitude >> (length - 127)).to_u128_wrapping();
-            // A lost bit is more than enough for whatever else was lost.
+            // Adding one ulp covers all truncated bits.
             if toward == Toward::Infinity { top + 1 } else { top }
         } else {
             magnitude.to_u128_wrapping()
@@ -51,7 +52,7 @@ impl Magnitude {
         Self::rounded(wide, exponent, toward)
     }
 
-    /// The number `wide 2^exponent` with 64 bits.
+    /// Rounds `wide 2^exponent` to a 64-bit mantissa.
     fn rounded(wide: u128, exponent: i64, toward: Toward) -> Self {
         if wide == 0 {
             return Self { mantissa: 0, exponent: 0 };
@@ -87,9 +88,10 @@ impl Magnitude {
     }
 }
 
-/// An upper bound of log2 of what all terms after index `last` add; none where nothing is left, as a term is zero.
+/// Returns an upper bound on log2 of the tail after index `last`. Returns `None` if the tail is zero because
+/// a factor p(k) is zero.
 ///
-/// `last` must be at least the first index, and the next one at least `2^settled_log2` of the convergence.
+/// `last` must be at least the first index, and `last + 1` at least `2^settled_log2` of `convergence`.
 pub(super) fn left_out_log2(
     series: &Hypergeometric,
     convergence: &Convergence,
@@ -110,7 +112,7 @@ pub(super) fn left_out_log2(
     let growing = convergence.degrees_gained;
     for first in (series.first..=last).step_by(1 << 16).filter(|_| growing > 0) {
         control.check()?;
-        // The single indices were taken whole.
+        // Indices below `SINGLE_BELOW` already include their powers of k.
         for k in first.max(SINGLE_BELOW)..=last.min(first + (1 << 16) - 1) {
             let index = Magnitude::rounded(k.into(), 0, Toward::Zero);
             for _ in 0..growing {
@@ -123,7 +125,8 @@ pub(super) fn left_out_log2(
     Ok(Some(above - below + convergence.tail_log2(last)))
 }
 
-/// The product so far: of the `p` above, of the `q` below, without `k^(deg q - deg p)` for k from [`SINGLE_BELOW`] on.
+/// The running products of `p` (`above`) and `q` (`below`). For k from [`SINGLE_BELOW`] on, they exclude the
+/// factor `k^(deg q - deg p)`.
 struct Product<'s> {
     series: &'s Hypergeometric,
     above: Magnitude,
@@ -131,7 +134,7 @@ struct Product<'s> {
 }
 
 impl Product<'_> {
-    /// Takes in the terms from `from` to `to`, both included.
+    /// Multiplies in the terms `from..=to`.
     fn take(&mut self, from: u64, to: u64) {
         if from < SINGLE_BELOW {
             return (from..=to).for_each(|k| self.take_one(k, false));
@@ -144,7 +147,7 @@ impl Product<'_> {
                 self.above = self.above.times(p.power(terms, Toward::Infinity), Toward::Infinity);
                 self.below = self.below.times(q.power(terms, Toward::Zero), Toward::Zero);
             }
-            // A denominator that may vanish somewhere in between is looked at more closely.
+            // Bisect a segment on which the denominator might vanish.
             _ if terms > 1 => {
                 let middle = from + terms / 2;
                 self.take(from, middle - 1);
@@ -154,7 +157,8 @@ impl Product<'_> {
         }
     }
 
-    /// Takes in one term; what is left of the powers of its index is multiplied by elsewhere, where `is_divided`.
+    /// Multiplies in one term. If `is_divided`, cancels the factor `k^(deg q - deg p)`, which the caller
+    /// multiplies in separately.
     fn take_one(&mut self, k: u64, is_divided: bool) {
         let p = Magnitude::of(&at(&self.series.p, k), 0, Toward::Infinity);
         let q = Magnitude::of(&at(&self.series.q, k), 0, Toward::Zero);
@@ -179,7 +183,7 @@ fn at(polynomial: &Polynomial, k: u64) -> Integer {
     value
 }
 
-/// A bound of `|f(k)| / k^d` for all k from `from` to `to`; none for one from below that might vanish.
+/// Bounds `|f(k)| / k^d` for all k in `from..=to`. Returns `None` for a lower bound if a factor might vanish.
 fn stretch_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward) -> Option<Magnitude> {
     let mut bound = Magnitude::of(&polynomial.constant.into(), 0, toward);
     for Factor { coefficients, power } in &polynomial.factors {
@@ -206,7 +210,7 @@ fn stretch_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward
     Some(bound)
 }
 
-/// The quotient, rounded down and up.
+/// Returns the floor and the ceiling of the quotient.
 fn quotients(above: &Integer, below: &Integer) -> (Integer, Integer) {
     let (floor, rest) = Integer::from(above).div_rem_floor(below.clone());
     let ceiling = if rest == 0 { floor.clone() } else { Integer::from(&floor + 1) };

@@ -1,16 +1,18 @@
-//! The bytes of a witness: words of 64 bits, the lowest byte first, and long integers as words behind their count.
+//! Reads the encoding of a witness: little-endian 64-bit words, with each big integer stored as a header word
+//! followed by its limbs.
 //!
-//! A reader takes nothing for granted and copies nothing: a long integer is a stretch of the bytes that are there, so
-//! that memory is never in proportion to a claim. A witness may lie in several pieces, and no number in two of them.
+//! The reader validates everything and copies nothing. A big integer borrows from the input, so a claimed
+//! length never causes an allocation. A witness may consist of several slices, but no integer may span two of
+//! them.
 
 use rug::{Integer, integer::Order};
 
 use super::AuditFault;
 
-/// No field may be above this, so that sums and small multiples of them fit everywhere.
+/// The maximum value of a field, chosen so that sums and small multiples of fields cannot overflow.
 const FIELD_MAX: u64 = 1 << 44;
 
-/// A long integer of a witness, where it lies.
+/// A big integer that borrows its limbs from the witness.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Long<'w> {
     pub(crate) words: &'w [[u8; 8]],
@@ -18,11 +20,11 @@ pub(crate) struct Long<'w> {
 }
 
 impl Long<'_> {
-    /// The bits of the magnitude; none for zero.
+    /// The bit length of the magnitude, which is 0 for zero.
     pub(crate) fn bits(&self) -> i64 {
         match self.words {
             [] => 0,
-            // The witness was read within bounds, so that there are fewer than 2^40 words.
+            // The size limit on witnesses keeps the limb count below 2^40.
             [below @ .., top] => {
                 64 * i64::try_from(below.len()).unwrap_or(i64::MAX / 64)
                     + i64::from(u64::BITS - u64::from_le_bytes(*top).leading_zeros())
@@ -34,38 +36,38 @@ impl Long<'_> {
         self.words.is_empty()
     }
 
-    /// The bit of the magnitude at `place`.
+    /// Returns the bit of the magnitude with index `place`.
     pub(crate) fn bit(&self, place: u64) -> bool {
         let word = usize::try_from(place / 64).ok().and_then(|word| self.words.get(word));
         word.is_some_and(|word| u64::from_le_bytes(*word) >> (place % 64) & 1 == 1)
     }
 
-    /// The integer itself.
+    /// Copies the value into an [`Integer`].
     pub(crate) fn integer(&self) -> Integer {
         let magnitude = Integer::from_digits(self.words.as_flattened(), Order::Lsf);
         if self.is_negative { -magnitude } else { magnitude }
     }
 }
 
-/// Reads a witness that lies in one piece or in several.
+/// Reads a witness from one or more slices.
 #[derive(Debug)]
 pub(crate) struct Reader<'w> {
-    /// What is left of the piece that is read.
+    /// The unread words of the current slice.
     rest: &'w [[u8; 8]],
-    /// Those behind it.
+    /// The slices after the current one.
     further: &'w [&'w [u8]],
     field_max: u64,
 }
 
 impl<'w> Reader<'w> {
-    /// Of fields up to `field_max`.
+    /// Creates a reader that rejects fields above `field_max`.
     pub(crate) fn new(pieces: &'w [&'w [u8]], field_max: u64) -> Result<Self, AuditFault> {
         let mut reader = Self { rest: &[], further: pieces, field_max: field_max.min(FIELD_MAX) };
         reader.go_on()?;
         Ok(reader)
     }
 
-    /// Where a piece is at its end, the next one is begun.
+    /// Advances to the next slice if the current one is exhausted.
     fn go_on(&mut self) -> Result<(), AuditFault> {
         while self.rest.is_empty()
             && let Some((next, further)) = self.further.split_first()
@@ -93,10 +95,10 @@ impl<'w> Reader<'w> {
     pub(crate) fn long(&mut self, what: &'static str) -> Result<Long<'w>, AuditFault> {
         let header = self.word(what)?;
         let count = usize::try_from(header / 2).map_err(|_| AuditFault::Witness { what })?;
-        // Whoever writes it in pieces puts no number into two of them.
+        // The writer never splits an integer across slices.
         let (words, rest) = self.rest.split_at_checked(count).ok_or(AuditFault::Witness { what })?;
         let is_negative = header % 2 == 1;
-        // One number has one form: no zeros in front, and no zero below zero.
+        // The encoding must be canonical: no leading zero limbs and no negative zero.
         let is_plain = words.last().map_or(!is_negative, |top| *top != [0; 8]);
         if !is_plain {
             return Err(AuditFault::Witness { what });
@@ -106,7 +108,7 @@ impl<'w> Reader<'w> {
         Ok(Long { words, is_negative })
     }
 
-    /// A number that is not negative.
+    /// Reads a non-negative integer.
     pub(crate) fn magnitude(&mut self, what: &'static str) -> Result<Long<'w>, AuditFault> {
         let long = self.long(what)?;
         if long.is_negative { Err(AuditFault::Witness { what }) } else { Ok(long) }
