@@ -1,9 +1,9 @@
-//! `cargo bench -p quorate-benches --bench ask`: how long a question takes on a running cluster.
+//! Measures the latency of a question on a running cluster: `cargo bench -p quorate-benches --bench ask`.
 //!
-//! A coordinator and three workers run as processes of their own on loopback; `coordinator ask` is run again and again
-//! as a process, and timed from its start to its end. What the client says of its own time, from the question to the
-//! result in its hands without start and handshake, is shown beside it.
-//! `--busy` asks while every worker computes 100,000,000 decimals of pi. `--questions N` (default 200), `--json`.
+//! A coordinator and three workers run as separate processes on loopback. The benchmark runs
+//! `coordinator ask` repeatedly and times each process from start to exit. It also shows the client's own
+//! measurement, which excludes process startup and the handshake. With `--busy`, every worker computes
+//! 100,000,000 decimals of pi meanwhile. Other options: `--questions N` (default 200), `--json`.
 
 use std::{env, error::Error, process::ExitCode, time::Instant};
 
@@ -17,9 +17,9 @@ use serde_json::Value;
 
 const USAGE: &str = "usage: ask [--questions N] [--busy] [--json]";
 const QUESTION: &str = "2 * 2 * 2 * 2 == 16";
-/// What the house promises of the median, in milliseconds.
+/// The project's target for the median latency.
 const P50_MS_MAX: f64 = 5.0;
-/// Questions before those that are counted.
+/// The number of initial questions that are not measured.
 const WARM_UP: usize = 10;
 
 struct Arguments {
@@ -39,7 +39,7 @@ impl Arguments {
                 }
                 "--busy" => parsed.busy = true,
                 "--json" => parsed.json = true,
-                // Cargo adds it to every benchmark.
+                // Cargo passes this flag to every benchmark.
                 "--bench" => {}
                 _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
             }
@@ -58,7 +58,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Some quantiles.
+/// Latency quantiles.
 #[derive(Debug, Serialize)]
 #[expect(clippy::struct_field_names, reason = "the names carry the unit into the JSON")]
 struct Times {
@@ -104,7 +104,7 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         let mut ask = cluster.client(&["ask"])?;
         ask.arg(QUESTION).arg("--json");
         let start = Instant::now();
-        // Exit code 0: the answer is `true`.
+        // Exit code 0 means that the answer is `true`.
         let printed = run(&mut ask)?;
         let elapsed = start.elapsed();
         if number >= WARM_UP {
@@ -114,7 +114,7 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         }
     }
     if arguments.busy {
-        // This fails if the job was over before the last question.
+        // Fails if the job finished before the last question.
         run(&mut cluster.client(&["abandon", "big"])?)?;
     }
     let report = Report {

@@ -1,7 +1,8 @@
-//! The embedded cluster: a coordinator and its workers in this process, over real QUIC on loopback.
+//! Runs the embedded cluster: a coordinator and its workers in this process, connected by QUIC on loopback.
 //!
-//! It is the same code as the real thing. What it cannot give is independence: one machine, one operator. Where a GPU is wanted,
-//! one of the workers is the program `worker` that lies beside this one: this one knows no drivers.
+//! It runs the same code as a real cluster, but its workers are not independent, because they share one
+//! machine and one operator. This executable links no GPU drivers, so a GPU worker runs as a child process of
+//! the `worker` executable in the same directory.
 
 pub mod recheck;
 
@@ -31,52 +32,49 @@ use crate::{
     server::{self, Behaviour, Server},
 };
 
-/// How long the workers may take to join.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A cluster in this process.
 pub struct EmbeddedCluster {
     server: Server,
     workers: JoinSet<Result<(), worker::service::WorkerError>>,
     stop_workers: CancellationToken,
     stop: CancellationToken,
     key: SecretKey,
-    /// The worker with a GPU, which ends with its standard input.
+    /// The GPU worker's process, which exits when its standard input is closed.
     program: Option<Child>,
     gpus: Vec<String>,
     sandboxes: Option<Arc<Sandboxes>>,
-    // Removed when the cluster is gone.
+    // Deleted when the cluster is dropped.
     folder: tempfile::TempDir,
 }
 
-/// Of what an embedded cluster is made.
+/// The configuration of an embedded cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Composition {
-    /// Honest workers.
+    /// The number of honest workers.
     pub workers: u32,
-    /// Whether one more worker is always wrong.
+    /// Whether to add a worker that always returns wrong outcomes.
     pub liar: bool,
-    /// What the first worker computes on beside the processor.
+    /// The GPUs that the first worker uses in addition to the CPU.
     pub gpus: EmbeddedGpus,
-    /// Whether they run programs that jobs bring.
+    /// Whether the workers run the programs of jobs.
     pub programs: bool,
-    /// Where the ledger is. Its folder is removed with the cluster; only a measurement wants it on the disk.
+    /// The cluster's directory is deleted when it stops, so only benchmarks need a durable ledger.
     pub durability: Durability,
 }
 
-/// Which GPUs of this machine an embedded cluster uses, where there are any.
+/// Which local GPUs an embedded cluster uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EmbeddedGpus {
-    /// None.
     None,
-    /// Those that are faster than the processor.
+    /// Hardware GPUs only.
     Hardware,
-    /// A software one as well, where there is no other: for a job that asks for a second engine.
+    /// Falls back to a software adapter, for jobs that require a second engine.
     Any,
 }
 
 impl Composition {
-    /// Honest workers on the processor, and a ledger in memory.
+    /// Returns a configuration with honest CPU workers and an in-memory ledger.
     #[must_use]
     pub fn of(workers: u32) -> Self {
         Self {
@@ -90,10 +88,10 @@ impl Composition {
 }
 
 impl EmbeddedCluster {
-    /// Starts a coordinator and its workers, and waits until all have joined.
+    /// Starts a coordinator and its workers, and waits until all workers have joined.
     ///
     /// # Errors
-    /// [`CommandError`] when a part does not start.
+    /// Fails if the coordinator or a worker does not start.
     pub async fn start(composition: Composition) -> Result<Self, CommandError> {
         let sandboxes = composition.programs.then(Sandboxes::beside).transpose();
         let sandboxes = sandboxes.map_err(|error| CommandError::Embedded(error.to_string()))?.map(Arc::new);
@@ -142,7 +140,8 @@ impl EmbeddedCluster {
         Token::issue(self.server.address.to_string(), &self.key, grant)
     }
 
-    /// Starts the worker that has GPUs; false where none is wanted or there, or the program is not.
+    /// Starts the GPU worker's process. Returns `false` if no GPU is wanted or available, or if the
+    /// executable is missing.
     async fn start_program(&mut self, gpus: EmbeddedGpus, name: &str, threads: NonZeroUsize) -> bool {
         let wanted = match gpus {
             EmbeddedGpus::None => return false,
@@ -156,7 +155,7 @@ impl EmbeddedCluster {
             return false;
         };
         let (state_dir, token) = (self.folder.path().join(name), self.folder.path().join("token"));
-        // The folder is its owner's alone.
+        // Only the owner can read the directory, so the token is safe there.
         if std::fs::write(&token, self.token().to_text()).is_err() {
             return false;
         }
@@ -224,17 +223,17 @@ impl EmbeddedCluster {
         }
     }
 
-    /// The GPUs of its first worker, by name and driver.
+    /// Returns the name and driver of each GPU of the first worker.
     pub fn gpus(&self) -> &[String] {
         &self.gpus
     }
 
-    /// How a client reaches it.
+    /// Returns the settings with which a client connects.
     pub fn target(&self) -> Target {
         Target::of_owner(self.server.address.to_string(), &self.key, None)
     }
 
-    /// Where its state is, until it stops.
+    /// Returns the cluster's temporary state directory.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
@@ -245,7 +244,7 @@ impl EmbeddedCluster {
         while self.workers.join_next().await.is_some() {}
         if let Some(mut program) = self.program.take() {
             drop(program.stdin.take());
-            // It is killed where it does not end in time.
+            // If the process does not exit in time, dropping it kills it.
             let _ = tokio::time::timeout(JOIN_TIMEOUT, program.wait()).await;
         }
         self.stop.cancel();

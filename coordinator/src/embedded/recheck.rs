@@ -1,5 +1,5 @@
-//! Computing tasks again on this machine, to compare them with what was accepted: the coordinator does not compute, so
-//! the code of a worker does.
+//! Recomputes tasks on this machine to compare them with the accepted outcomes. The coordinator has no
+//! compute code, so this module calls the worker's.
 
 use std::{sync::Arc, time::Duration};
 
@@ -7,26 +7,26 @@ use job::{outcome::Outcome, plan::Plan, programs::Told, task::Task};
 pub use worker::estimate;
 use worker::programs::AtHome;
 
-/// The runs of both tries of a task, and the time of the second.
+/// The runs of two executions of a task, and the duration of the second execution.
 pub type Tries = ([Vec<Told>; 2], Duration);
 
-/// Computes the tasks of one job.
+/// Recomputes the tasks of one job.
 pub struct Recheck(Option<Arc<AtHome>>);
 
 impl Recheck {
-    /// Of this job.
+    /// Prepares to recompute the tasks of `plan`.
     ///
     /// # Errors
-    /// Why this machine cannot compute any of its tasks.
+    /// Returns the reason why this machine cannot compute the job.
     pub fn of(plan: &Plan) -> Result<Self, String> {
         AtHome::of(plan).map(Self).map_err(|error| error.to_string())
     }
 
-    /// Computes a task; returns the canonical bytes of its outcome. Blocks, and uses every processor. Tasks may rest on earlier
-    /// ones, which are computed before.
+    /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
+    /// must first compute any earlier tasks that this one depends on.
     ///
     /// # Errors
-    /// Why this machine cannot compute it.
+    /// Returns the reason why this machine cannot compute the task.
     pub fn compute(&self, index: u64, task: &Task) -> Result<Vec<u8>, String> {
         let bytes = worker::alone::outcome_of(task, self.0.as_ref()).map_err(|error| error.to_string())?;
         if let Some(programs) = &self.0
@@ -38,17 +38,17 @@ impl Recheck {
     }
 }
 
-/// Runs the first task of a job that brings a program, twice; nothing where it brings none.
+/// Runs the first task of a job's program twice. Returns `None` if the job has no program.
 ///
 /// # Errors
-/// Why that program cannot be used.
+/// Returns the reason why the program cannot be used.
 pub fn try_out(plan: &Plan) -> Result<Option<Tries>, String> {
     let programs = AtHome::of(plan).map_err(|error| error.to_string())?;
     programs.map(|programs| programs.try_out(plan)).transpose()
 }
 
-/// Computes the first decimals that a task asks for, with what stands before them; none where it asks for something else, or
-/// this machine cannot.
+/// Computes the integer part and the first `decimals` decimals of a task's value. Returns `None` if the task
+/// does not ask for decimals or cannot be computed here.
 pub fn first_decimals(task: &Task, decimals: u64) -> Option<String> {
     let bytes = worker::alone::outcome_of(&task.beginning(decimals)?, None).ok()?;
     Outcome::digits_in(&bytes).map(str::to_owned)

@@ -1,4 +1,5 @@
-//! What coordinators say to each other: words about their log, who comes and goes, and the files that the ledger names.
+//! Serves and sends the requests between the coordinators of a group: Raft messages, membership changes, and
+//! transfers of the files that the ledger refers to.
 
 use std::{
     collections::BTreeSet,
@@ -46,43 +47,41 @@ use crate::{
     },
 };
 
-/// How many questions of one coordinator are answered at a time.
+/// The maximum number of concurrent requests per peer.
 const QUESTIONS_MAX: u32 = 64;
-/// How long a file is offered to a member that does not take it.
+/// How long one attempt to replicate a file to a member keeps retrying.
 const OFFERED_FOR: Duration = Duration::from_secs(30);
-/// How long the others may take to say that this one leads.
+/// How long the peers may take to confirm this coordinator's leadership.
 const LEADING_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a member that is to vote may take to show that it is there.
+/// How long a member may take to respond before its promotion is refused.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a member that is to vote may take to catch up, before the operator is told to wait.
+/// How long a member may take to catch up before its promotion is refused.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the encoded names of files may be: a million of them.
+/// The size limit for an encoded list of file names, enough for a million.
 const NAMES_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// How long a member may take to say which files it has.
+/// How long a member may take to list its files.
 const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The place of this coordinator in its group.
+/// This coordinator's handle to its group.
 #[derive(Clone)]
 struct Place {
     group: Group,
-    /// Its own key.
+    /// The member's own key, for cosigning.
     key: Option<SecretKey>,
 }
 
-/// This coordinator among the others.
+/// This coordinator's endpoint for its peers.
 pub(super) struct Circle {
-    /// Lets in whoever has the key of the group, or a token for another coordinator.
+    /// Admits peers that have the group's key or a coordinator token.
     admission: Admission,
-    /// Where this coordinator says that it is reached.
+    /// The address that this coordinator advertises.
     pub(super) address: String,
     pub(super) disk: Disk,
-    /// The files that the ledger names.
     files: SharedFiles,
-    /// None while this coordinator is alone.
+    /// `None` while this coordinator is standalone.
     place: RwLock<Option<Place>>,
-    /// Somebody wants to share the ledger while this coordinator is alone.
+    /// Signals that a peer wants to join this standalone coordinator.
     wishes: mpsc::Sender<()>,
-    /// Who serves now.
     pub(super) duty: watch::Receiver<Duty>,
     pub(super) health: watch::Sender<Health>,
 }
@@ -121,7 +120,6 @@ impl Circle {
         self.place().map(|place| place.group)
     }
 
-    /// The files that the ledger names, of this coordinator.
     pub(super) fn files(&self) -> SharedFiles {
         self.files.clone()
     }
@@ -140,7 +138,7 @@ impl Circle {
             let (here, connection) = (Arc::clone(&self), connection.clone());
             task::spawn(async move {
                 if let Err(error) = here.answer(stream, &connection).await {
-                    debug!(%error, "a question of another coordinator was not answered");
+                    debug!(%error, "a request from a peer was not answered");
                 }
             });
         }
@@ -174,7 +172,7 @@ impl Circle {
         };
         let response = match request {
             GroupRequest::Key => GroupResponse::Key(self.admission.key().seed()),
-            _ if !is_member => GroupResponse::Refused("first comes the key of the group".to_owned()),
+            _ if !is_member => GroupResponse::Refused("this request needs the key of the group".to_owned()),
             GroupRequest::Log { length_bytes } => {
                 let said = group::read(&mut stream.reader, length_bytes).await?;
                 match self.group() {
@@ -204,7 +202,7 @@ impl Circle {
                 GroupResponse::Done
             }
             GroupRequest::Files => return self.tell_files(stream).await,
-            // Members of older versions ask for a snapshot, and read the ledger if they get none.
+            // Members of older versions request a snapshot, and read the ledger instead if it is empty.
             GroupRequest::Memory(_) => GroupResponse::Memory { length_bytes: 0, entries: 0 },
             GroupRequest::Cosign(tree) => match self.place() {
                 Some(Place { group, key }) => cosigning::sign((&group, key.as_ref()), &self.disk, tree).await,
@@ -215,17 +213,18 @@ impl Circle {
         Ok(stream.writer.finish().await?)
     }
 
-    /// Whether the ledger here goes on from that of a newcomer. One that has gone on alone has another one by now.
+    /// Checks that a joining member's ledger is a prefix of the local one. It is not if that member has run
+    /// standalone since copying it.
     async fn continues(&self, ledger: TreeRoot) -> Result<(), String> {
         if cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger) {
             return Ok(());
         }
-        let reason = "its ledger is not the beginning of the group's: it has gone on alone, or the group lacks what it has; start it \
+        let reason = "its ledger is not a prefix of the group's: it has run alone, or the group has lost entries; start it \
                       with an empty --state-dir to join";
         Err(reason.to_owned())
     }
 
-    /// Takes a member in that has the ledger.
+    /// Adds a member that already has a copy of the ledger.
     async fn admit(&self, member: u64, address: &str, votes: bool) -> GroupResponse {
         let Some(group) = self.group() else {
             if is_unspecified(&self.address) {
@@ -236,14 +235,14 @@ impl Circle {
                 );
                 return GroupResponse::Refused(reason);
             }
-            info!(%address, "another coordinator comes: from now on the ledger is shared");
-            // One wish is enough.
+            info!(%address, "another coordinator is joining; founding a group");
+            // If the channel is full, a request is already pending.
             let _ = self.wishes.try_send(());
             return GroupResponse::Wait;
         };
         let members = group.views().now().members;
         if members.len() >= GROUP_MEMBERS_MAX && members.iter().all(|known| known.address != address) {
-            let reason = format!("there are {GROUP_MEMBERS_MAX} coordinators already, and that is the most");
+            let reason = format!("there are {GROUP_MEMBERS_MAX} coordinators already, which is the limit");
             return GroupResponse::Refused(reason);
         }
         match group.admit(member, address, votes).await {
@@ -256,7 +255,7 @@ impl Circle {
         }
     }
 
-    /// Fetches a file from a member, and keeps it.
+    /// Fetches a file from member `from` and stores it.
     async fn keep(&self, file: BlobName, from: u64) -> GroupResponse {
         let Some(group) = self.group() else { return GroupResponse::Wait };
         let members = group.views().now().members;
@@ -266,13 +265,13 @@ impl Circle {
         };
         match self.files.fetch(file, &connection).await {
             Ok(true) => GroupResponse::Done,
-            Ok(false) => GroupResponse::Refused("it is not there".to_owned()),
+            Ok(false) => GroupResponse::Refused("the member does not have the file".to_owned()),
             Err(error) => GroupResponse::Refused(error.to_string()),
         }
     }
 
     async fn tell_files(&self, mut stream: Stream) -> Result<(), Unanswered> {
-        // It serves nobody before it has gathered what the others have.
+        // A leader starts serving only after it has fetched the files of its peers.
         let is_whole = self.duty.borrow().serves.is_some();
         let files = self.files.clone();
         let names = task::spawn_blocking(move || files.names()).await;
@@ -288,7 +287,7 @@ impl Circle {
         Ok(stream.writer.finish().await?)
     }
 
-    /// The connection to the one that leads, if that is another one.
+    /// Returns the connection to the leader, if another member leads.
     fn leader(&self) -> Option<Connection> {
         let group = self.group()?;
         let view = group.views().now();
@@ -296,9 +295,10 @@ impl Circle {
         group.connection(&leader)
     }
 
-    /// Fetches the files that others have and this coordinator lacks. So many are asked that, with this one, they are a majority:
-    /// what anybody was told of, one of them has. Whoever does not say within `patience` what it has is away. False where too few
-    /// are there, or one went away before all of its files were here.
+    /// Fetches the files that peers have and this coordinator lacks. It queries enough peers to form a
+    /// majority with itself, so one of them has every file that a committed entry refers to. A peer that does
+    /// not list its files within `patience` counts as unreachable. Returns `false` if too few peers respond
+    /// or a fetch fails.
     pub(super) async fn gather(&self, patience: Duration) -> bool {
         let Some(group) = self.group() else { return true };
         let voters: Vec<Member> = others(&group).into_iter().filter(|member| member.votes).collect();
@@ -330,37 +330,38 @@ impl Circle {
         true
     }
 
-    /// Brings the files here to where those of the leader are. What it lacks goes when that is seen twice: `surplus` is what it lacked
-    /// the last time.
+    /// Synchronises the local files with the leader's. A local file is deleted if the leader lacks it in two
+    /// consecutive calls, and `surplus` carries those files from one call to the next.
     pub(super) async fn mirror(&self, surplus: &mut BTreeSet<BlobName>) {
         let Some(connection) = self.leader() else { return };
         let Ok(theirs) = files_of(&connection).await else { return };
         let Ok(ours) = fetch_missing(&self.files, &connection, &theirs.names).await else { return };
-        // One that was just elected may yet come for what it lacks.
+        // A newly elected leader may still need to fetch the files that it lacks.
         let now: BTreeSet<BlobName> = if theirs.is_whole { &ours - &theirs.names } else { BTreeSet::new() };
         now.intersection(surplus).for_each(|file| self.files.remove(file));
         *surplus = now;
     }
 }
 
-/// The files of another coordinator.
+/// A peer's list of files.
 struct Theirs {
     names: BTreeSet<BlobName>,
-    /// Whether the group needs no others.
+    /// Whether the list contains every file that the group needs.
     is_whole: bool,
 }
 
-/// Fetches the files that a coordinator has and this one lacks.
+/// Fetches the files that the peer has and this coordinator lacks.
 ///
 /// # Errors
-/// When it goes away before that, or the disk refuses.
+/// Fails if the peer disconnects or a disk write fails.
 pub(super) async fn gather_from(files: &SharedFiles, connection: &Connection) -> Result<(), Unanswered> {
     let theirs = files_of(connection).await?;
     fetch_missing(files, connection, &theirs.names).await?;
     Ok(())
 }
 
-/// Fetches those of these files that are not here; returns what was here before.
+/// Fetches the files in `theirs` that are missing locally. Returns the names of the files that were present
+/// before.
 async fn fetch_missing(
     files: &SharedFiles,
     connection: &Connection,
@@ -372,7 +373,7 @@ async fn fetch_missing(
         if files.fetch(*file, connection).await? {
             info!("fetched a file that was missing here");
         } else {
-            debug!(?file, "a file is gone, or damaged there");
+            debug!(?file, "a file is missing or damaged at the peer");
         }
     }
     Ok(ours)
@@ -382,12 +383,12 @@ fn refused(error: &GroupError) -> GroupResponse {
     GroupResponse::Refused(error.to_string())
 }
 
-/// Whether an address names all of a machine's, and so none.
+/// Returns whether `address` is a wildcard such as `0.0.0.0`, which a peer cannot dial.
 fn is_unspecified(address: &str) -> bool {
     address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified())
 }
 
-/// An address that names all of a machine's is that from which the machine speaks.
+/// Replaces a wildcard IP in a peer's advertised address with the source IP of its connection.
 fn seen_from_here(address: &str, connection: &Connection) -> String {
     match address.parse::<SocketAddr>() {
         Ok(told) if told.ip().is_unspecified() => {
@@ -410,12 +411,12 @@ pub(super) fn record_move(group: &Group, member: u64, address: String) {
     }
 }
 
-/// Whether a member is still one.
 fn belongs(group: &Group, member: &Member) -> bool {
     group.views().now().members.iter().any(|known| known.number == member.number)
 }
 
-/// What was done with the member at an address, in words for the operator; `done` is false where there is none.
+/// Converts the result of an operation on the member at `address` into a message for the operator.
+/// `Ok(false)` means that no member has that address.
 fn if_there(group: &Group, address: &str, done: Result<bool, GroupError>) -> Result<(), String> {
     match done {
         Ok(true) => Ok(()),
@@ -438,7 +439,8 @@ async fn files_of(connection: &Connection) -> Result<Theirs, FrameError> {
     }
 }
 
-/// Has a member fetch a file; whether it has. One that is away gets it later, when it looks for what it lacks.
+/// Asks a member to fetch a file, and returns whether it did so in time. An unreachable member fetches the
+/// file later, when it synchronises with the leader.
 async fn offer(group: Group, member: Member, file: BlobName) -> (Member, bool) {
     let (from, began) = (group.member(), Instant::now());
     let mut backoff = Backoff::between_ms(50, 400);
@@ -446,7 +448,7 @@ async fn offer(group: Group, member: Member, file: BlobName) -> (Member, bool) {
         if let Some(connection) = group.connection(&member) {
             match ask(&connection, GroupRequest::Keep { file, from }).await {
                 Ok(GroupResponse::Done) => return (member, true),
-                answer => debug!(?answer, address = %member.address, "a file was not taken"),
+                answer => debug!(?answer, address = %member.address, "a member did not fetch a file"),
             }
         }
         backoff.wait().await;
@@ -466,7 +468,7 @@ impl Colleagues for Circle {
             loop {
                 match group.lead().await {
                     Ok(()) => return true,
-                    // One that has just come may not be reached yet.
+                    // A member that has just joined may not be connected yet.
                     Err(GroupError::Unheard) => backoff.wait().await,
                     Err(_) => return false,
                 }
@@ -479,7 +481,7 @@ impl Colleagues for Circle {
         let Some(group) = self.group() else { return Box::pin(std::future::ready(())) };
         Box::pin(async move {
             let members = others(&group);
-            // With this one they are a majority.
+            // Together with this coordinator, `needed` voters form a majority.
             let needed = members.iter().filter(|member| member.votes).count().div_ceil(2);
             let mut offers = JoinSet::new();
             for member in members {
@@ -491,14 +493,15 @@ impl Colleagues for Circle {
             {
                 match ended {
                     Ok((member, true)) => taken += usize::from(member.votes),
-                    // Nothing is told before a majority has it.
+                    // Retry, because nothing that depends on the file may be reported before a majority has
+                    // it.
                     Ok((member, false)) if group.views().now().leads && belongs(&group, &member) => {
                         offers.spawn(offer(group.clone(), member, file));
                     }
                     _ => {}
                 }
             }
-            // The others take it as well, if they are there.
+            // Replication to the remaining members continues in the background.
             offers.detach_all();
         })
     }
@@ -576,7 +579,8 @@ impl Colleagues for Circle {
             if member.votes {
                 return Ok(());
             }
-            // Whoever votes is waited for: one that is gone would stop the others, and a connection holds for a while without it.
+            // An unreachable voter could block the quorum, and a connection can outlive its peer for a while,
+            // so require a response.
             let theirs = match group.connection(&member) {
                 Some(connection) => {
                     timeout(ANSWER_TIMEOUT, files_of(&connection)).await.ok().and_then(Result::ok)
@@ -586,14 +590,14 @@ impl Colleagues for Circle {
             let Some(theirs) = theirs else {
                 return Err(format!("the coordinator at {address} is away; it can vote once it runs"));
             };
-            // Once it votes, the others may go and leave it all that was ever told.
+            // Once the member votes, the others may leave, so it must have every file first.
             let ours = task::spawn_blocking(move || files.names()).await;
             let ours = ours.map_err(io::Error::other).flatten().map_err(|error| error.to_string())?;
             let is_close = timeout(CLOSE_TIMEOUT, group.until_close(member.number)).await;
             if !ours.is_subset(&theirs.names) || is_close.is_err() {
-                return Err(format!("the coordinator at {address} catches up yet; try again in a minute"));
+                return Err(format!("the coordinator at {address} is still catching up; try again in a minute"));
             }
-            // Whoever asked may go away; a change that has begun is brought to its end.
+            // Spawned so that the membership change completes even if the requester disconnects.
             let promoted = tokio::spawn({
                 let group = group.clone();
                 async move { group.promote(member.number).await.map(|()| true) }

@@ -1,7 +1,7 @@
-//! A copy of a coordinator's state that grows with it.
+//! Keeps a copy of a coordinator's state up to date, for a standby backup or a lagging member.
 //!
-//! What an entry needs beside the ledger is here before the entry: whenever the coordinator is lost, the copy is one that it
-//! could have left behind itself.
+//! The files that an entry refers to are stored before the entry. If the source is lost at any moment, the
+//! copy is therefore a state that the source could have left after a crash.
 
 use std::{
     collections::BTreeSet,
@@ -33,18 +33,19 @@ use crate::{
     server::{disk::Disk, outcomes::AcceptedOutcomes},
 };
 
-/// How long a coordinator may take for the next stretch of what it has.
+/// How long the source may take to send the next segment.
 const STALL: Duration = Duration::from_secs(10);
 
-/// A copy, and what is on its way to it.
+/// Appends the entries and files of a source coordinator to a local copy.
 pub struct Copying {
     state_dir: PathBuf,
     disk: Disk,
-    /// Of these only the long ones, each held once.
+    /// Used only for long outcomes, with one reference each.
     outcomes: AcceptedOutcomes,
-    /// Long outcomes of jobs whose values were removed. Other jobs may share them, so the coordinator is asked.
+    /// Long outcomes of jobs whose values were removed. Other jobs may share them, so each is deleted only if
+    /// the source lacks it too.
     doubtful: BTreeSet<Digest>,
-    /// What is being fetched, or was when the connection broke.
+    /// The blob being fetched. It survives a broken connection, so the transfer can resume.
     arriving: Option<PartialBlob>,
 }
 
@@ -53,10 +54,10 @@ fn unwritable(state_dir: &Path) -> impl Fn(io::Error) -> CommandError {
 }
 
 impl Copying {
-    /// Goes on with the copy in a state directory.
+    /// Resumes the copy in `state_dir`.
     ///
     /// # Errors
-    /// When it cannot be used.
+    /// Fails if the outcomes directory cannot be opened.
     pub fn new(state_dir: &Path, disk: Disk) -> Result<Self, CommandError> {
         let outcomes = AcceptedOutcomes::open(state_dir, disk.reader().clone(), Durability::Synced);
         let outcomes = outcomes.map_err(unwritable(state_dir))?;
@@ -72,16 +73,16 @@ impl Copying {
         })
     }
 
-    /// How many entries are here.
+    /// Returns the number of entries in the copy.
     fn size(&self) -> u64 {
         self.disk.head().head.tree.size
     }
 
-    /// Copies from the coordinators at these addresses until so many entries are here, from one after the other, however long it
-    /// takes.
+    /// Copies entries until the copy has `until` of them. Tries the coordinators at `addresses` in rotation,
+    /// without a time limit.
     ///
     /// # Errors
-    /// When a ledger does not continue this one, or the disk refuses.
+    /// Fails on a disk error or any other error that a retry cannot fix.
     pub async fn reach(
         mut self,
         target: &Target,
@@ -90,17 +91,18 @@ impl Copying {
     ) -> Result<(), CommandError> {
         let (mut backoff, mut is_asked) = (Backoff::new(), false);
         for address in addresses.iter().cycle() {
-            // Outcomes may have come without an entry.
+            // Contact a source at least once if outcomes are missing, because they can arrive without an
+            // entry.
             if self.size() >= until && (is_asked || self.awaited()?.is_empty()) {
                 break;
             }
             let target = Target { address: address.clone(), ..target.clone() };
             match self.reach_once(&target, until).await {
-                Err(CommandError::Broken(reason)) => debug!(%reason, "the ledger is fetched further"),
+                Err(CommandError::Broken(reason)) => debug!(%reason, "retrying to fetch the ledger"),
                 Err(CommandError::Connect(error)) if error.is_temporary() => {
-                    debug!(%error, "the ledger is fetched further");
+                    debug!(%error, "retrying to fetch the ledger");
                 }
-                // It may have less than this one.
+                // That coordinator may have fewer entries than this copy.
                 Err(CommandError::Refused(reason)) => {
                     warn!(%reason, %address, "the ledger cannot be fetched there; another coordinator is asked");
                 }
@@ -120,10 +122,10 @@ impl Copying {
         let mut coming = client.follow_ledger(here, &self.awaited()?).await?;
         loop {
             let stretch = timeout(STALL, coming.next()).await;
-            let stretch = stretch.map_err(|_| CommandError::Broken("it hangs".to_owned()))??;
+            let stretch = stretch.map_err(|_| CommandError::Broken("the coordinator stopped sending its ledger".to_owned()))??;
             let is_last = stretch.is_last;
             self.take(stretch, until, &client).await?;
-            // Another one may have more.
+            // This source is exhausted, but another one may have more entries.
             if is_last || self.size() >= until {
                 break;
             }
@@ -132,10 +134,10 @@ impl Copying {
         Ok(())
     }
 
-    /// The accepted outcomes that are not here, of jobs that are not over.
+    /// Lists the accepted outcomes of unfinished jobs that the copy lacks.
     ///
     /// # Errors
-    /// When the ledger cannot be read.
+    /// Fails if the ledger cannot be read.
     pub fn awaited(&self) -> Result<Vec<(JobId, Digest)>, LedgerError> {
         let mut awaited = Vec::new();
         for job in self.disk.reader().unfinished_jobs()? {
@@ -145,10 +147,11 @@ impl Copying {
         Ok(awaited)
     }
 
-    /// Writes a stretch down, after the files that it names, up to so many entries.
+    /// Fetches the files that a segment refers to, and then appends the segment. The copy grows to at most
+    /// `until` entries.
     ///
     /// # Errors
-    /// When the connection breaks, or the disk refuses.
+    /// Fails if the connection breaks or a disk write fails.
     pub async fn take(&mut self, stretch: Stretch, until: u64, client: &Client) -> Result<(), CommandError> {
         let Stretch { mut entries, outcomes, long, .. } = stretch;
         let room = until.saturating_sub(self.size());
@@ -202,7 +205,7 @@ impl Copying {
         Ok(())
     }
 
-    /// Fetches a blob, or the rest of it where the last connection broke in the middle.
+    /// Fetches a blob, resuming a transfer that a broken connection interrupted.
     async fn fetch(
         &mut self,
         name: BlobName,
@@ -216,7 +219,7 @@ impl Copying {
         Ok(fetched)
     }
 
-    /// The accepted outcomes of a job.
+    /// Returns the digests of a job's accepted outcomes.
     fn accepted(&self, job: JobId) -> Result<BTreeSet<Digest>, LedgerError> {
         let mut accepted = BTreeSet::new();
         for entry in self.disk.reader().job_entries(job)? {
@@ -227,15 +230,15 @@ impl Copying {
         Ok(accepted)
     }
 
-    /// Removes the long outcomes that the coordinator does not have.
+    /// Deletes the long outcomes of removed values, unless the source still has them.
     ///
     /// # Errors
-    /// When the connection breaks.
+    /// Fails if the connection breaks.
     pub async fn let_go(&mut self, client: &Client) -> Result<(), CommandError> {
         if self.doubtful.is_empty() {
             return Ok(());
         }
-        // What a job that still runs was decided with, the coordinator may be fetching anew.
+        // Retain the outcomes of running jobs, because the source may be fetching them again.
         let mut needed = BTreeSet::new();
         for job in self.disk.reader().unfinished_jobs()? {
             needed.extend(self.accepted(job)?);

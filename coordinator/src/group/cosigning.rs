@@ -1,4 +1,4 @@
-//! The signatures of coordinators under the ledger that they share, each with a key of its own.
+//! Collects the members' signatures on a root of the shared ledger. Each member signs with its own key.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -16,22 +16,22 @@ use wire::{
 use super::peers::{ask, others};
 use crate::{ledger::Reader, server::disk::Disk};
 
-/// How long a coordinator may take to sign. One that hangs is not waited for: the others' signatures do.
+/// How long a member may take to sign. The certificate omits the signature of a slower member.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// The tree of a ledger when it had so many entries.
+/// Returns the root of the ledger's first `size` entries.
 pub(super) async fn root(ledger: &Reader, size: u64) -> Option<TreeRoot> {
     let ledger = ledger.clone();
     task::spawn_blocking(move || ledger.root(size)).await.ok()?.ok()
 }
 
-/// The numbers of all that vote.
+/// Returns the member numbers of all voters.
 fn voters(group: &Group) -> BTreeSet<u64> {
     let members = group.views().now().members;
     members.into_iter().filter(|member| member.votes).map(|member| member.number).collect()
 }
 
-/// Signs for another coordinator that the ledger has had this tree, if it is so here as well.
+/// Signs `tree` for a peer if it is a prefix of the local ledger.
 pub(super) async fn sign(
     (group, key): (&Group, Option<&SecretKey>),
     disk: &Disk,
@@ -39,28 +39,29 @@ pub(super) async fn sign(
 ) -> GroupResponse {
     let refused = |reason: &str| GroupResponse::Refused(reason.to_owned());
     let Some(key) = key else { return refused("this coordinator has no key of its own") };
-    // What was just decided is here in a moment.
+    // Entries that were just committed may not be applied here yet.
     let mut progress = disk.progress();
     let is_there = progress.wait_for(|progress| progress.head.head.tree.size >= tree.size);
     if timeout(PATIENCE, is_there).await.is_err() {
-        return refused("the ledger here is not that far");
+        return refused("the ledger here does not have that many entries");
     }
-    // What is signed must not change: after a power cut another ledger could have come in its place.
+    // Sync before signing. Otherwise a power failure could lose the signed entries, and others could replace
+    // them.
     if disk.settle().await.is_err() {
         return refused("the disk here has failed");
     }
     if root(disk.reader(), tree.size).await != Some(tree) {
         warn!(
             size = tree.size,
-            "another coordinator asks this one to sign a ledger that never was: it lies, or its disk does"
+            "a peer asks to sign a root that differs from this ledger: the peer or its disk is faulty"
         );
-        return refused("the ledger here is another one");
+        return refused("the ledger here has a different root");
     }
     let ledger = disk.head().head.coordinator;
     GroupResponse::Cosigned(Cosignature::new(key, ledger, tree, &voters(group)))
 }
 
-/// Has each that can sign that the ledger has had this tree; none where nobody can.
+/// Collects the signatures of all reachable members on `tree`. Returns `None` if no member signs.
 pub(super) async fn gather(
     (group, key): (&Group, Option<SecretKey>),
     disk: &Disk,
@@ -68,7 +69,7 @@ pub(super) async fn gather(
 ) -> Option<Cosigned> {
     let (ledger, members) = (disk.head().head.coordinator, voters(group));
     let own = key.map(|key| Cosignature::new(&key, ledger, tree, &members));
-    // The others may not know yet that it is decided: they hear it with this.
+    // The heartbeat of this check tells the followers the current commit index.
     let _ = group.lead().await;
     let mut asked = JoinSet::new();
     for member in others(group) {
@@ -84,10 +85,10 @@ pub(super) async fn gather(
             });
         }
     }
-    // As for the others: it must not change any more.
+    // Like the peers, sign only durable entries.
     let own = if disk.settle().await.is_ok() { own } else { None };
     let theirs = asked.join_all().await.into_iter().flatten();
-    // Where the members are just changing, not all see the same ones.
+    // During a membership change, a peer may have signed for a different set of voters.
     let signatures = own.into_iter().chain(theirs);
     let signatures: BTreeSet<Cosignature> =
         signatures.filter(|one| one.is_authentic(ledger, tree, &members)).collect();

@@ -1,4 +1,5 @@
-//! Long outcomes and expression files, which the ledger only names: every member is to have them.
+//! Stores and serves the files that the ledger refers to by digest: long outcomes and expression files. Every
+//! member needs a copy of them.
 
 use std::{
     collections::BTreeSet,
@@ -25,7 +26,6 @@ use crate::{
     server::{client_link::standby::Source, outcomes::AcceptedOutcomes},
 };
 
-/// The files of one member.
 #[derive(Clone)]
 pub(super) struct SharedFiles {
     state_dir: PathBuf,
@@ -37,13 +37,14 @@ impl SharedFiles {
         Self { state_dir: state_dir.to_owned(), ledger }
     }
 
-    /// The files as they lie on the disk: whoever has the vote counts who needs them.
+    /// Opens a fresh view of the outcome files on disk. It has no reference counts, because only the leader's
+    /// core maintains those.
     fn outcomes(&self) -> io::Result<AcceptedOutcomes> {
         AcceptedOutcomes::open(&self.state_dir, self.ledger.clone(), Durability::Synced)
     }
 
-    /// Fetches a file over a connection to a member that has it; durable when it returns. One that is there already is not fetched.
-    /// False where that member does not have it as it was.
+    /// Fetches a file from a member and stores it durably, unless it is already present. Returns `false` if
+    /// the member's copy is missing or corrupt.
     pub(super) async fn fetch(&self, file: BlobName, from: &Connection) -> io::Result<bool> {
         if self.open(file).await?.is_some() {
             return Ok(true);
@@ -72,7 +73,6 @@ impl SharedFiles {
         }
     }
 
-    /// Removes a file that nobody needs.
     pub(super) fn remove(&self, file: &BlobName) {
         match file {
             BlobName::Outcome(digest) => {
@@ -85,7 +85,7 @@ impl SharedFiles {
         }
     }
 
-    /// All that another coordinator needs to copy the ledger, as it grows.
+    /// Returns the source from which another coordinator can stream this ledger.
     pub(super) fn source(&self, progress: watch::Receiver<Progress>) -> io::Result<Source> {
         let outcomes = self.outcomes()?;
         for digest in outcomes.left_behind() {
@@ -94,7 +94,7 @@ impl SharedFiles {
         Ok(Source { ledger: self.ledger.clone(), outcomes: Arc::new(outcomes), progress })
     }
 
-    /// The names of all that are here.
+    /// Lists all local files.
     pub(super) fn names(&self) -> io::Result<BTreeSet<BlobName>> {
         let outcomes = self.outcomes()?.left_behind().into_iter().map(BlobName::Outcome);
         Ok(outcomes

@@ -1,4 +1,4 @@
-//! A new coordinator gets the key and the ledger of those that are there, and asks to be one of them.
+//! Joins an existing group: fetches the group's key and ledger, and then requests membership from the leader.
 
 use std::{
     fs::{self, OpenOptions},
@@ -29,16 +29,17 @@ use crate::{
     server::disk::Disk,
 };
 
-/// How long a connection attempt may take, and an answer to a hello.
+/// The timeout for connecting, and for the response to a hello.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the group may take to say whether it knows a member that starts: it may be starting as well.
+/// How long a starting member waits for the group's member list. The group may be starting too.
 const KNOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Makes a state directory that of another coordinator of the group that a token names, which asks for a vote or for none. Where it is
-/// that already, nothing changes. The caller has claimed the directory.
+/// Prepares `state_dir` for a new member of the group that `token` names. `votes` selects whether the member
+/// asks to be a voter. Does nothing if the directory already belongs to a member. The caller must hold the
+/// directory's lock.
 ///
 /// # Errors
-/// [`CommandError`] when the group does not answer or refuses, or when there is something else in the directory.
+/// Fails if the group is unreachable or refuses, or if the directory holds another coordinator's state.
 pub async fn join(
     state_dir: &Path,
     token: &Token,
@@ -63,16 +64,16 @@ pub async fn join(
         && database.exists()
     {
         if membership.joins.is_some() {
-            // It may have been interrupted right before that.
+            // An earlier attempt may have been interrupted just before this step.
             restore_head(state_dir)?;
         }
         if !was_removed(state_dir, &target(identity::load_or_create(state_dir)?)).await {
             return Ok(());
         }
     }
-    // A number is never used again.
+    // A member number is never reused.
     Membership::forget(state_dir).map_err(failed("write in"))?;
-    // First of all: what is interrupted from here on is no coordinator that could start alone.
+    // Write the membership first, so that an interrupted join cannot start as a standalone coordinator.
     let membership = Membership::new(state_dir, address).map_err(failed("write in"))?;
     let membership = Membership { joins: Some(token.address.clone()), votes, ..membership };
     membership.write(state_dir).map_err(failed("write in"))?;
@@ -82,7 +83,8 @@ pub async fn join(
         let key = fetch_key(token, &ConnectionConfig::showing(certificates.clone())).await?;
         identity::load_or_store(state_dir, &key)?
     };
-    // Somebody must be there, also where the ledger is here already: it may be the token of this very machine.
+    // Connect even if the ledger is already here: the token may be this machine's own, with no group behind
+    // it.
     let client = Client::connect(&target(key)).await?;
     if !database.exists() {
         eprintln!("fetching the ledger from {}", token.address);
@@ -98,18 +100,19 @@ pub async fn join(
     Ok(())
 }
 
-/// Whether the group says that this coordinator was taken out of it.
+/// Returns whether the group reports that this coordinator was removed from it.
 pub(super) async fn was_removed(state_dir: &Path, target: &Target) -> bool {
     let members = async { Client::connect(target).await?.members().await };
     let Ok(Ok(members)) = timeout(KNOWN_TIMEOUT, members).await else { return false };
-    // One that is yet to be taken in is no member either.
+    // A coordinator that is still joining is not listed either.
     let membership =
         Membership::read(state_dir).ok().flatten().filter(|membership| membership.joins.is_none());
     let is_there = |own: Membership| members.iter().any(|member| member.number == own.member);
     !members.is_empty() && membership.is_some_and(|membership| !is_there(membership))
 }
 
-/// Says hello as a coordinator that wants to belong to the group: any of those that are there will do.
+/// Sends a coordinator's hello to the token's addresses in order, and returns the first connection that is
+/// accepted.
 async fn greet_any(
     key: &SecretKey,
     token: &Token,
@@ -143,14 +146,14 @@ async fn greet(
         Ok(Welcome::Accepted { .. }) => Ok((connection, stream)),
         Ok(Welcome::Refused { reason, .. }) => Err(CommandError::Refused(reason)),
         Err(error) if error.is_bad_input() || matches!(error, FrameError::Ended { .. }) => {
-            let reason = "the coordinator there shares its ledger with nobody: its version is older; install this one there";
+            let reason = "the coordinator there is too old to form a group; install this version there";
             Err(CommandError::Refused(reason.to_owned()))
         }
         Err(error) => Err(error.into()),
     }
 }
 
-/// The key that the coordinators of a group share.
+/// Fetches the key that all coordinators of the group share.
 async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey, CommandError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)
@@ -158,7 +161,7 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
     let stranger = SecretKey::from_seed(&seed);
     let (connection, _conversation) = greet_any(&stranger, token, config).await?;
     let answer = peers::ask(&connection, GroupRequest::Key).await?;
-    connection.close_and_tell(CloseCode::Finished, "the key is here").await;
+    connection.close_and_tell(CloseCode::Finished, "received the key").await;
     match answer {
         GroupResponse::Key(seed) if SecretKey::from_seed(&seed).node_id() == token.coordinator => {
             Ok(SecretKey::from_seed(&seed))
@@ -168,7 +171,7 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
     }
 }
 
-/// Asks the coordinator that leads to take this one in, until it has.
+/// Asks the leader to admit this coordinator, and retries until it does.
 pub(super) async fn be_admitted(
     target: Target,
     membership: Membership,
@@ -184,16 +187,16 @@ pub(super) async fn be_admitted(
         match ask_once(&target, &membership, (&disk, &files), &leader, &config).await {
             Ok(GroupResponse::Done) => break,
             Ok(GroupResponse::Refused(reason)) if said != reason => {
-                warn!(%reason, %leader, "this coordinator was not taken in; it asks again");
+                warn!(%reason, %leader, "this coordinator was not admitted to the group; retrying");
                 said = reason;
             }
-            answer => debug!(?answer, "this coordinator asks again to be taken in"),
+            answer => debug!(?answer, "retrying the request to join the group"),
         }
         backoff.wait().await;
     }
     info!("this coordinator shares the ledger now");
     if let Err(error) = (Membership { joins: None, ..membership }).write(&state_dir) {
-        warn!(%error, "it will ask once more after the next start");
+        warn!(%error, "cannot record the admission; the request is repeated at the next start");
     }
 }
 
@@ -211,12 +214,12 @@ async fn ask_once(
         introduction: Introduction::Coordinator,
     };
     let _conversation = connection.open_stream(&Opening::Control(hello)).await?;
-    // Once it votes, the others may go and leave it all that was ever told.
+    // Once this member votes, the others may leave, so it must have every file first.
     let gathered = circle::gather_from(files, &connection).await;
     gathered.map_err(|error| CommandError::Broken(error.to_string()))?;
     let Membership { member, address, votes, .. } = membership.clone();
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
     let answer = peers::ask(&connection, request).await?;
-    connection.close(CloseCode::Finished, "that was all");
+    connection.close(CloseCode::Finished, "done");
     Ok(answer)
 }

@@ -1,7 +1,8 @@
-//! A coordinator whose group is lost goes on alone, with all that it has of it.
+//! Turns a member into a standalone coordinator after its group is lost.
 //!
-//! What somebody was told was in the logs of more than half of them. This one may have it without knowing that it was decided, so
-//! everything in its log counts: nobody is left who could say otherwise.
+//! Every entry that was reported to a client is in the logs of a majority. This member may hold such an entry
+//! without knowing that it was committed, so it applies its whole log. No other member remains to contradict
+//! it.
 
 use std::{io, path::Path};
 
@@ -23,11 +24,11 @@ use crate::{
     },
 };
 
-/// Takes what is in the log of the group into the ledger, and leaves the group for good. Where that is interrupted it must be done again:
-/// the group may decide otherwise.
+/// Applies the member's whole Raft log to the ledger and leaves the group permanently. If interrupted, it
+/// must be run again, because the group may commit different entries.
 ///
 /// # Errors
-/// [`ServeError`] when the state cannot be used; then it still belongs to the group.
+/// Fails if the state cannot be used. The directory then still belongs to the group.
 pub async fn go_alone(home: Home<'_>) -> Result<(), ServeError> {
     let failed = || ServeError::state(home.state_dir);
     let Some(membership) = Membership::read(home.state_dir).map_err(failed())? else { return Ok(()) };
@@ -55,10 +56,11 @@ pub async fn go_alone(home: Home<'_>) -> Result<(), ServeError> {
     Membership::forget(home.state_dir).map_err(failed())
 }
 
-/// Adds to the ledger of a stopped member, in memory, what [`go_alone`] would add. Returns the number of added entries.
+/// Applies in memory the entries that [`go_alone`] would add to the ledger of a stopped member. Returns the
+/// number of added entries.
 ///
 /// # Errors
-/// If the log or the key cannot be read, or the log does not continue the ledger.
+/// Fails if the log or the key cannot be read, or if the log does not continue the ledger.
 pub fn overlay_log(state_dir: &Path, ledger: &Reader) -> io::Result<u64> {
     let Some(membership) = Membership::read(state_dir)? else { return Ok(0) };
     let key = identity::load(state_dir)
@@ -74,7 +76,7 @@ pub fn overlay_log(state_dir: &Path, ledger: &Reader) -> io::Result<u64> {
     Ok(tree.size - size)
 }
 
-/// The changes in a member's log, committed or not.
+/// Returns the proposals in a member's log, whether or not they are committed.
 fn changes(journal: &Contents, membership: &Membership, state_dir: &Path) -> io::Result<Vec<Bytes>> {
     if journal.member == Some(membership.member) {
         return Ok(journal.changes().map(Bytes::copy_from_slice).collect());

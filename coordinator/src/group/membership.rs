@@ -1,4 +1,4 @@
-//! What a coordinator keeps of its place in a group.
+//! Stores a coordinator's group membership in its state directory.
 
 use std::{
     fs, io,
@@ -10,51 +10,52 @@ use tracing::warn;
 use transport::{folder::sync_names, identity};
 use wire::identity::SecretKey;
 
-/// Name of the folder in the state directory with all that belongs to this member alone: it has no place in a copy.
+/// The subdirectory of the state directory with the data that is specific to this member. A backup must not
+/// include it.
 pub const GROUP_FOLDER: &str = "group";
-/// What is being removed of it.
+/// The name of that subdirectory while it is being deleted.
 pub const LEFT_FOLDER: &str = "group.left";
 const FILE: &str = "member.json";
 
-/// The place of a coordinator in its group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
-    /// Its number, which its own key begins with. Nobody had it before, and nobody will have it again: a member that lost its log
-    /// comes back as another one.
+    /// The member number, which is a prefix of the member's own key. Numbers are never reused, so a member
+    /// that lost its log rejoins under a new one.
     pub member: u64,
-    /// Where the others reach it: `host:port`.
+    /// The address at which peers reach this member, as `host:port`.
     pub address: String,
-    /// Where the coordinators are that are still to take it in, with commas between them.
+    /// While admission is pending, the comma-separated addresses of the coordinators to ask.
     #[serde(default)]
     pub joins: Option<String>,
-    /// Whether it begins the group.
+    /// Whether this member founds the group.
     #[serde(default)]
     pub founds: bool,
-    /// Whether it asks for a vote when it is taken in.
+    /// Whether this member asks to be a voter when it is admitted.
     #[serde(default = "votes")]
     pub votes: bool,
-    /// Whether it has begun to go on alone, for good.
+    /// Whether this member has started to leave the group permanently.
     #[serde(default)]
     pub leaves: bool,
 }
 
-/// Whoever does not say otherwise votes.
+/// Members vote by default.
 fn votes() -> bool {
     true
 }
 
 impl Membership {
-    /// A new member, with a new key of its own.
+    /// Creates a membership with a new member key.
     ///
     /// # Errors
-    /// When the key cannot be made or kept.
+    /// Fails if the key cannot be created or stored.
     pub fn new(state_dir: &Path, address: String) -> io::Result<Self> {
         let key = identity::load_or_create(&state_dir.join(GROUP_FOLDER)).map_err(io::Error::other)?;
         let member = key.node_id().number();
         Ok(Self { member, address, joins: None, founds: false, votes: votes(), leaves: false })
     }
 
-    /// The key with which it signs what it has seen of the ledger. The first members that there were have none.
+    /// Loads the key with which this member cosigns the ledger. Members created by the earliest versions have
+    /// none.
     #[must_use]
     pub fn key(&self, state_dir: &Path) -> Option<SecretKey> {
         let folder = state_dir.join(GROUP_FOLDER);
@@ -62,10 +63,10 @@ impl Membership {
         key.ok().flatten().filter(|key| key.node_id().number() == self.member)
     }
 
-    /// The place that a coordinator has; none where it is alone.
+    /// Reads the membership. Returns `None` for a standalone coordinator.
     ///
     /// # Errors
-    /// When the file is there and cannot be read.
+    /// Fails if the file exists but cannot be read.
     pub fn read(state_dir: &Path) -> io::Result<Option<Self>> {
         match fs::read(file(state_dir)) {
             Ok(bytes) => serde_json::from_slice(&bytes).map(Some).map_err(io::Error::other),
@@ -74,10 +75,10 @@ impl Membership {
         }
     }
 
-    /// Writes it down; durable when it returns.
+    /// Writes the membership atomically and durably.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// Fails on a disk error.
     pub fn write(&self, state_dir: &Path) -> io::Result<()> {
         let folder = state_dir.join(GROUP_FOLDER);
         fs::create_dir_all(&folder)?;
@@ -89,13 +90,13 @@ impl Membership {
         sync_names(state_dir)
     }
 
-    /// Leaves the group for good, with all that was kept for it.
+    /// Deletes the membership and all other group data.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// Fails on a disk error.
     pub fn forget(state_dir: &Path) -> io::Result<()> {
         let (folder, left) = (state_dir.join(GROUP_FOLDER), state_dir.join(LEFT_FOLDER));
-        // All at once: a part of the log would be worse than none.
+        // Rename first to make the removal atomic, because a partial log is worse than none.
         remove(&left)?;
         match fs::rename(folder, &left) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -104,7 +105,7 @@ impl Membership {
         remove(&left)
     }
 
-    /// Where older versions kept Raft's log.
+    /// Returns the directory in which older versions stored the Raft log.
     pub fn log_folder(state_dir: &Path) -> PathBuf {
         state_dir.join(GROUP_FOLDER).join("log")
     }

@@ -1,22 +1,23 @@
-//! A coordinator among others that have the same ledger: any minority of them may be gone, and jobs go on.
+//! Runs a coordinator as a member of a group that replicates one ledger, so that jobs continue while any
+//! minority of the members is down.
 //!
-//! [`group`] decides what a majority has and who leads; here is what that means for a coordinator. The one that leads runs the vote and
-//! proposes what it writes down; the others have the same ledger, to the last byte, and wait for their turn. A coordinator that nobody
-//! has joined is alone, and its own disk counts.
+//! The [`group`] crate implements consensus and leader election, and this module connects it to the
+//! coordinator. The leader runs the vote and proposes its entries. Followers hold a byte-identical ledger and
+//! can take over. A standalone coordinator commits directly to its own disk.
 //!
-//! | file | what it is |
+//! | file | purpose |
 //! |---|---|
-//! | `office.rs` | alone, following or leading: what a coordinator does from its start to its end |
-//! | `membership.rs` | what it keeps of its place in the group |
-//! | `proposer.rs` | what the vote writes down, while this coordinator leads |
-//! | `shared_ledger.rs` | what the group has decided goes to the ledger |
-//! | `circle.rs` | what coordinators say to each other |
-//! | `monitor.rs` | probes the other members, and warns the operator |
-//! | `files.rs` | long outcomes and expression files, which the ledger only names |
-//! | `cosigning.rs` | each signs what it has seen of the ledger |
-//! | `copying.rs` | a ledger that is behind catches up with one that runs |
-//! | `legacy.rs` | one whose group is lost goes on alone |
-//! | `joining.rs` | a new coordinator gets the key and the ledger |
+//! | `office.rs` | runs the coordinator as standalone, follower or leader |
+//! | `membership.rs` | stores this coordinator's membership on disk |
+//! | `proposer.rs` | proposes the vote's entries to the group while this coordinator leads |
+//! | `shared_ledger.rs` | applies committed proposals to the ledger |
+//! | `circle.rs` | serves and sends requests between coordinators |
+//! | `monitor.rs` | probes the other members and warns the operator |
+//! | `files.rs` | replicates long outcomes and expression files, which the ledger refers to by digest |
+//! | `cosigning.rs` | collects the members' signatures on a ledger root |
+//! | `copying.rs` | copies missing entries from a running coordinator |
+//! | `legacy.rs` | makes a member standalone after its group is lost |
+//! | `joining.rs` | fetches the key and the ledger for a new member |
 
 mod circle;
 pub mod copying;

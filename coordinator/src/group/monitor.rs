@@ -1,5 +1,5 @@
-//! Measures the coordinator's [`Health`], and logs each warning when it begins and when it ends. The probes also tell the other
-//! members where this one is, so that the group follows a change of address.
+//! Measures the coordinator's [`Health`], and logs each warning when it appears and when it is resolved. The
+//! probes also carry this member's address, so that the group notices when the address changes.
 
 use std::{collections::BTreeMap, path::Path, time::Duration};
 
@@ -27,10 +27,10 @@ use crate::{
 
 const PERIOD: Duration = Duration::from_millis(500);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// A member is away when its probes have failed for this long.
+/// A member counts as away after its probes have failed for this long.
 const AWAY_AFTER: Duration = Duration::from_secs(2);
 
-/// Runs until it is dropped. The loops are separate so that a disk that hangs delays no probe.
+/// Runs until it is dropped. The loops are separate so that a stalled disk does not delay the probes.
 pub(super) async fn run(circle: &Circle, state_dir: &Path) {
     tokio::join!(
         probe_members(circle),
@@ -86,13 +86,13 @@ async fn probe(group: &Group, member: &Member, address: String) -> Probed {
             if let Some(address) = moved_to {
                 record_move(group, group.member(), address);
             }
-            // The answer is late if this process was suspended meanwhile.
+            // The response is stale if this process was suspended in the meantime.
             let is_fresh = sent.elapsed() <= PROBE_TIMEOUT;
             Probed::Answer {
                 clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
             }
         }
-        // An older version ends the stream of a request that it does not know.
+        // An older version ends the stream when it does not know the request.
         Ok(_) if connection.close_reason().is_none() => Probed::Answer { clock_offset_ms: None },
         _ => Probed::Silence,
     }

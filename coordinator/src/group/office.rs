@@ -1,5 +1,5 @@
-//! What a coordinator does from its start to its end: alone, it leads; in a group it follows until it is elected, and leads until another
-//! one is.
+//! Runs a coordinator from start to shutdown and switches between its roles. A standalone coordinator always
+//! leads. A group member follows until it is elected, and leads until it is deposed.
 
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
@@ -31,46 +31,46 @@ use crate::{
     },
 };
 
-/// How many changes of the ledger are kept for coordinators that are behind; who misses more copies the ledger itself.
+/// The number of Raft log entries retained for lagging members. A member that lags further copies the ledger
+/// instead.
 const CHANGES_KEPT: u64 = 4096;
-/// How long another coordinator may take to tell a new leader which files it has.
+/// How long a new leader waits for a peer's list of files.
 const GATHERING_PATIENCE: Duration = Duration::from_millis(300);
-/// How long the last changes of a coordinator may take once another one leads, or it stops.
+/// How long a deposed or stopping leader waits for its last proposals.
 const PROPOSING_PATIENCE: Duration = Duration::from_secs(1);
-/// So soon a coordinator that another one has replaced sees who that is.
+/// How long a deposed leader waits to learn of its successor.
 const SEEN_WITHIN: Duration = Duration::from_millis(500);
-/// After so long one that was elected asks the others again whether it leads.
+/// The delay before a newly elected member retries to confirm its leadership.
 const ASKED_AGAIN: Duration = Duration::from_millis(50);
 
-/// Who a coordinator is, and how it behaves.
+/// A coordinator's identity and settings.
 #[derive(Clone)]
 pub struct Office {
-    /// Its key, which the coordinators of a group share.
+    /// The key that all coordinators of a group share.
     pub key: SecretKey,
-    /// Where it keeps its state.
     pub state_dir: PathBuf,
-    /// How it behaves while it leads.
+    /// The settings that apply while this coordinator leads.
     pub behaviour: Behaviour,
-    /// Where others reach it: `host:port`.
+    /// The address at which other nodes reach this coordinator, as `host:port`.
     pub address: String,
-    /// What it shows beside its key.
+    /// The TLS certificates to present, if the cluster uses a CA.
     pub certificates: Option<CertificateFiles>,
 }
 
-/// What a coordinator serves with.
+/// The components that outlive a change of role.
 struct Rooms {
     disk: Disk,
     circle: Arc<Circle>,
-    /// Other coordinators that want to share the ledger of one that is alone.
+    /// Signals that a peer wants to join this standalone coordinator.
     wishes: mpsc::Receiver<()>,
     duty: watch::Sender<Duty>,
     stop: CancellationToken,
 }
 
-/// Starts a coordinator that others can share the ledger with, or that does so already; it runs until `stop` is cancelled.
+/// Starts a coordinator that is a group member or can become one. It runs until `stop` is cancelled.
 ///
 /// # Errors
-/// [`ServeError`] when it cannot keep its state.
+/// Fails if the state directory or the ledger cannot be used.
 pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Result<Server, ServeError> {
     let state_dir = office.state_dir.clone();
     let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
@@ -84,7 +84,8 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
     match membership {
-        // What is wrong with its state is known before it says that it runs.
+        // Start the leader synchronously, so that errors in the state surface before the coordinator reports
+        // that it is running.
         None => {
             state::write_address(&office.state_dir, &office.address)
                 .map_err(ServeError::state(&office.state_dir))?;
@@ -94,7 +95,7 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
         }
         Some(mut membership) => {
             if membership.joins.is_none() && membership.address != office.address {
-                // The others are to know where it is now.
+                // Request admission again, so that the group learns the new address.
                 let others = state::read_address(&state_dir).unwrap_or_default();
                 membership.joins = Some(format!("{},{others}", office.address));
             }
@@ -118,22 +119,21 @@ pub fn start(office: Office, listener: Listener, stop: &CancellationToken) -> Re
     Ok(Server { address, tasks, failed })
 }
 
-/// How a life of the vote ended.
+/// The result of running the coordinator or one of its terms.
 type Ended = Result<(), Arc<LedgerError>>;
 
 impl Office {
-    /// Its state.
     #[must_use]
     pub fn home(&self) -> Home<'_> {
         Home { key: &self.key, state_dir: &self.state_dir, durability: Durability::Synced }
     }
 
-    /// How it reaches coordinators of its group.
+    /// Returns the client settings for connecting to the group at `address`.
     fn target(&self, address: &str) -> Target {
         Target::of_owner(address.to_owned(), &self.key, self.certificates.clone())
     }
 
-    /// Begins a life of the vote that writes where `open` says.
+    /// Starts a term as leader, committing through the log that `open` returns.
     fn begin(
         &self,
         rooms: &Rooms,
@@ -147,7 +147,7 @@ impl Office {
         self.begin(rooms, || Ok(Box::new(rooms.disk.clone())))
     }
 
-    /// Leads alone, until another coordinator wants to share the ledger.
+    /// Leads as a standalone coordinator until a peer asks to join, and then founds a group.
     async fn serve_alone(self, life: Leader, mut rooms: Rooms) -> Ended {
         let life_stop = life.shared.stop.clone();
         rooms.duty.send_modify(|duty| {
@@ -161,12 +161,12 @@ impl Office {
         }
         rooms.duty.send_modify(|duty| {
             duty.serves = None;
-            // Whoever comes meanwhile is told to come again.
+            // Connections that arrive in the meantime are told to retry at this address.
             duty.standing.coordinators = vec![self.address.clone()];
         });
         life_stop.cancel();
         over(living.await)?;
-        // What the vote wrote down last is there when the group begins.
+        // The leader's last entries must be durable before the group is founded.
         rooms.disk.settle().await?;
         let membership = Membership::new(&self.state_dir, self.address.clone());
         let membership = membership.map(|membership| Membership { founds: true, ..membership });
@@ -178,16 +178,16 @@ impl Office {
         }
     }
 
-    /// Closes the ledger in order.
+    /// Closes the ledger cleanly and passes `ended` through.
     async fn leave(&self, rooms: Rooms, ended: Ended) -> Ended {
         rooms.duty.send_modify(|duty| duty.serves = None);
         let disk = rooms.disk.clone();
-        // Whatever happens there, the journal has it.
+        // If closing fails, the journal still has the entries.
         let _ = task::spawn_blocking(move || disk.close()).await;
         ended
     }
 
-    /// Belongs to a group, until the coordinator stops.
+    /// Runs as a group member until the coordinator stops.
     async fn belong(self, membership: Membership, rooms: Rooms) -> Ended {
         let target = self.target(&membership.address);
         let (disk, state_dir) = (rooms.disk.clone(), self.state_dir.clone());
@@ -210,7 +210,7 @@ impl Office {
         };
         let group = tokio::select! {
             group = opened => group.map_err(|error| out_of_service(&error))?,
-            // It may be catching up.
+            // Opening can take long if the member is installing a snapshot.
             () = rooms.stop.cancelled() => return self.leave(rooms, Ok(())).await,
         };
         rooms.circle.enter(group.clone(), membership.key(&self.state_dir));
@@ -232,10 +232,11 @@ impl Office {
         self.leave(rooms, ended).await
     }
 
-    /// Follows whoever leads, and leads when it is elected.
+    /// Follows the current leader, and leads whenever this member is elected.
     async fn follow(&self, group: &Group, rooms: &Rooms) -> Ended {
         let mut views = group.views();
-        // A follower looks for missing files soon after the group has changed, and at least once a minute.
+        // A follower checks for missing files soon after each change of the group, and at least once a
+        // minute.
         let (mut told, mut backoff) = (String::new(), Backoff::between_ms(500, 60_000));
         let mut surplus = BTreeSet::new();
         while !rooms.stop.is_cancelled() {
@@ -257,7 +258,7 @@ impl Office {
                     }
                     backoff.reset();
                 }
-                // It breaks off when this one is elected: the one that it asks may hang.
+                // An election cancels this branch, which matters because the queried peer may hang.
                 was_removed = async {
                     backoff.wait().await;
                     rooms.circle.mirror(&mut surplus).await;
@@ -274,7 +275,7 @@ impl Office {
         Ok(())
     }
 
-    /// Tells whoever asks who leads, and notes where the group is.
+    /// Publishes the current leader to the acceptor, and saves the members' addresses in the state directory.
     fn tell(&self, view: &View, rooms: &Rooms, told: &mut String) {
         let leader = view.leader_address().filter(|_| !view.leads).map(str::to_owned);
         let coordinators = view.addresses();
@@ -293,7 +294,7 @@ impl Office {
         });
     }
 
-    /// Leads the group, as long as no other one does.
+    /// Leads the group for one term.
     async fn lead(&self, group: &Group, rooms: &Rooms, views: &mut Views, told: &mut String) -> Ended {
         let term = views.now().term;
         let led = tokio::select! {
@@ -304,7 +305,7 @@ impl Office {
             Ok(()) => {}
             Err(GroupError::Stopped(reason)) => return Err(out_of_service(&reason)),
             Err(GroupError::NotLeading | GroupError::Unheard | GroupError::Busy) => {
-                // Until others answer, or it is seen who leads instead.
+                // Wait briefly for the peers to respond or for another leader to appear.
                 let _ = timeout(ASKED_AGAIN, views.changed()).await;
                 return Ok(());
             }
@@ -312,7 +313,7 @@ impl Office {
         let is_whole = tokio::select! {
             is_whole = rooms.circle.gather(GATHERING_PATIENCE) => is_whole,
             () = rooms.stop.cancelled() => return Ok(()),
-            // Another one may be elected meanwhile.
+            // Another member may be elected in the meantime.
             _ = views.changed() => return Ok(()),
         };
         if !is_whole {
@@ -336,8 +337,8 @@ impl Office {
                 life_stop.cancel();
                 break over((&mut living).await);
             }
-            // Raft never deposes a leader that nobody hears. New connections find it a follower until the majority is back; the
-            // vote stays, so that workers keep their leases.
+            // Raft never deposes an isolated leader. Until the majority returns, new connections see this
+            // coordinator as a follower. The vote keeps running, so that workers keep their leases.
             let majority_lost = health.borrow().majority_lost;
             rooms.duty.send_modify(|duty| duty.serves = (!majority_lost).then(|| Arc::clone(&shared)));
             self.tell(&view, rooms, told);
@@ -355,14 +356,14 @@ impl Office {
             duty.serves = None;
             duty.standing.leads = false;
         });
-        // What the vote wrote down last is yet to be decided, unless nobody answers any more.
+        // Give the vote's last proposals a bounded time to commit.
         proposing.close();
         let _ = timeout(PROPOSING_PATIENCE, proposing.wait()).await;
         match ended {
             Err(error) if matches!(*error, LedgerError::Deposed { .. }) => {
                 info!(%error, "another coordinator takes over");
                 life_stop.cancel();
-                // Until it is seen who, this one would begin again.
+                // Until the view shows the new leader, this member would start another term.
                 let _ = timeout(SEEN_WITHIN, views.changed()).await;
                 Ok(())
             }
@@ -375,7 +376,7 @@ fn out_of_service(error: &dyn std::fmt::Display) -> Arc<LedgerError> {
     Arc::new(LedgerError::OutOfService { reason: error.to_string() })
 }
 
-/// How a life ended whose task has.
+/// Flattens the result of the leader's task, turning a panic into an error.
 fn over(ended: Result<Ended, tokio::task::JoinError>) -> Ended {
     ended.unwrap_or_else(|panic| Err(out_of_service(&panic)))
 }

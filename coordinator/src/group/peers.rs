@@ -1,19 +1,18 @@
-//! Lists the other members of the group, and sends them requests.
+//! Lists the other members of the group and sends them requests.
 
 use group::{Group, Member};
 use transport::{Connection, FrameError, Opening};
 use wire::group::{GroupRequest, GroupResponse};
 
-/// All members but this one.
 pub(super) fn others(group: &Group) -> Vec<Member> {
     let members = group.views().now().members;
     members.into_iter().filter(|member| member.number != group.member()).collect()
 }
 
-/// Sends a request whose answer is a single frame.
+/// Sends a request whose response is a single frame.
 ///
 /// # Errors
-/// When the connection breaks.
+/// Fails if the connection breaks.
 pub(super) async fn ask(connection: &Connection, request: GroupRequest) -> Result<GroupResponse, FrameError> {
     let mut stream = connection.ask(&Opening::Group(request), Vec::new()).await?;
     stream.reader.require().await

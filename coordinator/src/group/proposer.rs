@@ -1,4 +1,5 @@
-//! What the vote writes down goes to the group first, while this coordinator leads: it counts once a majority has it.
+//! Proposes the vote's batches to the group while this coordinator leads. A batch is committed once a
+//! majority has it.
 
 use std::sync::Arc;
 
@@ -17,14 +18,15 @@ use crate::{
     server::disk::Disk,
 };
 
-/// Batches are gathered into one change up to about so many bytes: it must reach the others before the next heartbeat.
+/// Batches are merged into one proposal up to about this size. A proposal must reach the followers before the
+/// next heartbeat.
 const TOGETHER_BYTES: usize = 256 * 1024;
-/// A longer batch becomes several changes.
+/// A larger batch is split into several proposals.
 const CHANGE_BYTES: usize = 4 * 1024 * 1024;
-/// About what an entry takes, but for what people wrote in it.
+/// The estimated size of an entry, without the job text.
 const ENTRY_BYTES: usize = 1024;
 
-/// Takes what the vote writes down.
+/// The `Committer` of a group's leader. It queues batches for the proposal task.
 pub(super) struct Proposer {
     queue: mpsc::Sender<Batch>,
     taken: u64,
@@ -33,11 +35,12 @@ pub(super) struct Proposer {
 }
 
 impl Proposer {
-    /// Begins where the ledger ends, which has everything that was decided before. What it took is proposed by one of `tasks`, which
-    /// ends some time after this is dropped. Must be called within a tokio runtime.
+    /// Starts proposing at the end of the ledger, which must contain all committed entries. The proposal task
+    /// is spawned on `tasks`, and ends after the proposer is dropped and the queue is drained. Must be called
+    /// within a tokio runtime.
     ///
     /// # Errors
-    /// When the ledger cannot be read.
+    /// Fails if the ledger cannot be read.
     pub(super) fn start(group: Group, disk: Disk, tasks: &TaskTracker) -> Result<Self, LedgerError> {
         let outline = Outline::of(disk.reader())?;
         let (queue, batches) = mpsc::channel(INPUT_QUEUE_MAX);
@@ -69,11 +72,12 @@ impl Committer for Proposer {
     }
 }
 
-/// Proposes one change after the other: each builds on what was decided, so that whoever passes it over knows its base.
+/// Proposes one batch at a time. Each proposal builds on committed entries, so a member that skips it knows
+/// its base.
 struct Clerk {
     group: Group,
     disk: Disk,
-    /// The ledger with all that was proposed.
+    /// The ledger's tree including all proposed entries.
     outline: Outline,
     told: watch::Sender<Progress>,
 }
@@ -89,12 +93,12 @@ impl Clerk {
                 count += 1;
             }
             if let Err(error) = self.propose(gathered).await {
-                // Nothing is taken any more when it is told.
+                // Close the queue first, so that no batch is accepted after the failure is published.
                 drop(batches);
                 self.told.send_modify(|progress| progress.failed = Some(error));
                 return;
             }
-            // The ledger itself follows, and its head with it.
+            // The local ledger is written asynchronously, so this head may lag.
             let head = self.disk.head();
             self.told.send_modify(|progress| {
                 progress.batches += count;
@@ -124,13 +128,13 @@ impl Clerk {
     }
 }
 
-/// About how long a batch is.
+/// Estimates the size of a batch.
 fn length_bytes(batch: &Batch) -> usize {
     let outcomes: usize = batch.outcomes.iter().map(|outcome| outcome.bytes.len()).sum();
     batch.entries.iter().map(entry_bytes).sum::<usize>() + outcomes
 }
 
-/// About how long an entry is.
+/// Estimates the size of an entry.
 fn entry_bytes(entry: &Entry) -> usize {
     ENTRY_BYTES
         + match &entry.record {
@@ -139,7 +143,7 @@ fn entry_bytes(entry: &Entry) -> usize {
         }
 }
 
-/// Cuts a long batch into pieces, each after the one before. What belongs to the entries comes with the first of them.
+/// Splits a large batch into consecutive pieces. The first piece carries everything except the later entries.
 fn pieces(batch: Batch) -> Vec<Batch> {
     let mut pieces = vec![Batch { entries: Vec::new(), ..batch }];
     let mut room = CHANGE_BYTES;

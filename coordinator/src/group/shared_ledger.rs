@@ -1,7 +1,8 @@
-//! Hands committed changes to this member's ledger. The journal has them already, so the ledger does not wait for the disk.
+//! Applies committed proposals to this member's ledger. They are already durable in the journal, so the
+//! ledger does not wait for the disk.
 //!
-//! The same changes lead to the same tree on every member. A member that gets another tree has a damaged disk or another program,
-//! and stops.
+//! The same proposals produce the same tree on every member. A different tree indicates a damaged disk or a
+//! different program, and the member stops.
 
 use bytes::Bytes;
 use tracing::info;
@@ -18,20 +19,20 @@ use crate::{
     server::disk::Disk,
 };
 
-/// The ledger of one member.
+/// The ledger as the group's replicated state.
 pub(super) struct SharedLedger {
     pub(super) disk: Disk,
-    /// The last batch that it was given.
+    /// The number of the last queued batch.
     pub(super) last: u64,
-    /// How it reaches the others; the address is its own.
+    /// The client settings for connecting to peers. The address is this member's own.
     pub(super) target: Target,
     pub(super) state_dir: std::path::PathBuf,
 }
 
-/// Queues the changes that fit the ledger. Returns whether each change was queued.
-/// `last` is the number of the last queued batch.
+/// Queues each proposal that continues the ledger, and returns for each one whether it was queued. `last` is
+/// the number of the last queued batch.
 pub(super) async fn take(disk: &Disk, last: &mut u64, changes: Vec<Bytes>) -> Result<Vec<bool>, Misfit> {
-    // Waiting for the previous call bounds the memory of a member that is behind.
+    // Waiting for the previous call bounds the memory of a lagging member.
     let mut tree = disk.written(*last).await?.head.tree;
     let mut taken = Vec::with_capacity(changes.len());
     for change in changes {
@@ -56,7 +57,7 @@ impl group::State for SharedLedger {
 
     fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
         Box::pin(async move {
-            // What lies before it is forgotten, and comes no more.
+            // Sync first, because Raft purges the log up to this position and cannot replay it.
             let head = self.disk.settle().await.map_err(|error| error.to_string())?;
             Ok(codec::encode(&head.head.tree))
         })
@@ -73,7 +74,7 @@ impl group::State for SharedLedger {
             let here = self.disk.written(self.last).await.map_err(|error| error.to_string())?.head.tree;
             let others: Vec<String> =
                 coordinators.into_iter().filter(|address| *address != self.target.address).collect();
-            info!(from = here.size, to = until.size, "fetching what is missing here of the ledger");
+            info!(from = here.size, to = until.size, "fetching the missing entries of the ledger");
             let copying =
                 Copying::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
             copying.reach(&self.target, &others, until.size).await.map_err(|error| error.to_string())?;
@@ -81,7 +82,7 @@ impl group::State for SharedLedger {
             if root == until {
                 Ok(())
             } else {
-                Err("the ledger here is not a beginning of the group's".to_owned())
+                Err("the ledger here is not a prefix of the group's".to_owned())
             }
         })
     }

@@ -1,8 +1,8 @@
-//! Who is let in: a key with a token that this coordinator issued, a key that was let in before, and the coordinator's own;
-//! never one that was revoked.
+//! Decides which nodes may connect. The coordinator admits its own key, any key with a token that it issued,
+//! and any enrolled key. It rejects revoked keys.
 //!
-//! A token admits a key once. From then on the ledger says that the key is enrolled, in which role and of whom, and it comes
-//! back without a token. What the ledger says is kept here as well, for all connections to look at.
+//! A node needs a token only once. The ledger then records the key with its role and operator, and the node
+//! can reconnect without a token. This module keeps a copy of those records for all connection tasks to read.
 
 use std::{
     fs, io,
@@ -19,10 +19,9 @@ use wire::{
     token::{Role, TokenError},
 };
 
-/// The file in the state directory in which earlier versions kept revoked keys, one in hexadecimal a line.
+/// The legacy list of revoked keys in the state directory, with one hexadecimal key per line.
 const REVOKED_FILE: &str = "revoked";
 
-/// Decides who is let in.
 #[derive(Debug)]
 pub struct Admission {
     key: SecretKey,
@@ -31,39 +30,35 @@ pub struct Admission {
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Why a node is not let in, in words for its user.
+/// Why a node is rejected. The message is shown to the node's user.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum AdmissionError {
-    /// Another version of the protocol.
     #[error(
         "this coordinator speaks version {PROTOCOL_VERSION} of the protocol and you speak version {0}; install quorate {VERSION} \
          on both sides"
     )]
     Version(u32),
-    /// No token.
     #[error("a join token is needed; ask the coordinator's operator to run `coordinator token`")]
     NoCredential,
-    /// A token that does not count.
     #[error(transparent)]
     Token(#[from] TokenError),
-    /// Its key was revoked.
     #[error("the key {0} is revoked; ask the coordinator's operator")]
     Revoked(NodeId),
-    /// It says something of itself that cannot be.
+    /// The hello has an invalid field.
     #[error("the introduction is not acceptable: {0}")]
     Introduction(&'static str),
 }
 
 impl AdmissionError {
-    /// Whether the same node with the same token may be let in later, when the coordinator has changed. Whoever comes without a
-    /// token was let in before: an old copy of the state may have been started, which does not last.
+    /// Returns whether a retry with the same key and token may succeed after the coordinator changes. A node
+    /// without a token was enrolled earlier, so its rejection may mean that the coordinator is temporarily
+    /// running on an old copy of its state.
     pub fn can_end(&self) -> bool {
         matches!(self, Self::Version(_) | Self::Introduction(_) | Self::NoCredential)
     }
 }
 
 impl Admission {
-    /// Admission to the coordinator with `key`, which has let nobody in yet.
     pub fn new(key: SecretKey) -> Self {
         Self { key, members: RwLock::default() }
     }
@@ -72,19 +67,19 @@ impl Admission {
         *self.members.write().unwrap_or_else(PoisonError::into_inner) = members;
     }
 
-    /// Takes in what an entry of the ledger says of a key.
+    /// Applies a ledger entry that enrols, revokes or otherwise changes a key.
     pub fn note(&self, entry: &Entry) {
-        // Most entries are about jobs, and need no lock.
+        // Most entries concern jobs and do not need the lock.
         if entry.record.job().is_none() {
-            // `ledger verify` reports a broken rule.
+            // `ledger verify` reports invalid entries.
             let _ = self.members.write().unwrap_or_else(PoisonError::into_inner).apply(entry);
         }
     }
 
-    /// Checks a hello from `peer`; returns the operator under which it is known.
+    /// Checks the hello of `peer` and returns the name of its operator.
     ///
     /// # Errors
-    /// [`AdmissionError`], whose text is for the peer's user.
+    /// Fails if the peer is not admitted.
     pub fn check(&self, peer: NodeId, hello: &Hello) -> Result<String, AdmissionError> {
         if hello.protocol_version != PROTOCOL_VERSION {
             return Err(AdmissionError::Version(hello.protocol_version));
@@ -109,7 +104,7 @@ impl Admission {
                 Role::Worker
             }
         };
-        // Whoever holds the coordinator's own key is its operator, or another coordinator of its group.
+        // Only the operator and the other coordinators of the group hold the coordinator's key.
         if role != Role::Worker && self.is_owner(peer) {
             return Ok(OWNER.to_owned());
         }
@@ -132,17 +127,15 @@ impl Admission {
         granted.or_else(|error| enrolled().ok_or(error)).cloned()
     }
 
-    /// The coordinator's own key.
     pub(crate) fn key(&self) -> &SecretKey {
         &self.key
     }
 
-    /// Whether this is the coordinator's own key, which only its operator has.
+    /// Returns whether `node` is the coordinator's own key, which identifies the operator.
     pub fn is_owner(&self, node: NodeId) -> bool {
         node == self.key.node_id()
     }
 
-    /// Whether this key is never let in again.
     pub(crate) fn is_revoked(&self, node: &NodeId) -> bool {
         self.members().revoked.contains(node)
     }
@@ -152,10 +145,10 @@ impl Admission {
     }
 }
 
-/// The keys that an earlier version revoked in this state directory; the ledger takes them over.
+/// Reads the legacy list of revoked keys, so that the leader can move them into the ledger.
 ///
 /// # Errors
-/// When the file with them is there and cannot be read or understood.
+/// Fails if the file exists but cannot be read or parsed.
 pub(crate) fn revoked_by_earlier_versions(state_dir: &Path) -> io::Result<Vec<NodeId>> {
     let path = state_dir.join(REVOKED_FILE);
     let text = match fs::read_to_string(&path) {
@@ -172,17 +165,16 @@ pub(crate) fn revoked_by_earlier_versions(state_dir: &Path) -> io::Result<Vec<No
     text.lines().map(str::trim).filter(|line| !line.is_empty()).map(parse).collect()
 }
 
-/// Whether a name that a peer gave may be kept and shown: it is printed in logs, tables and reports.
+/// Returns whether a name from a peer is safe to store and to print in logs, tables and reports.
 pub(crate) fn fits_on_a_line(name: &str) -> bool {
     name.len() <= NAME_BYTES_MAX && !name.chars().any(char::is_control)
 }
 
-/// The time, in seconds since the Unix epoch.
 pub fn unix_now_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
-/// The operator of a client that holds the coordinator's own key.
+/// The operator name of a client that holds the coordinator's own key.
 pub const OWNER: &str = "owner";
 
 #[cfg(test)]
@@ -346,19 +338,19 @@ mod tests {
         assert!(admission.members().clients.keys().all(|client| admission.is_revoked(client)));
         assert!(admission.check(key(3).node_id(), &good).is_ok());
         let owner = admission.check(key(1).node_id(), &client(None));
-        assert_eq!(owner, Ok("owner".to_owned()), "nobody can lock the operator out");
+        assert_eq!(owner, Ok("owner".to_owned()), "the operator cannot be locked out");
     }
 
     #[test]
     fn keys_that_an_earlier_version_revoked_are_read_and_a_damaged_file_is_told() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let read = || revoked_by_earlier_versions(folder.path());
-        assert_eq!(read().expect("there is none"), []);
+        assert_eq!(read().expect("a missing file is not an error"), []);
         let keys = [key(2).node_id(), key(3).node_id()];
         let write = |text: String| std::fs::write(folder.path().join(REVOKED_FILE), text).expect("writable");
         write(format!("{}\n{}", keys[0], keys[1]));
-        assert_eq!(read().expect("it is sound"), keys);
+        assert_eq!(read().expect("the file is valid"), keys);
         write(format!("{}\n12ab", keys[0]));
-        assert!(read().expect_err("it is damaged").to_string().contains("`12ab` is not a key"));
+        assert!(read().expect_err("the file is damaged").to_string().contains("`12ab` is not a key"));
     }
 }

@@ -1,4 +1,4 @@
-//! One client's connection: each stream is one request, answered in a task of its own.
+//! Serves a client's connection. Each stream carries one request, which is handled in its own task.
 
 mod agreed;
 mod answers;
@@ -49,26 +49,25 @@ use crate::ledger::{
     certificate::{CertificateError, Extent},
 };
 
-/// How long a client may pause while it sends a job.
+/// How long a job upload may stall.
 const STALL: Duration = Duration::from_secs(30);
-/// The least time between two words on the progress of a job that goes on.
+/// The minimum interval between progress updates for a running job.
 const PROGRESS_PAUSE: Duration = Duration::from_millis(50);
 
-/// The longest job file that is planned at once, because that takes less than waking another thread.
+/// Job files up to this size are planned inline, which is cheaper than waking another thread.
 const PLAN_AT_ONCE_BYTES_MAX: usize = 4 * 1024;
-/// How many bytes of a certificate or a report are sent at a time.
+/// The chunk size for sending a certificate or a report.
 const PIECE_BYTES: usize = 256 * 1024;
-/// How many bytes of short outcomes are collected before they are sent.
+/// Short outcomes are buffered up to this size before they are sent.
 const SEND_TOGETHER_BYTES: usize = 64 * 1024;
 
-/// An expression file up to this length is received at once.
+/// An expression file up to this size is received without waiting for a permit.
 const SHORT_FILE_BYTES_MAX: u64 = 64 * 1024;
-/// How many longer ones are received at a time.
+/// The maximum number of longer expression files that are received concurrently.
 pub(crate) const LONG_FILES_MAX: usize = 8;
-/// How many requests of one client are answered at a time; further ones wait on its side.
+/// The maximum number of concurrent requests per client. Further requests wait at the client.
 pub(crate) const REQUESTS_MAX: u32 = 48;
 
-/// Why a request was not answered.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Unanswered {
     #[error(transparent)]
@@ -77,7 +76,7 @@ pub(crate) enum Unanswered {
     Stream(#[from] StreamError),
     #[error("the coordinator stops")]
     Stopping,
-    /// The client is told this reason.
+    /// The reason is sent to the client.
     #[error("{0}")]
     Refused(String),
     #[error("the client left")]
@@ -96,7 +95,7 @@ pub(crate) enum Unanswered {
     Certificate(#[from] CertificateError),
 }
 
-/// Serves a client that was let in until its connection ends.
+/// Serves an admitted client until its connection ends.
 pub(crate) async fn serve(connection: Connection, shared: &Shared, tasks: &TaskTracker) {
     loop {
         let mut stream = match connection.accept_stream().await {
@@ -124,7 +123,7 @@ pub(crate) async fn serve(connection: Connection, shared: &Shared, tasks: &TaskT
                 debug!(%error, "a request was not answered");
             }
         });
-        // A request holds the ledger open, so the server has not stopped before it ends.
+        // A request keeps the ledger open, so the task is tracked and shutdown waits for it.
         tasks.spawn(task::boxed(async move {
             tokio::select! {
                 biased;
@@ -145,7 +144,7 @@ async fn answer(
     let is_owner = shared.admission.is_owner(client);
     let response = match request {
         request if shared.only_reads && !only_reads(&request) => Response::Error(
-            "this coordinator does not lead, and can only tell what it has".to_owned(),
+            "this coordinator is not the leader and serves only read requests".to_owned(),
         ),
         Request::Submit { job_bytes, file_bytes, follow, nonce, user } => {
             match submit(stream, (job_bytes, file_bytes), follow, (client, user, nonce), shared).await? {
@@ -246,7 +245,7 @@ async fn answer(
             let source = standby::Source { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
             let followed = standby::follow(stream, (copy, awaited_bytes), connection, source).await;
             if followed.is_err() {
-                // An end in good order would mean that this request is not known here.
+                // The client would take a clean end of the stream to mean that the request is not supported.
                 stream.writer.abandon();
             }
             return followed;
@@ -294,7 +293,8 @@ async fn ask<T>(shared: &Shared, asked: impl FnOnce(oneshot::Sender<T>) -> Asked
     answer.await.map_err(|_| Unanswered::Stopping)
 }
 
-/// An entry of the ledger with its proof; the last one without a position. The inner error is for whoever asked.
+/// Returns the ledger entry at `position` (by default the last one) with its inclusion proof. The inner error
+/// is meant for the client.
 async fn prove(
     shared: &Shared,
     position: Option<u64>,
@@ -312,10 +312,10 @@ async fn prove(
 }
 
 fn unknown_job(job: JobId) -> Response {
-    Response::Error(format!("job {job} is not known here; `coordinator status` lists those that are"))
+    Response::Error(format!("job {job} is not known here; `coordinator status` lists the known jobs"))
 }
 
-/// Sends a list in as many frames as it needs, one at least; the end of the stream is its end.
+/// Sends a list in one or more frames. The end of the stream marks the end of the list.
 async fn send_list<T: Serialize>(
     stream: &mut Stream,
     items: Vec<T>,
@@ -337,7 +337,7 @@ async fn send_list<T: Serialize>(
     Ok(stream.writer.finish().await?)
 }
 
-/// Takes a job: its bytes within their bounds, its plan made off the owner's task.
+/// Receives a job within the size limits, plans it outside the core's task, and submits it to the core.
 async fn submit(
     stream: &mut Stream,
     (job_bytes, file_bytes): (u64, Option<u64>),
@@ -345,7 +345,7 @@ async fn submit(
     by: (NodeId, u64, [u8; 16]),
     shared: &Shared,
 ) -> Result<Result<Received, String>, Unanswered> {
-    // Long files are received a few at a time, so that many clients together cannot take all the memory.
+    // Limits concurrent long uploads, so that many clients cannot exhaust the memory.
     let is_long = file_bytes.is_some_and(|bytes| bytes > SHORT_FILE_BYTES_MAX);
     let _place = if is_long {
         Some(shared.long_files.acquire().await.map_err(|_| Unanswered::Stopping)?)
@@ -381,11 +381,11 @@ async fn submit(
     };
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
         let files = shared.ledger.files().clone();
-        // It may have 256 MiB, and stands in memory once.
+        // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));
         let put = task::spawn_blocking(move || files.put(digest, bytes)).await;
         if let Err(error) = put.map_err(|_| Unanswered::Stopping)? {
-            return Ok(Err(format!("the expression file cannot be kept: {error}")));
+            return Ok(Err(format!("the expression file cannot be stored: {error}")));
         }
         shared.outcomes.copied(BlobName::ExpressionFile(digest)).await;
     }
@@ -413,7 +413,8 @@ fn plan(
     };
     let file: Option<Arc<str>> = file.map(Into::into);
     let plan = Plan::new(&spec, file.clone()).map_err(|errors| errors.to_string())?;
-    // The coordinator forgets questions, and could not tell that one came again: each is a job of its own.
+    // The coordinator drops finished questions and cannot detect a resubmission, so each question gets a
+    // fresh nonce.
     let nonce = if is_question(&text) {
         crate::nonce::nonce().map_err(|error| format!("the system gives no random bytes: {error}"))?
     } else {
@@ -426,7 +427,7 @@ fn plan(
     Ok(Submission { submitted, file, spec, plan: Arc::new(plan), user })
 }
 
-/// As [`follow_job`], and abandons the question if its asker leaves before the answer.
+/// Like `follow_job`, but abandons the question if the client leaves before the answer.
 async fn follow_question(stream: &mut Stream, taken: Taken, shared: &Shared) -> Result<(), Unanswered> {
     let (job, unwanted) = (taken.job, stream.writer.unwanted());
     let answered = tokio::select! {
@@ -435,17 +436,18 @@ async fn follow_question(stream: &mut Stream, taken: Taken, shared: &Shared) -> 
         () = unwanted => Err(Unanswered::Gone),
     };
     if answered.is_err() {
-        // The question may be over and forgotten by now.
+        // The question may already be finished and dropped.
         let _ = ask(shared, |reply| Asked::Abandon { job, by: None, reply }).await?;
     }
     answered
 }
 
-/// Sends the submitter the job's id, its progress and its result.
+/// Sends the job's id, progress and result to the submitter.
 async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Result<(), Unanswered> {
     let Taken { job, is_durable, mut progress, mut result, .. } = taken;
     let mut is_durable = std::pin::pin!(is_durable);
-    // A result that comes before anything is durable, and needs nothing of the disk, is made ready while the disk writes.
+    // If the result arrives before the submission is durable and needs no disk access, prepare the report
+    // during the write.
     let early = tokio::select! {
         biased;
         durable = &mut is_durable => {
@@ -463,7 +465,7 @@ async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Resul
         }
         None => None,
     };
-    // What is at hand together goes in one piece.
+    // Buffer without flushing, so that responses that are ready together are sent together.
     stream.writer.feed(&Response::Submitted(job)).await?;
     tell_progress(stream, progress).await?;
     let ready = match ready {
@@ -474,9 +476,9 @@ async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Resul
     reports::send(stream, ready, (true, false), shared).await
 }
 
-/// Tells whoever submitted a job once more all of it, to its result.
+/// Sends the id, progress and result of a job that was submitted a second time.
 async fn follow_again(stream: &mut Stream, job: JobId, shared: &Shared) -> Result<(), Unanswered> {
-    // Nobody hears of it before it is durable that it was taken.
+    // The core replies only after the submission is durable.
     let progress = ask(shared, |reply| Asked::Watch { job, reply }).await?.ok_or(Unanswered::Stopping)?;
     stream.writer.feed(&Response::Submitted(job)).await?;
     tell_progress(stream, progress).await?;
@@ -507,7 +509,8 @@ async fn tell_progress(
     }
 }
 
-/// Waits for news that are worth sending: the end at once, anything else at a bounded rate.
+/// Waits for the next progress update. The end of the job returns immediately, and other updates are
+/// rate-limited.
 async fn next_progress(progress: &mut watch::Receiver<JobProgress>) -> Result<(), Unanswered> {
     progress.changed().await.map_err(|_| Unanswered::Stopping)?;
     let over = progress.wait_for(|progress| progress.state.is_over());
@@ -515,7 +518,7 @@ async fn next_progress(progress: &mut watch::Receiver<JobProgress>) -> Result<()
     if gone { Err(Unanswered::Stopping) } else { Ok(()) }
 }
 
-/// Copies the ledger to a nameless file, and sends it from there.
+/// Copies the ledger to an anonymous temporary file and sends that file.
 pub(crate) async fn send_ledger(stream: &mut Stream, ledger: &Reader) -> Result<(), Unanswered> {
     let ledger = ledger.clone();
     let copied = task::spawn_blocking(move || {
@@ -538,7 +541,7 @@ pub(crate) async fn send_ledger(stream: &mut Stream, ledger: &Reader) -> Result<
     Ok(stream.writer.finish().await?)
 }
 
-/// Sends a file from where it is, piece by piece.
+/// Sends a file in chunks, starting at its current offset.
 async fn send_file(stream: &mut Stream, file: std::fs::File) -> Result<(), Unanswered> {
     let mut file = tokio::fs::File::from_std(file);
     loop {
@@ -551,7 +554,8 @@ async fn send_file(stream: &mut Stream, file: std::fs::File) -> Result<(), Unans
     }
 }
 
-/// Whether a follower may answer a request. Only clients that accept an old answer connect to one.
+/// Returns whether a follower may serve `request`. Only clients that accept stale reads connect to a
+/// follower.
 fn only_reads(request: &Request) -> bool {
     match request {
         Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,

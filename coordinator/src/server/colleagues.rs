@@ -1,4 +1,4 @@
-//! Other coordinators that share the ledger, as this one's server knows them.
+//! Defines the interface through which the server reaches the other coordinators of its group.
 
 use std::{pin::Pin, sync::Arc};
 
@@ -11,37 +11,39 @@ use wire::{
     status::MemberStatus,
 };
 
-/// What somebody waits for.
 pub type Later<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// The way to the others of a group, or for the first of them to come.
+/// The server's view of its group. A standalone coordinator uses it to accept the first peer that joins.
 pub trait Colleagues: Send + Sync {
-    /// Serves another coordinator, which has said hello, until its connection ends.
+    /// Serves a peer that has sent its hello, until the connection ends.
     fn meet(self: Arc<Self>, connection: Connection, conversation: Stream, hello: Hello) -> Later<()>;
 
-    /// Whether this coordinator leads still: it may have been away for a while, and not know of another one.
+    /// Confirms that this coordinator is still the leader. After a pause or a partition it may have been
+    /// deposed without knowing.
     fn leads(&self) -> Later<bool>;
 
-    /// Has others fetch a long outcome or an expression file that is here; a majority of the group has it when this is over.
+    /// Makes peers fetch a local long outcome or expression file. Resolves when a majority of the group has
+    /// the file.
     fn copy(&self, file: BlobName) -> Later<()>;
 
-    /// Has each that can sign that the ledger has had this tree; none where this coordinator is alone.
+    /// Collects the signatures of all available members on a tree root of the ledger. Returns `None` on a
+    /// standalone coordinator.
     fn cosign(&self, tree: TreeRoot) -> Later<Option<Cosigned>>;
 
-    /// Who belongs to the group; nobody where this coordinator is alone.
+    /// Lists the members of the group. The list is empty on a standalone coordinator.
     fn members(&self) -> Vec<MemberStatus>;
 
     fn health(&self) -> Health;
 
-    /// Starts handing the leadership to the member at an address.
+    /// Starts transferring the leadership to the member at `address`.
     ///
     /// # Errors
-    /// Why that member cannot lead.
+    /// Returns the reason why that member cannot become leader.
     fn hand_over(&self, address: &str) -> Result<(), String>;
 
-    /// Takes the member at an address out of the group.
+    /// Removes the member at `address` from the group.
     fn dismiss(&self, address: String) -> Later<Result<(), String>>;
 
-    /// Gives the member at an address a vote.
+    /// Makes the member at `address` a voter.
     fn promote(&self, address: String) -> Later<Result<(), String>>;
 }

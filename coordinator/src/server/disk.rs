@@ -1,4 +1,4 @@
-//! The ledger on this coordinator's own disk, for all that write there.
+//! Shares the coordinator's local ledger among all tasks that write to it.
 
 use std::{
     path::Path,
@@ -14,24 +14,23 @@ use crate::{
     server::{ServeError, core::RestoreError},
 };
 
-/// A longer batch means load, under which the vote should keep its processor.
+/// The largest batch after which the caller yields the CPU. A larger batch indicates load, and then the vote
+/// should keep running.
 const YIELD_ENTRIES_MAX: usize = 16;
 
-/// Where a coordinator keeps its state, and who it is.
+/// A coordinator's identity and the location of its state.
 #[derive(Debug, Clone, Copy)]
 pub struct Home<'h> {
-    /// Its key.
     pub key: &'h SecretKey,
-    /// Its state directory.
     pub state_dir: &'h Path,
-    /// Whether the state outlives the program.
+    /// Whether the state survives the process.
     pub durability: Durability,
 }
 
-/// A handle that can be cloned.
+/// A cloneable handle to the local ledger and its writer thread.
 #[derive(Clone)]
 pub struct Disk {
-    /// None once it is closed.
+    /// `None` after `close`.
     writer: Arc<Mutex<Option<Writer>>>,
     progress: watch::Receiver<Progress>,
     reader: Reader,
@@ -39,10 +38,10 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Opens the ledger of a coordinator.
+    /// Opens the ledger and starts its writer thread.
     ///
     /// # Errors
-    /// [`ServeError`] when it cannot be used.
+    /// Fails if the ledger cannot be opened or the thread cannot be started.
     pub fn open(home: Home<'_>) -> Result<Self, ServeError> {
         let ledger = Ledger::open(home.state_dir, home.key, home.durability)?;
         let journal = ledger.journal().clone();
@@ -55,15 +54,15 @@ impl Disk {
         &self.journal
     }
 
-    /// Drops what a group left in the journal, for a coordinator that is a member no more.
+    /// Clears the group's data from the journal after this coordinator has left the group.
     pub fn leave_group(&self) {
         self.journal.stage(|contents| contents.member.map(|_| Operation::Reset { member: None }));
     }
 
-    /// Takes a batch, as [`Writer::try_submit`].
+    /// Queues a batch without waiting, like [`Writer::try_submit`].
     ///
     /// # Errors
-    /// [`Refused`], with the batch.
+    /// Returns the batch if the queue is full or the writer has stopped.
     pub fn submit(&self, batch: Batch) -> Result<u64, Refused> {
         match &mut *self.writer.lock().unwrap_or_else(PoisonError::into_inner) {
             Some(writer) => writer.try_submit(batch),
@@ -71,10 +70,10 @@ impl Disk {
         }
     }
 
-    /// As [`Disk::submit`], as soon as there is room.
+    /// Like [`Disk::submit`], but waits for space in the queue.
     ///
     /// # Errors
-    /// What stopped the ledger.
+    /// Returns the error that stopped the ledger.
     pub async fn hand_over(&self, mut batch: Batch) -> Result<u64, Arc<LedgerError>> {
         let mut progress = self.progress.clone();
         loop {
@@ -89,10 +88,11 @@ impl Disk {
         }
     }
 
-    /// Waits until a batch is written that was handed over; returns the head then. It is durable, unless the batch would come again.
+    /// Waits until the batch with this number is written, and returns the head at that time. The batch is
+    /// then durable, unless it is marked as replayable.
     ///
     /// # Errors
-    /// What stopped the ledger.
+    /// Returns the error that stopped the ledger.
     pub async fn written(&self, batch: u64) -> Result<SignedHead, Arc<LedgerError>> {
         let mut progress = self.progress.clone();
         let written = progress.wait_for(|progress| progress.failed.is_some() || progress.batches >= batch);
@@ -100,58 +100,56 @@ impl Disk {
         written.failed.clone().map_or(Ok(written.head), Err)
     }
 
-    /// Writes a batch, as [`Disk::hand_over`] and [`Disk::written`].
+    /// Queues a batch and waits until it is written.
     ///
     /// # Errors
-    /// What stopped the ledger.
+    /// Returns the error that stopped the ledger.
     pub async fn write(&self, batch: Batch) -> Result<SignedHead, Arc<LedgerError>> {
         self.written(self.hand_over(batch).await?).await
     }
 
-    /// Waits until the disk has all that was written; returns the head of it.
+    /// Waits until all written batches are durable, and returns the head.
     ///
     /// # Errors
-    /// As [`Disk::write`].
+    /// Returns the error that stopped the ledger.
     pub async fn settle(&self) -> Result<SignedHead, Arc<LedgerError>> {
         self.write(Batch { settles: true, ..Batch::default() }).await
     }
 
-    /// Why nothing more is taken.
+    /// Returns the error that stopped the writer.
     fn stopped(&self) -> Arc<LedgerError> {
         let failed = self.progress.borrow().failed.clone();
         failed.unwrap_or_else(|| Arc::new(LedgerError::Stopped { path: self.reader.path().to_owned() }))
     }
 
-    /// The last head.
     pub fn head(&self) -> SignedHead {
         self.progress.borrow().head
     }
 
-    /// How far it is, as it goes on.
     pub fn progress(&self) -> watch::Receiver<Progress> {
         self.progress.clone()
     }
 
-    /// Reads what is durable.
+    /// Returns a reader of the durable entries.
     pub fn reader(&self) -> &Reader {
         &self.reader
     }
 
-    /// Writes what was taken, and closes the ledger in order. Blocks on the disk.
+    /// Writes all queued batches and closes the ledger cleanly. Blocks on the disk.
     pub fn close(&self) {
         let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner).take();
         drop(writer);
     }
 }
 
-/// While this coordinator is alone, what is on its disk counts. Nobody else writes there then, so that the numbers of the batches are
-/// those that it was given.
+/// A standalone coordinator commits a batch by writing it locally. The vote is then the only writer, so the
+/// writer's batch numbers match the vote's.
 impl Committer for Disk {
     fn try_submit(&mut self, batch: Batch) -> Result<u64, Refused> {
         let is_short = batch.entries.len() <= YIELD_ENTRIES_MAX;
         let number = self.submit(batch)?;
         if is_short {
-            // The ledger's thread may have been woken on this processor, where it would wait for this thread.
+            // The ledger's thread may have been woken on this CPU, where it would wait behind this thread.
             std::thread::yield_now();
         }
         Ok(number)

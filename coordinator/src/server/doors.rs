@@ -1,7 +1,7 @@
-//! The doors: connections are accepted, introduced, and served in tasks of their own until the server stops.
+//! Accepts connections, reads their hello, and serves each one in its own task until the server stops.
 //!
-//! They stay open while the coordinator changes between leading its group and following: whoever comes is served by the vote that
-//! lives now, or told who leads.
+//! The acceptor keeps running while the coordinator switches between leader and follower. It passes a new
+//! connection to the current term's vote, or redirects it to the leader.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -22,38 +22,36 @@ use super::{
     worker_link, worker_link::WorkerLink,
 };
 
-/// How long a connection may take to say hello.
+/// How long a new connection may take to send its hello.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long whoever comes waits for a vote that is about to begin.
+/// How long a new connection waits for a leader to become known or ready.
 const DUTY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Who serves those who come.
+/// The coordinator's current role and, while it is leader, the state that serves requests.
 #[derive(Clone, Default)]
 pub struct Duty {
-    /// What is told to whoever looks for the coordinator that leads.
+    /// The status that is sent to nodes that look for the leader.
     pub standing: Standing,
-    /// Where another one is known to lead.
+    /// The address of the leader, if another coordinator is known to lead.
     pub leader: Option<String>,
-    /// What serves, while this one leads.
+    /// Set while this coordinator is the leader.
     pub serves: Option<Arc<Shared>>,
 }
 
-/// What all doors know.
+/// Accepts connections and dispatches them according to the coordinator's role.
 pub struct Doors {
-    /// Who serves now.
     pub duty: watch::Receiver<Duty>,
-    /// Who meets other coordinators.
+    /// Serves connections from other coordinators.
     pub colleagues: Option<Arc<dyn Colleagues>>,
-    /// What is told while another one leads, or none.
+    /// Serves read requests while this coordinator is not the leader.
     pub follower: Option<Arc<Shared>>,
-    /// Counts the connections, and whatever else ends with the server.
+    /// Tracks the connection tasks and all other tasks that shutdown waits for.
     pub tasks: TaskTracker,
-    /// Cancelled when the server stops.
     pub stop: CancellationToken,
 }
 
 impl Doors {
-    /// Lets in whoever comes until the server stops.
+    /// Accepts connections until the server stops.
     pub async fn open(self, mut listener: Listener) {
         let doors = Arc::new(self);
         loop {
@@ -68,12 +66,13 @@ impl Doors {
                 unless_stopped(&connection, &here.stop, introduced).await;
             }));
         }
-        // Each connection's own task says farewell; waiting until QUIC has forgotten them all would take far longer.
+        // Each connection task closes its own connection. Waiting for QUIC to drain them all would take much
+        // longer.
         drop(listener);
     }
 
-    /// Hears one connection's hello. Whoever is let in is served in a task of its own: that one lasts, and there are many, so it
-    /// is spared the room that a hello takes.
+    /// Reads a connection's hello and dispatches it. An admitted node is served in a new task, so that the
+    /// many long-lived tasks do not carry the memory of the handshake.
     async fn introduce(&self, connection: &Connection) {
         let peer = connection.peer();
         let mut stream = match tokio::time::timeout(HELLO_TIMEOUT, connection.accept_stream()).await {
@@ -85,9 +84,9 @@ impl Doors {
         };
         let hello = match stream.opening().await {
             Ok(Opening::Control(hello)) => hello,
-            Ok(_) => return connection.close(CloseCode::BadInput, "the first stream must say hello"),
+            Ok(_) => return connection.close(CloseCode::BadInput, "the first stream must start with a hello"),
             Err(error) => {
-                warn!(peer = %peer.short(), %error, "a connection did not say hello");
+                warn!(peer = %peer.short(), %error, "a connection sent no valid hello");
                 return connection.close(CloseCode::BadInput, &error.to_string());
             }
         };
@@ -95,7 +94,7 @@ impl Doors {
             Introduction::Lookout => self.tell_standing(connection, stream).await,
             Introduction::Coordinator => {
                 let Some(colleagues) = &self.colleagues else {
-                    let reason = "this coordinator shares its ledger with nobody".to_owned();
+                    let reason = "this coordinator does not accept peers".to_owned();
                     let refusal = Refusal { reason, temporary: false, coordinators: Vec::new() };
                     return refuse(connection, stream, refusal).await;
                 };
@@ -140,11 +139,11 @@ impl Doors {
         }
     }
 
-    /// Who serves, as soon as that is clear.
+    /// Returns the current role, after waiting up to `DUTY_TIMEOUT` for a leader.
     async fn duty(&self) -> Duty {
         let mut duty = self.duty.clone();
         let is_clear = |duty: &Duty| duty.serves.is_some() || duty.leader.is_some();
-        // Whoever waited for too long is told what is known.
+        // After a timeout, continue with the role as it is.
         let _ = tokio::time::timeout(DUTY_TIMEOUT, duty.wait_for(is_clear)).await;
         let now = duty.borrow().clone();
         match &self.colleagues {
@@ -155,7 +154,7 @@ impl Doors {
         }
     }
 
-    /// Tells who leads, and again whenever that changes.
+    /// Sends the leadership status now and after every change.
     async fn tell_standing(&self, connection: &Connection, mut stream: Stream) {
         let mut duty = self.duty.clone();
         loop {
@@ -172,7 +171,7 @@ impl Doors {
     }
 }
 
-/// Does something for a connection, unless the coordinator stops first: then the peer is told so.
+/// Runs `work` for a connection. If the coordinator stops first, closes the connection with that reason.
 async fn unless_stopped(connection: &Connection, stop: &CancellationToken, work: impl Future<Output = ()>) {
     tokio::select! {
         () = stop.cancelled() => {}
@@ -181,7 +180,7 @@ async fn unless_stopped(connection: &Connection, stop: &CancellationToken, work:
     connection.close_and_tell(CloseCode::ShuttingDown, "the coordinator stops").await;
 }
 
-/// Lets in whoever may come in.
+/// Checks a worker or client for admission and, if it passes, spawns the task that serves it.
 async fn let_in(
     connection: &Connection,
     mut stream: Stream,
@@ -220,7 +219,7 @@ async fn let_in(
     }
     let is_member = !shared.admission.is_owner(peer);
     if is_member {
-        // Before its first request, so that whatever answer it gets comes after its enrolment is durable.
+        // Sent before the client's first request, so that every response follows the commit of its enrolment.
         let client_in = Event::ClientIn { operator, connection: connection.clone(), session };
         if shared.events.send(client_in).await.is_err() {
             return;
@@ -231,20 +230,20 @@ async fn let_in(
         let serving = client_link::serve(connection.clone(), &shared, &requests);
         unless_stopped(&connection, &shared.stop, serving).await;
         if is_member {
-            // The owner is gone only when the coordinator stops.
+            // The send fails only if the coordinator is stopping.
             let _ = shared.events.send(Event::ClientOut { session }).await;
         }
-        // The conversation that began with the hello ends with the connection.
+        // The control stream stays open as long as the connection.
         drop(stream);
     }));
 }
 
-/// Why somebody is not let in.
+/// Why a connection is rejected.
 pub(crate) struct Refusal {
     reason: String,
-    /// Whether that may change by itself.
+    /// Whether a later retry may succeed.
     temporary: bool,
-    /// Who may let them in instead.
+    /// The addresses of other coordinators to try.
     coordinators: Vec<String>,
 }
 
@@ -260,7 +259,7 @@ pub(crate) async fn refuse(connection: &Connection, mut stream: Stream, refusal:
     if coordinators.is_empty() {
         warn!(peer = %peer.short(), %address, %reason, "refused");
     }
-    // The peer may be gone, and has its answer in the close's reason as well.
+    // The peer may have disconnected. The close frame carries the reason too.
     let _ = stream.writer.send(&Welcome::Refused { reason: reason.clone(), temporary, coordinators }).await;
     let _ = tokio::time::timeout(Duration::from_secs(1), stream.writer.delivered()).await;
     let code = if temporary { CloseCode::Full } else { CloseCode::Refused };

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::ledger::{Applied, LedgerError, unix_now_ms};
 
-/// Starts answering, until `stop` is cancelled.
+/// Starts the task that serves read requests, and returns the context for their connections.
 ///
 /// # Errors
 /// If the state directory cannot be used.
@@ -30,7 +30,7 @@ pub fn start(
 ) -> Result<Arc<Shared>, ServeError> {
     let (shared, mut events) = Shared::new(home, behaviour, disk, Some(colleagues), stop)?;
     let shared = Arc::new(Shared { only_reads: true, ..shared });
-    // The queue ends with the last strong reference.
+    // The queue closes when the last strong reference is dropped.
     let weak = Arc::downgrade(&shared);
     task::spawn(async move {
         while let Some(event) = events.recv().await {
@@ -79,7 +79,7 @@ fn answer(asked: Asked, shared: &Shared, keep_bytes: u64) -> Result<(), LedgerEr
             let past = state.end_of(job).and_then(|end| queries::result(state, job, end, value.is_none()));
             drop(reply.send(past.map(Box::new).ok_or_else(|| queries::no_result(state, job))));
         }
-        // A follower's connections refuse the requests that lead to these.
+        // A follower's connections reject the requests that produce the other variants.
         _ => {}
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! Adds to a follower what only a leader has, and what a crash may lose: leases, timers, and the connections of workers.
-//! Deposing a leader drops all of it, together with the entries that it had not committed.
+//! Runs the leader's volatile state on top of the committed state: leases, timers and worker connections. A
+//! deposed leader drops all of it, together with its uncommitted entries.
 
 use std::sync::Arc;
 
@@ -8,17 +8,17 @@ use tokio_util::sync::CancellationToken;
 use super::{Behaviour, ServeError, Shared, admission, colleagues::Colleagues, core::Core, disk::Home};
 use crate::ledger::{Committer, LedgerError};
 
-/// A coordinator during one term in which it leads.
+/// A coordinator during one term as leader.
 pub struct Leader {
     core: Core,
     pub shared: Arc<Shared>,
 }
 
 impl Leader {
-    /// Takes over from the committed state. Blocks while it plans the open jobs.
+    /// Starts a term from the committed state. Blocks while it plans the open jobs.
     ///
     /// # Errors
-    /// If the state cannot be used.
+    /// Fails if the state cannot be read or restored, or if the OS supplies no random seed.
     pub fn begin(
         home: Home<'_>,
         behaviour: Behaviour,
@@ -36,10 +36,10 @@ impl Leader {
         Ok(Self { core, shared: Arc::new(shared) })
     }
 
-    /// Leads until its `stop` is cancelled.
+    /// Runs the leader until its `stop` token is cancelled.
     ///
     /// # Errors
-    /// If entries cannot be committed any more.
+    /// Fails if the ledger stops accepting entries.
     pub async fn live(self) -> Result<(), Arc<LedgerError>> {
         self.core.run(self.shared.stop.clone()).await
     }

@@ -1,7 +1,8 @@
-//! The tasks that are too long for a lease: workers fetch them as blobs, by the digest that is the task's id.
+//! Holds the tasks that are too large to send inside a lease. Workers fetch such a task as a blob whose
+//! digest is the task id.
 //!
-//! A task is made from its job's text when its first replica is leased, and stays for the others until it is decided. Jobs
-//! that have a task in common share its bytes.
+//! A task is built from its job's text when its first replica is leased, and is retained until it is decided.
+//! Jobs that contain the same task share its bytes.
 
 use std::{
     collections::BTreeMap,
@@ -12,7 +13,6 @@ use bytes::Bytes;
 use transport::blob::BlobStore;
 use wire::names::{JobId, TaskId};
 
-/// The long tasks that are leased.
 #[derive(Debug)]
 pub struct LongTasks {
     ids: Mutex<BTreeMap<(JobId, u64), TaskId>>,
@@ -34,10 +34,10 @@ impl LongTasks {
         self.ids().contains_key(&(job, index))
     }
 
-    /// Keeps a task of a job, unless it is here.
+    /// Stores a task of a job, unless it is already stored.
     pub fn hold(&self, job: JobId, index: u64, id: TaskId, bytes: Vec<u8>) {
         if self.ids().insert((job, index), id).is_none() {
-            // A store in memory cannot fail.
+            // An in-memory store cannot fail.
             let _ = self.store.put(id.0, vec![bytes.into()]);
         }
     }
@@ -46,14 +46,13 @@ impl LongTasks {
         self.store.get(&id.0, u64::MAX).ok()?
     }
 
-    /// Releases a task that is decided.
     pub fn release(&self, job: JobId, index: u64) {
         if let Some(id) = self.ids().remove(&(job, index)) {
             self.store.release(&id.0);
         }
     }
 
-    /// Releases the tasks of a job that is over.
+    /// Releases all tasks of a finished job.
     pub fn release_all(&self, job: JobId) {
         for (_, id) in self.ids().extract_if((job, 0)..=(job, u64::MAX), |_, _| true) {
             self.store.release(&id.0);

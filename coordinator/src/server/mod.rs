@@ -1,4 +1,5 @@
-//! What a coordinator runs: the doors that others come to, and the vote behind them.
+//! The coordinator's server: accepts connections from workers, clients and peers, and runs the vote that
+//! serves them.
 
 pub mod admission;
 pub(crate) mod client_link;
@@ -53,35 +54,31 @@ use crate::{
     ledger::{Committer, Durability, LedgerError, Progress, Reader},
 };
 
-/// Why a coordinator did not start.
+/// Why a coordinator failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// Its address cannot be used.
     #[error(transparent)]
     Listen(#[from] ListenError),
-    /// Its state directory cannot be used.
     #[error("cannot use the state directory {path}: {source}; name another one with --state-dir")]
     State {
         path: String,
-        /// What the system said.
         source: io::Error,
     },
-    /// Another process has its state directory.
+    /// Another process has locked the state directory.
     #[error(transparent)]
     InUse(#[from] InUse),
-    /// Its ledger cannot be used.
     #[error(transparent)]
     Ledger(#[from] LedgerError),
-    /// Its ledger does not say how to go on.
+    /// The vote's state cannot be restored from the ledger.
     #[error(transparent)]
     Restore(#[from] RestoreError),
-    /// Nobody may foresee who computes what, and the system has nothing to draw lots with.
+    /// The OS supplied no seed for the RNG that makes the assignment of replicas unpredictable.
     #[error("the system gives no random bytes: {0}")]
     Random(String),
 }
 
 impl ServeError {
-    /// For `map_err`: what the system said of a state directory.
+    /// Returns a closure for `map_err` that wraps an I/O error in the state directory.
     pub fn state(state_dir: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::State { path: state_dir.display().to_string(), source }
     }
@@ -93,43 +90,40 @@ impl From<ServeError> for CommandError {
     }
 }
 
-/// What the tasks of all connections share.
+/// The state that all connection tasks share.
 #[derive(Clone)]
 pub struct Shared {
-    /// Who is let in.
     pub admission: Arc<Admission>,
-    /// The owner's queue.
+    /// The input queue of the core, the task that owns the vote's state machine.
     pub events: mpsc::Sender<Event>,
-    /// The accepted outcomes.
     pub outcomes: Arc<AcceptedOutcomes>,
-    /// What provers gave for audits.
+    /// The witnesses that provers uploaded for audits.
     pub witnesses: Arc<Witnesses>,
-    /// The tasks that are too long for a lease.
+    /// The tasks that are too large to send inside a lease.
     pub long_tasks: Arc<LongTasks>,
-    /// What was written down.
     pub ledger: Reader,
-    /// How far it is.
+    /// The write progress of the ledger.
     pub progress: watch::Receiver<Progress>,
-    /// Changes with the agreed values.
+    /// Notifies subscribers when an agreed value changes.
     pub agreed: watch::Sender<()>,
-    /// Who else has the ledger, or may come to have it.
+    /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
     pub colleagues: Option<Arc<dyn Colleagues>>,
-    /// Whether this coordinator does not lead, and only tells what it has.
+    /// Set on a follower, which serves only read requests.
     pub only_reads: bool,
-    /// Permits to send a long expression file.
+    /// Limits how many long expression files are received at once.
     pub long_files: Arc<Semaphore>,
-    /// How often workers are asked to say that they are alive, in milliseconds.
+    /// The interval at which workers must send heartbeats.
     pub heartbeat_ms: u64,
-    /// Counts connections.
+    /// The next session number. Each admitted connection takes one.
     pub sessions: Arc<AtomicU64>,
-    /// Certificates that only the ledger knows.
+    /// Looks up task certificates in the ledger.
     pub(crate) proofs: Arc<Proofs>,
     /// Cancelled when the coordinator stops.
     pub stop: CancellationToken,
 }
 
 impl Shared {
-    /// What a leader's connections share, and the queue of their events.
+    /// Creates the context for a leader, and the receiving end of its event queue.
     fn new(
         home: Home<'_>,
         behaviour: Behaviour,
@@ -160,19 +154,19 @@ impl Shared {
         Ok((shared, queue))
     }
 
-    /// The last durable head of the ledger, as it is handed out.
+    /// Returns the last durable head of the ledger as a blob.
     pub(crate) fn head(&self) -> Blob {
         Blob::Memory(self.progress.borrow().head.to_bytes().into())
     }
 
-    /// The certificate of a task of which only the ledger knows.
+    /// Reads the certificate of a task from the ledger.
     async fn certificate(&self, job: JobId, index: u64) -> io::Result<Option<Certificate>> {
         let (ledger, proofs) = (self.ledger.clone(), Arc::clone(&self.proofs));
         let found = task::spawn_blocking(move || proofs.of(job, index, &ledger)).await;
         found.map_err(io::Error::other)?.map_err(io::Error::other)
     }
 
-    /// The file that a job was submitted with.
+    /// Reads the expression file that was submitted with a job.
     pub(crate) async fn file(&self, digest: Digest) -> io::Result<Option<Blob>> {
         let files = self.ledger.files().clone();
         let read = task::spawn_blocking(move || files.get(&digest)).await;
@@ -184,29 +178,27 @@ impl Shared {
     }
 }
 
-/// A coordinator that listens.
+/// A handle to a running coordinator.
 pub struct Server {
-    /// Where it listens.
     pub address: SocketAddr,
-    /// Ends when the coordinator has stopped.
+    /// Finishes when the coordinator has stopped.
     pub tasks: TaskTracker,
-    /// Why it stopped by itself, if it did.
+    /// Receives the error if a ledger failure stops the coordinator.
     pub failed: oneshot::Receiver<Arc<LedgerError>>,
 }
 
-/// How a coordinator behaves.
+/// The tunable settings of a coordinator.
 #[derive(Debug, Clone, Copy)]
 pub struct Behaviour {
-    /// In votes.
     pub vote: Config,
-    /// How many bytes results may take on the disk before the oldest make room for newer ones.
+    /// The disk budget for results. Above it, the oldest results are evicted.
     pub keep_bytes: u64,
 }
 
-/// Starts a coordinator that is alone, whom others reach by `listener`; it runs until `stop` is cancelled.
+/// Starts a standalone coordinator on `listener`. It runs until `stop` is cancelled.
 ///
 /// # Errors
-/// [`ServeError`] when it cannot keep its state.
+/// Fails if the state directory or the ledger cannot be used.
 pub fn start(
     key: &SecretKey,
     listener: Listener,
@@ -229,7 +221,7 @@ pub fn start(
     Ok(Server { address, tasks, failed })
 }
 
-/// Does the work of a coordinator, and stops everything where it cannot go on.
+/// Runs `work`. If it fails, sends the error to `failure` and stops the server.
 pub(crate) async fn end(
     work: impl Future<Output = Result<(), Arc<LedgerError>>>,
     failure: oneshot::Sender<Arc<LedgerError>>,
@@ -237,13 +229,13 @@ pub(crate) async fn end(
 ) {
     if let Err(error) = work.await {
         error!(%error, "stopping");
-        // Whoever started the server may not wait for it.
+        // The caller may have dropped the receiver.
         let _ = failure.send(error);
         stop.cancel();
     }
 }
 
-/// Says at start what a coordinator is and where.
+/// Logs the coordinator's address, key and protocol version.
 pub fn log_start(address: SocketAddr, key: &SecretKey) {
     info!(%address, key = %key.node_id(), protocol_version = PROTOCOL_VERSION, "listening");
 }

@@ -1,11 +1,12 @@
-//! The accepted outcomes: short ones in memory, those of tasks that come by the thousand as rows of the ledger's database,
-//! long ones as files named by their digest.
+//! Stores accepted outcomes by size: short ones in memory, medium ones as rows in the ledger's database, and
+//! long ones as files named by their digest. Medium outcomes are not files because a job can have thousands
+//! of them.
 //!
-//! Whatever is read back is whole or absent: a file appears under its name only when it is complete, and a row is read once
-//! the ledger has it; until then its bytes stay here. Jobs share an outcome that they have in common, and it stays until
-//! the last of them has forgotten it. Of a job that was over long ago only the long ones are known here; its short ones are read
-//! from its rows. Where the ledger ends with the program, nothing need outlive it: long ones stay in memory
-//! as well, as far as there is room.
+//! A read never returns a partial outcome. A file gets its name only when it is complete, and the bytes of a
+//! row stay in memory until the ledger has written the row. Outcomes are reference-counted, so jobs share
+//! equal outcomes. For an old finished job, only the long outcomes are tracked here, and the others are read
+//! from the job's rows. If the ledger is not durable, long outcomes also stay in memory, up to
+//! `HELD_BYTES_MAX`.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -31,41 +32,40 @@ use wire::{
 use super::colleagues::Colleagues;
 use crate::ledger::{Durability, Reader, ShortOutcome};
 
-/// How many bytes of long outcomes stay in memory together, where nothing need outlive the program.
+/// The memory budget for long outcomes if the ledger is not durable.
 const HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
 
-/// The accepted outcomes of one coordinator.
 pub struct AcceptedOutcomes {
     long: BlobStore,
-    /// Who else is to have the long ones.
+    /// The peers to which long outcomes are replicated.
     colleagues: Option<Arc<dyn Colleagues>>,
     ledger: Reader,
-    /// The outcomes that are, or will be, rows of the ledger.
+    /// The short and medium outcomes, which are or will be rows of the ledger.
     kept: RwLock<HashMap<Digest, Kept>>,
 }
 
 #[derive(Debug)]
 struct Kept {
-    /// How often it was put and not removed.
+    /// The reference count.
     holders: u64,
     place: Place,
 }
 
 #[derive(Debug)]
 enum Place {
-    /// A short one.
+    /// A short outcome.
     Memory(Bytes),
-    /// One of middle length.
+    /// A medium outcome.
     Row {
-        /// The jobs whose row the ledger has.
+        /// The jobs for which the ledger has written the row.
         rows: Vec<JobId>,
-        /// The bytes, while a holder has no row.
+        /// The bytes, retained while any holder has no row.
         bytes: Option<Bytes>,
     },
 }
 
 impl Kept {
-    /// What is read from the ledger need not be in memory.
+    /// Frees the bytes of a medium outcome once every holder has a row in the ledger.
     fn let_go(&mut self) {
         if let Place::Row { rows, bytes } = &mut self.place
             && rows.len() as u64 >= self.holders
@@ -76,10 +76,11 @@ impl Kept {
 }
 
 impl AcceptedOutcomes {
-    /// Opens the folder `outcomes` in a state directory; `ledger` has the rows, for as long as `durability` says.
+    /// Opens the `outcomes` directory in `state_dir`. `durability` must be that of `ledger`, which stores the
+    /// rows.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// Fails if the directory cannot be created.
     pub fn open(state_dir: &Path, ledger: Reader, durability: Durability) -> io::Result<Self> {
         let folder = state_dir.join("outcomes");
         fs::create_dir_all(&folder)?;
@@ -90,25 +91,26 @@ impl AcceptedOutcomes {
         Ok(Self { long, colleagues: None, ledger, kept: RwLock::default() })
     }
 
-    /// The same, with others who are to have the long ones.
+    /// Sets the peers to which long outcomes are replicated.
     #[must_use]
     pub fn shared_with(self, colleagues: Option<Arc<dyn Colleagues>>) -> Self {
         Self { colleagues, ..self }
     }
 
-    /// Waits until a majority of the group has a long outcome or an expression file that is here, so that what is told of it outlives
-    /// this coordinator. Nobody waits where it is alone.
+    /// Waits until a majority of the group has a local long outcome or expression file, so that entries that
+    /// refer to it survive the loss of this coordinator. Returns immediately on a standalone coordinator.
     pub async fn copied(&self, file: BlobName) {
         if let Some(colleagues) = &self.colleagues {
             colleagues.copy(file).await;
         }
     }
 
-    /// Keeps an outcome under its digest, which the caller has checked, for one more holder. Blocks on the disk for
-    /// long ones. One that [`AcceptedOutcomes::for_the_ledger`] has is to be written to the ledger.
+    /// Stores an outcome and adds a reference to it. The caller must have verified `digest`, and must write
+    /// to the ledger whatever [`AcceptedOutcomes::for_the_ledger`] returns for it. Blocks on the disk for a
+    /// long outcome.
     ///
     /// # Errors
-    /// When the disk refuses; then there is no further holder.
+    /// Fails if the disk write fails. No reference is added in that case.
     pub fn put(&self, digest: Digest, bytes: Bytes) -> io::Result<()> {
         if bytes.len() > ROW_OUTCOME_BYTES_MAX {
             return self.long.put(digest, vec![bytes]);
@@ -130,7 +132,7 @@ impl AcceptedOutcomes {
         Ok(())
     }
 
-    /// The ledger has the row of this job, which holds the outcome.
+    /// Records that the ledger has written this outcome as a row of `job`.
     pub fn written(&self, job: JobId, digest: &Digest) {
         let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
         let Some(known) = kept.get_mut(digest) else { return };
@@ -142,7 +144,7 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// Takes over, for one more holder, an outcome that the ledger has.
+    /// Adds a reference to an outcome that was read from the ledger.
     pub fn restore(&self, outcome: ShortOutcome) {
         let ShortOutcome { job, digest, bytes } = outcome;
         let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
@@ -157,16 +159,16 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// Takes over, for one more holder, a long outcome that an earlier run of the program left here; false where it is not
-    /// there, or not whole. Blocks on the disk.
+    /// Adds a reference to a long outcome that an earlier run left on disk. Returns `false` if the file is
+    /// missing or corrupt. Blocks on the disk.
     pub fn adopt(&self, digest: Digest) -> bool {
         self.adopt_if(digest, || {
             self.read_long(&digest).is_some_and(|bytes| Outcome::digest_of_bytes(&bytes) == digest)
         })
     }
 
-    /// As [`AcceptedOutcomes::adopt`], for a job that was over: its outcomes may be many and very long, and whoever fetches one
-    /// compares it with its digest.
+    /// Like [`AcceptedOutcomes::adopt`], but does not read the file. Used for finished jobs, whose outcomes
+    /// can be numerous and large. A client verifies the digest when it fetches one.
     pub fn adopt_unread(&self, digest: Digest) -> bool {
         self.adopt_if(digest, || self.long.path(&digest).is_some_and(|path| path.exists()))
     }
@@ -179,7 +181,7 @@ impl AcceptedOutcomes {
         is_here
     }
 
-    /// A follower counts no holders, so the disk is asked too.
+    /// Also checks the disk, because a follower does not count references.
     fn is_file(&self, digest: &Digest) -> bool {
         self.is_long(digest) || self.long.path(digest).is_some_and(|path| path.exists())
     }
@@ -188,23 +190,23 @@ impl AcceptedOutcomes {
         self.long.get(digest, OUTCOME_BYTES_MAX).ok()?
     }
 
-    /// The long outcomes that an earlier run of the program left.
+    /// Lists the long outcomes on disk, including those of earlier runs.
     pub fn left_behind(&self) -> BTreeSet<Digest> {
         self.long.on_disk()
     }
 
-    /// How many bytes the long outcomes have together.
+    /// Returns the total size of the long outcomes.
     pub fn long_bytes(&self) -> u64 {
         self.long.held_bytes()
     }
 
-    /// Whether an outcome is here that is too long for the ledger.
+    /// Returns whether `digest` is held as a long outcome.
     pub fn is_long(&self, digest: &Digest) -> bool {
         self.long.is_held(digest)
     }
 
-    /// A job is known no more but for its result: its short outcomes leave memory, as the ledger has them. Returns the long ones,
-    /// which it goes on holding.
+    /// Releases the short and medium outcomes of a finished job, which remain readable from the ledger.
+    /// Returns the digests of the long outcomes, which the job still holds.
     pub fn keep_long_of(&self, job: JobId, digests: BTreeSet<Digest>) -> Vec<Digest> {
         let (long, short): (Vec<Digest>, Vec<Digest>) =
             digests.into_iter().partition(|digest| self.is_long(digest));
@@ -214,17 +216,17 @@ impl AcceptedOutcomes {
         long
     }
 
-    /// Removes what an earlier run of the program left and nobody has taken over.
+    /// Deletes the files of earlier runs that no job has adopted.
     pub fn remove_strays(&self) {
         self.long.remove_unheld();
     }
 
-    /// Whether an accepted outcome of a job is here. Blocks on the disk where the job was over long ago.
+    /// Returns whether an accepted outcome of `job` is stored. Blocks on the disk for an old finished job.
     pub fn holds(&self, job: JobId, digest: &Digest) -> bool {
         self.find(digest).is_some() || row(&self.ledger, &[job], digest).is_some()
     }
 
-    /// An accepted outcome of a job. Blocks on the disk for those that are not in memory.
+    /// Returns an accepted outcome of `job`. Blocks on the disk unless the outcome is in memory.
     pub fn get(&self, job: JobId, digest: &Digest) -> Option<Bytes> {
         match self.find_of(job, digest) {
             Found::Memory(bytes) => Some(bytes),
@@ -233,7 +235,8 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// The bytes that the ledger is to store of an outcome; none if it is long or was written already.
+    /// Returns the bytes that the ledger should store for an outcome. Returns `None` if the outcome is long
+    /// or is already written.
     pub fn for_the_ledger(&self, digest: &Digest) -> Option<Bytes> {
         match self.find(digest)? {
             Found::Memory(bytes) => Some(bytes),
@@ -241,10 +244,10 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// The outcome with this digest as a blob, without holding a long one in memory.
+    /// Opens an outcome as a blob, without loading a long one into memory.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub async fn open_blob(&self, digest: &Digest) -> io::Result<Option<Blob>> {
         match self.find(digest) {
             None => Ok(None),
@@ -252,10 +255,11 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// As [`AcceptedOutcomes::open_blob`], of a job, which may be over for long.
+    /// Like [`AcceptedOutcomes::open_blob`], but also searches the rows of `job`, which may have finished
+    /// long ago.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub async fn open_blob_of(&self, job: JobId, digest: &Digest) -> io::Result<Option<Blob>> {
         self.open_found(self.find_of(job, digest), digest).await
     }
@@ -272,7 +276,7 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// What nobody holds here may be a row of its job.
+    /// Locates an outcome, falling back to the rows of `job` if it is not tracked here.
     fn find_of(&self, job: JobId, digest: &Digest) -> Found {
         self.find(digest).unwrap_or_else(|| Found::Row(vec![job]))
     }
@@ -286,8 +290,8 @@ impl AcceptedOutcomes {
         })
     }
 
-    /// One holder needs an outcome no longer; with the last one it is gone. `job` is the holder if the ledger has, or will
-    /// have, its row.
+    /// Drops one reference to an outcome, and deletes the outcome with the last reference. Pass the holder as
+    /// `job` if the ledger has or will have a row for it.
     pub fn remove(&self, digest: &Digest, job: Option<JobId>) {
         let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
         let Some(known) = kept.get_mut(digest) else { return self.long.release(digest) };
@@ -301,13 +305,13 @@ impl AcceptedOutcomes {
         }
     }
 
-    /// The store of the long outcomes.
+    /// Returns the store of the long outcomes.
     pub fn long(&self) -> &BlobStore {
         &self.long
     }
 }
 
-/// What the ledger has for one of these jobs. Blocks on the disk.
+/// Reads an outcome from the rows of any of `jobs`. Blocks on the disk.
 fn row(ledger: &Reader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
     match ledger.short_outcome(jobs, *digest) {
         Ok(bytes) => bytes.map(Bytes::from),
@@ -318,7 +322,7 @@ fn row(ledger: &Reader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
     }
 }
 
-/// Where an outcome is.
+/// The result of a lookup: the bytes, or where to read them.
 enum Found {
     Memory(Bytes),
     Row(Vec<JobId>),
@@ -339,7 +343,7 @@ mod tests {
         let ledger =
             Ledger::open(state_dir, &SecretKey::from_seed(&[7; 32]), Durability::Synced).expect("a ledger");
         let outcomes = AcceptedOutcomes::open(state_dir, ledger.reader().clone(), Durability::Synced);
-        (outcomes.expect("a folder"), ledger)
+        (outcomes.expect("a directory"), ledger)
     }
 
     fn outcome(length: usize) -> (Digest, Vec<u8>) {
@@ -347,37 +351,36 @@ mod tests {
         (Outcome::digest_of_bytes(&bytes), bytes)
     }
 
-    /// Writes the row of a job to the ledger.
     fn write(ledger: &mut Ledger, job: JobId, (digest, bytes): (Digest, Vec<u8>)) {
         let outcomes = vec![ShortOutcome { job, digest, bytes }];
-        ledger.append(&Batch { outcomes, ..Batch::default() }).expect("room");
+        ledger.append(&Batch { outcomes, ..Batch::default() }).expect("the write succeeds");
     }
 
     #[test]
     fn an_outcome_that_jobs_share_stays_until_the_last_has_forgotten_it() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let (outcomes, _ledger) = open(folder.path());
         for length in [10, MIDDLE, ROW_OUTCOME_BYTES_MAX + 1] {
             let (digest, bytes) = outcome(length);
-            outcomes.put(digest, bytes.clone().into()).expect("room");
-            outcomes.put(digest, bytes.clone().into()).expect("room");
+            outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
+            outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
             outcomes.remove(&digest, None);
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
             outcomes.remove(&digest, None);
             assert_eq!(outcomes.get(JOB, &digest), None);
             outcomes.remove(&digest, None);
         }
-        assert_eq!(fs::read_dir(folder.path().join("outcomes")).expect("the folder").count(), 0);
+        assert_eq!(fs::read_dir(folder.path().join("outcomes")).expect("the directory").count(), 0);
     }
 
     #[test]
     fn an_outcome_of_middle_length_leaves_memory_once_the_ledger_has_it_for_each_of_its_jobs() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let (outcomes, mut ledger) = open(folder.path());
         let (digest, bytes) = outcome(MIDDLE);
         let [first, second] = [JobId([1; 16]), JobId([2; 16])];
         for job in [first, second] {
-            outcomes.put(digest, bytes.clone().into()).expect("room");
+            outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
             assert!(outcomes.for_the_ledger(&digest).is_some(), "the row of {job} is not written");
             write(&mut ledger, job, (digest, bytes.clone()));
             outcomes.written(job, &digest);
@@ -385,7 +388,7 @@ mod tests {
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.clone().into()));
         }
         outcomes.remove(&digest, Some(first));
-        ledger.append(&Batch { forget: vec![first], ..Batch::default() }).expect("room");
+        ledger.append(&Batch { forget: vec![first], ..Batch::default() }).expect("the write succeeds");
         assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
         outcomes.remove(&digest, Some(second));
         assert_eq!(outcomes.get(JOB, &digest), None);
@@ -393,13 +396,13 @@ mod tests {
 
     #[test]
     fn an_outcome_that_came_twice_for_one_job_leaves_memory_all_the_same() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let (outcomes, mut ledger) = open(folder.path());
         let (digest, bytes) = outcome(MIDDLE);
         let job = JobId([1; 16]);
-        outcomes.put(digest, bytes.clone().into()).expect("room");
+        outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
         write(&mut ledger, job, (digest, bytes.clone()));
-        outcomes.put(digest, bytes.clone().into()).expect("room");
+        outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
         outcomes.written(job, &digest);
         outcomes.remove(&digest, None);
         assert!(outcomes.for_the_ledger(&digest).is_none());
@@ -408,7 +411,7 @@ mod tests {
 
     #[test]
     fn what_the_ledger_has_is_found_after_a_restart() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let (_, mut ledger) = open(folder.path());
         let job = JobId([1; 16]);
         for length in [10, MIDDLE] {
@@ -428,23 +431,23 @@ mod tests {
 
     #[test]
     fn long_outcomes_stay_in_memory_as_far_as_there_is_room_where_the_ledger_ends_with_the_program() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let (_, ledger) = open(folder.path());
         let outcomes = AcceptedOutcomes::open(folder.path(), ledger.reader().clone(), Durability::Memory);
-        let outcomes = outcomes.expect("a folder");
-        let files = || fs::read_dir(folder.path().join("outcomes")).expect("the folder").count();
+        let outcomes = outcomes.expect("a directory");
+        let files = || fs::read_dir(folder.path().join("outcomes")).expect("the directory").count();
         let [held, on_disk, after] =
             [HELD_BYTES_MAX - 1, ROW_OUTCOME_BYTES_MAX + 1, ROW_OUTCOME_BYTES_MAX + 2].map(outcome);
         for (digest, bytes) in [&held, &on_disk] {
-            outcomes.put(*digest, bytes.clone().into()).expect("room");
+            outcomes.put(*digest, bytes.clone().into()).expect("the write succeeds");
         }
         assert_eq!(files(), 1);
         assert_eq!(outcomes.get(JOB, &held.0).map(|bytes| bytes.len()), Some(held.1.len()));
         assert_eq!(outcomes.left_behind(), [on_disk.0].into());
-        assert!(outcomes.for_the_ledger(&held.0).is_none(), "the ledger has only its name");
+        assert!(outcomes.for_the_ledger(&held.0).is_none(), "the ledger stores only the digest");
         outcomes.remove(&held.0, None);
         assert!(outcomes.get(JOB, &held.0).is_none());
-        outcomes.put(after.0, after.1.clone().into()).expect("room");
+        outcomes.put(after.0, after.1.clone().into()).expect("the write succeeds");
         assert!(outcomes.get(JOB, &after.0).is_some() && files() == 1);
         assert_eq!(outcomes.get(JOB, &on_disk.0), Some(on_disk.1.clone().into()));
     }

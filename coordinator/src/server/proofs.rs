@@ -1,5 +1,5 @@
-//! Certificates of tasks whose votes are given up: only the ledger knows their ballots. Workers ask for them that fold the outputs of
-//! tasks, a few hundred for each fold, so it is remembered where the ledger has them.
+//! Builds task certificates from the ledger after the vote has dropped the ballots. A worker that folds task
+//! outputs requests a few hundred certificates per fold, so the positions of the verdicts are cached.
 
 use std::{
     collections::BTreeMap,
@@ -11,24 +11,24 @@ use wire::names::JobId;
 
 use crate::ledger::{LedgerError, Reader};
 
-/// Where the ledger has the verdicts of the job that was last asked about.
+/// Caches the ledger positions of the verdicts of the most recently requested job.
 #[derive(Debug, Default)]
 pub(crate) struct Proofs(Mutex<Option<Known>>);
 
 #[derive(Debug)]
 struct Known {
     job: JobId,
-    /// How many of the job's entries were read.
+    /// The number of the job's entries that have been scanned.
     read: u64,
-    /// The position of each task's verdict.
+    /// Maps a task index to the position of its verdict.
     decided: BTreeMap<u64, u64>,
 }
 
 impl Proofs {
-    /// The certificate of a task, where it is accepted. Blocks on the disk.
+    /// Returns the certificate of a task, or `None` if the task is not accepted. Blocks on the disk.
     ///
     /// # Errors
-    /// When the ledger cannot be read.
+    /// Fails if the ledger cannot be read.
     pub(super) fn of(
         &self,
         job: JobId,

@@ -1,4 +1,5 @@
-//! Turns the state into answers for clients. A follower sends them as they are, and a leader adds what only it knows.
+//! Builds responses to clients' read requests from the ledger's state. A follower sends them unchanged, and a
+//! leader adds its volatile state.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -19,10 +20,11 @@ use wire::{
 
 use crate::{ledger::time, room::Room};
 
-/// The status lists this many jobs that ended long ago, beside the open and the recent ones.
+/// `status` lists at most this many old finished jobs, in addition to the open and recent ones.
 const OLD_JOBS_MAX: usize = 10_000;
 
-/// The jobs for which `progress` gives one: old jobs in the order of their ends, then the others in the order of their submission.
+/// Lists the jobs for which `progress` returns a value: first the old jobs in order of completion, then the
+/// others in order of submission.
 pub(super) fn jobs(
     state: &State,
     now_ms: u64,
@@ -43,7 +45,8 @@ pub(super) fn jobs(
     old.drain(old.len().saturating_sub(OLD_JOBS_MAX)..).chain(recent).filter_map(status).collect()
 }
 
-/// A listed worker, as if it were not connected.
+/// Returns the status of a worker with the values of a disconnected one. Returns `None` if the worker is not
+/// listed.
 pub(super) fn worker(state: &State, id: NodeId) -> Option<WorkerStatus> {
     let enrolment = state.members().workers.get(&id).filter(|_| !state.members().unlisted.contains(&id))?;
     let standing = state.standings().get(&id).copied().unwrap_or_default();
@@ -89,7 +92,7 @@ fn engine_standing(engine: Engine, record: &EngineRecord) -> EngineStanding {
     }
 }
 
-/// The clients whose keys are not revoked.
+/// Lists the clients whose keys are not revoked.
 pub(super) fn clients(state: &State, connected: &BTreeSet<NodeId>) -> Vec<ClientStatus> {
     let clients = state.members().clients.iter().filter(|(id, _)| !state.members().revoked.contains(id));
     clients
@@ -107,19 +110,21 @@ pub(super) fn share(state: &State, operator: &str) -> u32 {
     state.setting(&Setting::Share(account_name(operator))).parse().unwrap_or(1)
 }
 
-/// `keep_bytes` applies unless the cluster agreed on another limit.
+/// Returns the disk usage of results and its limit. `keep_bytes` applies unless the cluster agreed on another
+/// limit.
 pub(super) fn room(state: &State, held_bytes: u64, keep_bytes: u64) -> ResultsRoom {
     let keep_bytes = state.setting(&Setting::Keep).parse().map_or(keep_bytes, |Room(bytes)| bytes);
     ResultsRoom { held_bytes, keep_bytes, removed: state.removed_for_room() }
 }
 
-/// The ended jobs whose values take room, each with the position of its end.
+/// Lists the finished jobs whose values are still stored, each with the ledger position of its end.
 pub(super) fn kept_results(state: &State) -> impl Iterator<Item = (u64, JobId)> {
     let kept = state.jobs().filter(|(_, job)| !job.is_question && job.removal.is_none());
     kept.filter_map(|(id, job)| Some((job.end?.position, id)))
 }
 
-/// `is_missing` says that the value is gone though no entry removed it.
+/// Builds the context for a job's report. `is_missing` means that the value is gone although no entry records
+/// its removal.
 pub(super) fn result(state: &State, id: JobId, status: JobState, is_missing: bool) -> Option<ReportContext> {
     let job = state.job(id)?;
     Some(ReportContext {
@@ -150,11 +155,11 @@ pub(super) fn why_removed(job: &JobFacts, is_missing: bool) -> Option<String> {
 
 pub(super) fn no_result(state: &State, job: JobId) -> String {
     match state.job(job) {
-        Some(_) => format!("job {job} is still running; `coordinator status` tells how far it is"),
+        Some(_) => format!("job {job} is still running; `coordinator status` shows its progress"),
         None => unknown(job),
     }
 }
 
 pub(super) fn unknown(job: JobId) -> String {
-    format!("job {job} is not known here; `coordinator status` lists those that are")
+    format!("job {job} is not known here; `coordinator status` lists the known jobs")
 }

@@ -1,4 +1,5 @@
-//! Where a coordinator keeps its state where nobody says otherwise, and what `serve` and `token` leave there for `token`.
+//! Locates the coordinator's default state directory, and accesses the files in it that `coordinator token`
+//! uses: the listening address and the log of issued grants.
 
 use std::{
     fs,
@@ -11,24 +12,24 @@ use wire::token::Grant;
 
 use crate::exit::CommandError;
 
-/// Name of the file with what was granted by tokens, one in JSON a line, without their secrets.
+/// The file that lists the grants of issued tokens, one JSON object per line, without their secrets.
 const GRANTS_FILE: &str = "tokens";
 
-/// Notes what a token grants, for those who want to know which tokens are about.
+/// Appends a token's grant to the log, so that the operator can list the issued tokens.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn note_grant(state_dir: &Path, grant: &Grant) -> io::Result<()> {
     let line = format!("{}\n", serde_json::json!(grant));
-    // Appended in one write: several tokens may be made at once.
+    // Append in a single write, because several processes may issue tokens concurrently.
     let mut file = fs::OpenOptions::new().create(true).append(true).open(state_dir.join(GRANTS_FILE))?;
     file.write_all(line.as_bytes())
 }
 
-/// What was ever granted by tokens that were made with this state directory.
+/// Reads the grants of all tokens that were issued from this state directory.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// Fails if the file cannot be read.
 pub fn read_grants(state_dir: &Path) -> Result<Vec<Grant>, CommandError> {
     let path = state_dir.join(GRANTS_FILE);
     let text = match fs::read_to_string(&path) {

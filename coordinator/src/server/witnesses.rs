@@ -1,5 +1,5 @@
-//! Keeps the witnesses of the audits under way. A witness is several times as long as its outcome and useless after the verdict.
-//! None survives a restart, because an open task is computed again.
+//! Stores the witnesses of the audits in progress. A witness is several times as large as its outcome and is
+//! useless after the verdict. Witnesses do not survive a restart, because open tasks are recomputed.
 
 use std::{io, path::Path};
 
@@ -9,7 +9,7 @@ use wire::{digest::Digest, identity::NodeId, merkle::node_digest};
 
 const MEMORY_BYTES_MAX: usize = 128 * 1024 * 1024;
 
-/// The witnesses of one coordinator, by outcome and prover.
+/// Witnesses, keyed by outcome digest and prover.
 #[derive(Debug)]
 pub struct Witnesses(BlobStore);
 
@@ -18,17 +18,17 @@ fn key(outcome: Digest, prover: NodeId) -> Digest {
 }
 
 impl Witnesses {
-    /// Opens the folder `witnesses` of a state directory, and removes what an earlier leader left.
+    /// Opens the `witnesses` directory in `state_dir` and deletes the files of earlier terms.
     pub fn open(state_dir: &Path) -> Self {
         let witnesses = Self(BlobStore::spilling(state_dir.join("witnesses"), MEMORY_BYTES_MAX));
         witnesses.0.remove_unheld();
         witnesses
     }
 
-    /// Stores a witness in place of an earlier one. May block on the disk.
+    /// Stores a witness, replacing any earlier one. May block on the disk.
     ///
     /// # Errors
-    /// If the disk refuses.
+    /// Fails if the disk write fails.
     pub fn put(&self, outcome: Digest, prover: NodeId, witness: Bytes) -> io::Result<()> {
         self.remove(outcome, prover);
         self.0.put(key(outcome, prover), vec![witness])
@@ -39,7 +39,7 @@ impl Witnesses {
     }
 
     /// # Errors
-    /// If the disk fails.
+    /// Fails on a disk error.
     pub async fn open_blob(&self, outcome: Digest, prover: NodeId) -> io::Result<Option<Blob>> {
         self.0.open(&key(outcome, prover)).await
     }
@@ -55,20 +55,20 @@ mod tests {
 
     #[tokio::test]
     async fn witnesses_are_served_from_memory_or_a_file_until_they_are_removed() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let witnesses = Witnesses::open(folder.path());
         let prover = SecretKey::from_seed(&[1; 32]).node_id();
         let [long, short, last] = [1, 2, 3].map(|number| Digest([number; 32]));
-        let files = || fs::read_dir(folder.path().join("witnesses")).expect("the folder").count();
-        witnesses.put(long, prover, vec![7; MEMORY_BYTES_MAX - 1].into()).expect("room");
-        witnesses.put(short, prover, vec![8; 2].into()).expect("room on the disk");
+        let files = || fs::read_dir(folder.path().join("witnesses")).expect("the directory").count();
+        witnesses.put(long, prover, vec![7; MEMORY_BYTES_MAX - 1].into()).expect("fits in memory");
+        witnesses.put(short, prover, vec![8; 2].into()).expect("spills to disk");
         assert_eq!(files(), 1);
         for (name, length) in [(long, MEMORY_BYTES_MAX as u64 - 1), (short, 2)] {
             let blob = witnesses.open_blob(name, prover).await.expect("it is read").expect("it is there");
             assert_eq!(blob.length_bytes(), length);
         }
         witnesses.remove(long, prover);
-        witnesses.put(last, prover, vec![9; 2].into()).expect("room");
+        witnesses.put(last, prover, vec![9; 2].into()).expect("fits in memory");
         assert_eq!(files(), 1);
         for name in [short, last] {
             witnesses.remove(name, prover);

@@ -1,4 +1,5 @@
-//! One worker's connection: what it says is checked here, on its own task, before the owner hears of it.
+//! Serves a worker's connection. Each connection validates its messages in its own task before it passes them
+//! to the core, which owns the vote.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -26,23 +27,25 @@ use super::{
     core::{Asked, Event, Word, WorkerIn},
 };
 
-/// How long a connected worker may take to answer when another one comes with its key.
+/// How long a connected worker may take to answer a probe when a second worker connects with the same key.
 const SIGN_OF_LIFE_MAX: Duration = Duration::from_secs(1);
 
-/// The connection of a worker that was let in.
+/// The connection of an admitted worker.
 pub(crate) struct WorkerLink {
     pub(crate) connection: Connection,
-    /// On which it said hello.
+    /// The control stream, on which the worker sent its hello.
     pub(crate) stream: Stream,
-    /// Counts the connections of this coordinator.
+    /// Identifies this connection among all connections to the coordinator.
     pub(crate) session: u64,
     pub(crate) shared: Arc<Shared>,
 }
 
 impl WorkerLink {
-    /// Tells the owner of the worker. What is returned serves it until its connection ends; `None` when the coordinator stops.
+    /// Registers the worker with the core, and returns a future that serves it until the connection ends.
+    /// Returns `None` if the coordinator is stopping.
     ///
-    /// A thousand workers make a thousand of these, which wait most of the time: it keeps each thing once, and little.
+    /// A large cluster has thousands of these futures, mostly idle, so the future captures as little as
+    /// possible.
     pub(crate) async fn admit(
         self,
         introduction: WorkerIntroduction,
@@ -65,26 +68,27 @@ impl WorkerLink {
             match end {
                 End::Gone(reason) => debug!(worker = %worker.short(), %reason, "a worker's connection ended"),
                 End::BadInput(reason) => {
-                    warn!(worker = %worker.short(), %reason, "a worker sent what it must not; its connection is closed");
+                    warn!(worker = %worker.short(), %reason, "a worker sent an invalid message; its connection is closed");
                     connection.close(CloseCode::BadInput, &reason);
                 }
                 End::Stopped => {
                     return connection.close_and_tell(CloseCode::ShuttingDown, "the coordinator stops").await;
                 }
             }
-            // The owner is gone only when the coordinator stops.
+            // The send fails only if the coordinator is stopping.
             let _ = shared.events.send(Event::WorkerOut { worker, session }).await;
         })
     }
 }
 
-/// Where a worker with this key is connected already, if it is there and answers: two machines have one key then. One that
-/// does not answer makes way for the newcomer, which is probably the same worker after a crash.
+/// Returns the address of a connected, responsive worker with the same key, which means that two machines
+/// share the key. An unresponsive worker is ignored, because the new connection is probably the same worker
+/// after a crash.
 pub(crate) async fn holder_of_the_same_key(worker: NodeId, shared: &Shared) -> Option<SocketAddr> {
     let (reply, connection) = oneshot::channel();
     shared.events.send(Event::Asked(Asked::Connection { worker, reply })).await.ok()?;
     let connection = connection.await.ok().flatten()?;
-    // Every worker answers a request for a blob, also for one that nobody has.
+    // A blob request serves as a ping, because workers answer it even if the blob does not exist.
     let nothing = BlobRequest { blob: BlobName::Outcome(Digest([0; 32])), offset: 0 };
     let answer = async {
         let mut stream = connection.open_stream(&Opening::Blob(nothing)).await.ok()?;
@@ -95,7 +99,7 @@ pub(crate) async fn holder_of_the_same_key(worker: NodeId, shared: &Shared) -> O
     Some(connection.remote_address())
 }
 
-/// What the newcomer is told.
+/// Returns the rejection message for the second worker with a key.
 pub(crate) fn two_with_one_key(other: SocketAddr) -> String {
     format!(
         "a worker with the same key is connected from {other}; if this machine has a copy of its state directory, delete \
@@ -104,7 +108,6 @@ pub(crate) fn two_with_one_key(other: SocketAddr) -> String {
     )
 }
 
-/// Why a connection ended.
 enum End {
     Gone(String),
     BadInput(String),
@@ -115,36 +118,37 @@ async fn read(reader: &mut FrameReader, worker: NodeId, shared: &Shared) -> End 
     loop {
         let message = match reader.next::<WorkerMessage>().await {
             Ok(Some(message)) => message,
-            Ok(None) => return End::Gone("it ended the conversation".to_owned()),
+            Ok(None) => return End::Gone("the worker closed the control stream".to_owned()),
             Err(error) if error.is_bad_input() => return End::BadInput(error.to_string()),
             Err(error) => return End::Gone(error.to_string()),
         };
-        // Only then is there work in it; and what waits for a place would be kept twice.
+        // Reserve the slot first. Holding the validated message across the wait would store it twice in this
+        // future.
         let Ok(place) = shared.events.reserve().await else {
             return End::Gone("the coordinator stops".to_owned());
         };
         match checked(worker, message) {
             Ok(Some(word)) => place.send(Event::Heard { worker, word }),
-            Ok(None) => return End::Gone("it said goodbye".to_owned()),
+            Ok(None) => return End::Gone("the worker said goodbye".to_owned()),
             Err(reason) => return End::BadInput(reason),
         }
     }
 }
 
-/// Checks whatever can be checked without the owner: signatures, digests, lengths.
+/// Validates the signatures, digests and lengths in a message. Returns `None` for a goodbye.
 fn checked(worker: NodeId, message: WorkerMessage) -> Result<Option<Word>, String> {
     Ok(Some(match message {
         WorkerMessage::Cast(bundle) => Word::Cast(checked_ballots(worker, bundle)?),
         WorkerMessage::Failed { replica, mut reason } => {
             reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
-            // It is printed in logs and reports.
+            // The reason is printed in logs and reports.
             let reason = reason.replace(char::is_control, " ");
             Word::Failed { replica, reason }
         }
         WorkerMessage::Heartbeat { under_way, draining, mut stderr } => {
             for run in &mut stderr {
                 let text = &run.text[..run.text.floor_char_boundary(TEXT_BYTES_MAX)];
-                // Terminals show it.
+                // The text is printed on terminals.
                 run.text = text.replace(|character: char| character.is_control() && character != '\n', " ");
             }
             Word::Heartbeat { under_way, draining, stderr }
@@ -154,7 +158,7 @@ fn checked(worker: NodeId, message: WorkerMessage) -> Result<Option<Word>, Strin
     }))
 }
 
-/// Checks ballots, their one signature, and the outcomes that came with them.
+/// Verifies the signature of a bundle, and validates its ballots and their inline outcomes.
 fn checked_ballots(worker: NodeId, bundle: BallotBundle) -> Result<Vec<Said<AuthenticBallot>>, String> {
     let said = bundle.open(worker).map_err(|error| error.to_string())?;
     for Said { ballot, outcome, .. } in &said {
@@ -217,7 +221,8 @@ async fn serve_blobs(connection: &Connection, shared: &Arc<Shared>) -> End {
     }
 }
 
-/// What a worker may fetch: long tasks, the files of jobs, accepted outcomes and those that are audited, certificates.
+/// The blobs that a worker may fetch: long tasks, expression files, accepted or audited outcomes, witnesses,
+/// certificates and the head.
 struct ForWorkers(Arc<Shared>);
 
 impl BlobSource for ForWorkers {

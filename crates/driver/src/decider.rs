@@ -1,7 +1,6 @@
-//! Who decides: the machine of the vote, or something that stands in front of it.
+//! Abstracts over the vote's state machine, so that a wrapper can stand in for it.
 //!
-//! The simulator's tests put a decider with a planted bug here, to see that its invariants find it; nothing else has a
-//! second one.
+//! The only wrappers are in the simulator's tests, which plant bugs to check that the invariants detect them.
 
 use record::{
     ledger::Entry,
@@ -10,15 +9,15 @@ use record::{
 use vote::{Input, Machine, Output, Rejected};
 use wire::{ballot::Ballot, bundle::Said};
 
-/// Takes facts and gives orders, as [`Machine`] does.
+/// Turns inputs into outputs, as [`Machine`] does.
 pub trait Decider {
     /// See [`Machine::handle`].
     ///
     /// # Errors
-    /// [`Rejected`] when the fact cannot be.
+    /// Fails if the input is invalid.
     fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected>;
-    /// These ballots have arrived under one signature; each of them comes to [`Decider::handle`] next. The machine takes
-    /// each by itself and need not know.
+    /// Announces ballots that arrived under one signature, before each is passed to [`Decider::handle`]. The
+    /// real state machine handles ballots individually and ignores this call.
     fn bundle_arrives(&mut self, _ballots: &[Said<Ballot>]) {}
     /// See [`Machine::handle_timeout`].
     fn handle_timeout(&mut self, now_ms: u64);
@@ -30,9 +29,7 @@ pub trait Decider {
     fn apply(&self, state: &mut State, entry: &Entry) -> Vec<RuleViolation> {
         state.apply(entry)
     }
-    /// The machine itself, to look at.
     fn machine(&self) -> &Machine;
-    /// The machine itself, to take over or to record.
     fn machine_mut(&mut self) -> &mut Machine;
 }
 

@@ -1,59 +1,60 @@
-//! Nothing is told before it is durable: what rests on an entry waits here until the log has it.
+//! Batches entries for the log, and holds back each step until the entries before it are durable.
 //!
-//! While one commit is on its way, further entries gather for the next. Where nobody is in a hurry to hear, an entry waits a
-//! little for company, so that a question and its answer are one commit.
+//! While one commit is in flight, new entries accumulate for the next. Unless a step is urgent, a batch waits
+//! briefly for more entries, so that a question and its answer share one commit.
 
 use std::{collections::VecDeque, mem};
 
 use record::ledger::Entry;
 
-/// Most steps that wait; beyond it nothing more is to happen until a commit has ended.
+/// The maximum number of waiting steps. At this limit, the caller must stop feeding inputs until a commit
+/// completes.
 const WAITING_MAX: usize = 64 * 1024;
-/// How long entries wait for others where nobody is in a hurry.
+/// How long a batch that is not urgent waits for more entries.
 const PATIENCE_MS: u64 = 20;
-/// So many entries wait for no others.
+/// A batch with this many entries is committed without waiting.
 const PATIENT_ENTRIES_MAX: usize = 256;
 
-/// What one commit makes durable, all of it or nothing.
+/// The data that one commit makes durable atomically.
 #[derive(Debug, Default)]
 pub struct Batch<Beside> {
-    /// In the order in which they were written down.
+    /// In the order in which they were appended.
     pub entries: Vec<Entry>,
-    /// What belongs to them.
+    /// The caller's extra data.
     pub beside: Beside,
 }
 
-/// Where entries become durable.
+/// A durable log of entries.
 pub trait Log<Beside> {
-    /// Takes a batch, to be made durable after those that it took before. How many are is to be said with
-    /// [`Driver::durable`](crate::Driver::durable).
+    /// Queues a batch, which must become durable after all earlier ones. The caller reports the number of
+    /// durable batches with [`Driver::durable`](crate::Driver::durable).
     ///
     /// # Errors
-    /// The batch, where there is no room for it until another is durable.
+    /// Returns the batch if the log is full until another batch becomes durable.
     fn append(&mut self, batch: Batch<Beside>) -> Result<(), Batch<Beside>>;
 }
 
-/// Whether somebody waits for the log.
+/// Whether a deferred step requires an immediate commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Haste {
     None,
     Soon,
 }
 
-/// The line of what waits, and what the next commit takes.
+/// The queue of deferred steps, and the batch for the next commit.
 #[derive(Debug)]
 pub(crate) struct Gate<Step, Beside> {
-    /// Each with how many batches must be durable before.
+    /// Each step with the number of batches that must be durable before it is released.
     waiting: VecDeque<(u64, Step)>,
     gathered: Batch<Beside>,
     has_beside: bool,
-    /// Since when something has gathered.
+    /// When `commit` first saw the pending batch.
     gathered_at_ms: Option<u64>,
-    /// Whether somebody waits in a hurry for what has gathered.
+    /// Whether an urgent step waits for the pending batch.
     is_urgent: bool,
-    /// The log had no room, and no batch has become durable since.
+    /// Whether the log refused a batch and no batch has become durable since.
     is_full: bool,
-    /// How many batches the log has taken, and how many of them are durable.
+    /// The number of batches that the log has accepted.
     taken: u64,
     durable: u64,
 }
@@ -83,14 +84,14 @@ impl<Step, Beside: Default> Gate<Step, Beside> {
         &mut self.gathered.beside
     }
 
-    /// Lets a step wait for everything that was written down before it.
+    /// Defers a step until all earlier entries are durable.
     pub(crate) fn line_up(&mut self, step: Step, haste: Haste) {
         self.is_urgent |= haste == Haste::Soon;
         let needs = self.taken + u64::from(!self.gathered.entries.is_empty());
         self.waiting.push_back((needs, step));
     }
 
-    /// The next step that waits no longer.
+    /// Returns the first deferred step if its entries are durable.
     pub(crate) fn next_free(&mut self) -> Option<Step> {
         self.waiting.pop_front_if(|(needs, _)| *needs <= self.durable).map(|(_, step)| step)
     }
@@ -111,21 +112,21 @@ impl<Step, Beside: Default> Gate<Step, Beside> {
         self.waiting.len() < WAITING_MAX
     }
 
-    /// When what has gathered has waited long enough.
+    /// Returns the time at which the pending batch is due.
     pub(crate) fn due_ms(&self) -> Option<u64> {
         Some(self.gathered_at_ms.filter(|_| !self.is_full)? + PATIENCE_MS)
     }
 
     pub(crate) fn commit(&mut self, log: &mut impl Log<Beside>, now_ms: u64) -> bool {
         if self.gathered.entries.is_empty() && !self.has_beside {
-            // What somebody waited for in a hurry rests on nothing that is to be written.
+            // With nothing to write, an urgent step needs no commit.
             self.is_urgent = false;
             return false;
         }
         let since_ms = *self.gathered_at_ms.get_or_insert(now_ms);
         let is_due = self.is_urgent
             || self.gathered.entries.len() >= PATIENT_ENTRIES_MAX
-            // A clock that was put back has waited for nothing.
+            // The batch is also due if the clock has moved backwards.
             || !(since_ms..since_ms + PATIENCE_MS).contains(&now_ms);
         if self.is_full || !is_due {
             return false;
@@ -156,7 +157,7 @@ mod tests {
 
     use super::*;
 
-    /// Takes batches as long as there is room.
+    /// A log that accepts a limited number of batches.
     struct Room(usize);
 
     impl Log<()> for Room {
@@ -178,14 +179,14 @@ mod tests {
     #[test]
     fn an_entry_waits_for_company_unless_somebody_is_in_a_hurry_or_many_have_gathered() {
         let (mut gate, mut log) = (Gate::<u8, ()>::default(), Room(9));
-        assert!(!gate.commit(&mut log, 10) && gate.due_ms().is_none(), "nothing has gathered");
+        assert!(!gate.commit(&mut log, 10) && gate.due_ms().is_none(), "nothing is pending");
         gate.write_down(entry());
         assert!(!gate.commit(&mut log, 10));
-        assert_eq!(gate.due_ms(), Some(10 + PATIENCE_MS), "it is asked again");
+        assert_eq!(gate.due_ms(), Some(10 + PATIENCE_MS), "a timeout is set");
         gate.hurry();
         assert!(gate.commit(&mut log, 10));
         gate.write_down(entry());
-        assert!(!gate.commit(&mut log, 10), "the next batch is patient again");
+        assert!(!gate.commit(&mut log, 10), "the next batch is not urgent");
         assert!(gate.commit(&mut log, 10 + PATIENCE_MS));
         (0..PATIENT_ENTRIES_MAX).for_each(|_| gate.write_down(entry()));
         assert!(gate.commit(&mut log, 20));
@@ -195,7 +196,7 @@ mod tests {
     fn what_follows_an_entry_waits_until_it_is_durable_and_nothing_overtakes() {
         let (mut gate, mut log) = (Gate::<u8, ()>::default(), Room(9));
         gate.line_up(0, Haste::None);
-        assert_eq!(gate.next_free(), Some(0), "it rests on nothing");
+        assert_eq!(gate.next_free(), Some(0), "no entry precedes the step");
         gate.write_down(entry());
         gate.line_up(1, Haste::Soon);
         assert!(gate.commit(&mut log, 0));
@@ -221,7 +222,7 @@ mod tests {
         gate.line_up(2, Haste::Soon);
         assert!(!gate.commit(&mut log, 0));
         log.0 = 1;
-        assert!(!gate.commit(&mut log, 50) && gate.due_ms().is_none(), "it hears when there is room");
+        assert!(!gate.commit(&mut log, 50) && gate.due_ms().is_none(), "the queue waits for a durable batch");
         gate.durable(1);
         assert!(gate.commit(&mut log, 50));
         gate.durable(2);

@@ -1,20 +1,22 @@
-//! The coordinator without I/O: the vote between a [`Log`] that is slow and [`Peers`] that hear nothing too early.
+//! Connects the vote's state machine to a [`Log`] and to the workers ([`Peers`]), without doing any I/O
+//! itself. It holds back each message until the entries that the message depends on are durable.
 //!
-//! The real coordinator runs a [`Driver`] over its disk and QUIC, the simulator over a disk that forgets and a network that
-//! lies. Whoever runs it tells it what happened, does the [`Step`]s that it gives, and ends each turn with
+//! The coordinator runs a [`Driver`] on its disk and QUIC, and the simulator runs one on a faulty disk and
+//! network. The caller feeds in the inputs, executes the resulting [`Step`]s, and ends each round with
 //! [`Driver::commit`] and [`Driver::send_next`].
 //!
 //! # What survives a crash
 //!
-//! - *Whatever anybody was told.* The vote runs ahead of the disk, but a verdict, a correction, the word that a ballot is
-//!   safe, a quarantine, the end of a job and every answer that rests on a record stand in line until all that was written
-//!   down before them is durable. Nothing in that line overtakes.
-//! - *A beginning of the rest.* Entries become durable in the order in which they were written down. Those that were not
-//!   are lost, and nobody has heard of them: who voted casts the ballot again, who submitted a job submits it again.
-//! - *Not who computes what.* Leases, cancels and requests for outcomes go out at once, for they tell nobody that anything
-//!   is decided. The next life leases anew what is open.
+//! - *Everything that was reported survives.* The vote runs ahead of the disk. But verdicts, corrections,
+//!   ballot acknowledgements, quarantines, job completions and replies that depend on a record wait in a FIFO
+//!   queue until all earlier entries are durable.
+//! - *A prefix of the other entries survives.* Entries become durable in the order in which they were
+//!   appended. Lost entries were never reported, so workers cast their ballots again and clients resubmit
+//!   their jobs.
+//! - *Leases do not survive.* Leases, cancellations and requests for outcomes are sent immediately, because
+//!   they reveal no decision. The next leader leases the open tasks again.
 //!
-//! The next leader begins with [`Driver::take_over`]. Its clock must not be earlier than the last entry.
+//! The next leader starts with [`Driver::take_over`]. Its clock must not be earlier than the last entry.
 #![forbid(unsafe_code)]
 
 mod decider;
@@ -32,17 +34,18 @@ pub use orders::{Order, Orders, Peers};
 use gate::{Gate, Haste};
 use orders::Outboxes;
 
-/// Something to do now.
+/// An action for the caller to execute now.
 #[derive(Debug)]
 pub enum Step<Answer> {
-    /// The vote ordered it. A record is to be written down with [`Driver::write_down`] before the next step is asked for.
+    /// An output of the vote. The caller must pass a record to [`Driver::write_down`] before it polls the
+    /// next step.
     Output(Output),
-    /// It was given to [`Driver::when_durable`].
+    /// A value that was passed to [`Driver::when_durable`].
     Answer(Answer),
 }
 
-/// Runs a vote. An `Answer` is what its owner has to say beside what the vote orders, a `Lease` what a worker gets to
-/// compute, and `Beside` what the owner writes down with the entries.
+/// Runs a vote. `Answer` is the type of the caller's own deferred actions, `Lease` is the lease message for
+/// workers, and `Beside` is extra data that the caller commits with the entries.
 #[derive(Debug)]
 pub struct Driver<D, Answer, Lease, Beside> {
     decider: D,
@@ -51,25 +54,24 @@ pub struct Driver<D, Answer, Lease, Beside> {
 }
 
 impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside> {
-    /// Runs this vote, which has heard nothing yet.
+    /// Creates a driver for a vote that has received no input yet.
     pub fn new(decider: D) -> Self {
         Self { decider, gate: Gate::default(), outboxes: Outboxes::default() }
     }
 
-    /// The machine that decides, to look at. It may be ahead of what is durable.
+    /// Returns the vote's state machine. It may be ahead of the durable entries.
     pub fn machine(&self) -> &Machine {
         self.decider.machine()
     }
 
-    /// The vote itself.
     pub fn decider(&mut self) -> &mut D {
         &mut self.decider
     }
 
-    /// Something happened; what follows from it comes from [`Driver::next_step`].
+    /// Feeds an input to the vote. [`Driver::next_step`] returns the resulting steps.
     ///
     /// # Errors
-    /// [`Rejected`] when it cannot be.
+    /// Fails if the vote rejects the input.
     pub fn tell(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match &input {
             Input::WorkerJoined { worker, .. } => self.outboxes.open(*worker),
@@ -79,20 +81,19 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
         self.decider.handle(input, now_ms)
     }
 
-    /// When something is to be done though nothing happens.
+    /// Returns the time of the next timeout.
     pub fn next_timeout_ms(&self) -> Option<u64> {
         let timeouts = [self.decider.next_timeout_ms(), self.gate.due_ms(), self.outboxes.due_ms()];
         timeouts.into_iter().flatten().min()
     }
 
-    /// Does what is due by now.
     pub fn handle_timeout(&mut self, now_ms: u64) {
         if self.decider.next_timeout_ms().is_some_and(|due_ms| due_ms <= now_ms) {
             self.decider.handle_timeout(now_ms);
         }
     }
 
-    /// The next thing to do, as long as there is one.
+    /// Returns the next step that is ready, if any.
     pub fn next_step(&mut self) -> Option<Step<Answer>> {
         loop {
             if let Some(step) = self.gate.next_free() {
@@ -106,7 +107,7 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
                 | Output::Fetch { .. }
                 | Output::Obtain { .. }
                 | Output::Note { .. } => return Some(Step::Output(output)),
-                // A worker that hears a little later what it may forget forgets it a little later.
+                // A late acknowledgement only makes the worker retain its ballot a little longer.
                 Output::Counted { .. } | Output::Announce { .. } => Haste::None,
                 Output::Correct { .. }
                 | Output::Quarantine { .. }
@@ -117,62 +118,63 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
         }
     }
 
-    /// Writes an entry down; whatever is told from now on waits for it.
+    /// Appends an entry. Steps that are deferred from now on wait until it is durable.
     pub fn write_down(&mut self, entry: Entry) {
         self.gate.write_down(entry);
     }
 
-    /// What is written down beside the entries, in one piece with them.
+    /// Returns the extra data of the next commit, which is written atomically with its entries.
     pub fn beside(&mut self) -> &mut Beside {
         self.gate.beside()
     }
 
-    /// Gives an answer back as a step once everything that it rests on is durable, and sees to it that this is soon.
+    /// Returns `answer` as a step once all earlier entries are durable, and makes their commit urgent.
     pub fn when_durable(&mut self, answer: Answer) {
         self.gate.line_up(Step::Answer(answer), Haste::Soon);
     }
 
-    /// As [`Driver::when_durable`], where nobody is in a hurry.
+    /// Like [`Driver::when_durable`], but does not make the commit urgent.
     pub fn when_durable_by_itself(&mut self, answer: Answer) {
         self.gate.line_up(Step::Answer(answer), Haste::None);
     }
 
-    /// What was written down waits for no company.
+    /// Makes the pending entries due without waiting for more to batch.
     pub fn hurry(&mut self) {
         self.gate.hurry();
     }
 
-    /// Hands what gathered to the log, unless it may wait for more; returns whether the log took something.
+    /// Submits the pending batch to the log if it is due. Returns whether the log accepted a batch.
     pub fn commit(&mut self, log: &mut impl Log<Beside>, now_ms: u64) -> bool {
         self.gate.commit(log, now_ms)
     }
 
-    /// So many of the batches that the log took are durable.
+    /// Reports that the first `batches` batches are durable.
     pub fn durable(&mut self, batches: u64) {
         self.gate.durable(batches);
     }
 
-    /// Whether nothing waits, neither for the log nor for company.
+    /// Returns whether no entry, step or order is pending.
     pub fn is_settled(&self) -> bool {
         self.gate.is_settled() && self.outboxes.due_ms().is_none()
     }
 
-    /// How many steps wait for the log.
+    /// Returns the number of steps that wait for the log.
     pub fn waiting(&self) -> usize {
         self.gate.waiting()
     }
 
-    /// Whether more may happen before the log has come further.
+    /// Returns whether the caller may feed more inputs. If not, it must wait for a commit.
     pub fn has_room(&self) -> bool {
         self.gate.has_room()
     }
 
-    /// Has something told to a worker at the end of this turn, if it is there.
+    /// Queues an order for a worker, to be sent at the end of this round. Drops the order if the worker is
+    /// not connected.
     pub fn order(&mut self, worker: NodeId, order: Order<Lease>) {
         self.outboxes.add(worker, order);
     }
 
-    /// Sends the orders of one worker that are due; false when there are none.
+    /// Sends the due orders of one worker. Returns `false` if no orders are due.
     pub fn send_next(&mut self, peers: &mut impl Peers<Lease>, now_ms: u64) -> bool {
         let Some((worker, orders)) = self.outboxes.next_due(now_ms) else { return false };
         peers.send(worker, orders);

@@ -1,8 +1,8 @@
-//! What workers are told: orders gather while things happen, and leave at the end of a turn, together.
+//! Batches the orders for each worker during a round, and sends them together at its end.
 //!
-//! That a ballot is counted, which a worker hears in order to forget it, waits a little for something that is worth a
-//! message. The kinds keep an order in which it changes nothing that they are put together: a replica is leased before it is
-//! cancelled or counted.
+//! An acknowledgement that a ballot is counted only lets the worker drop that ballot, so it waits briefly to
+//! share a message with other orders. A batch is sent kind by kind. This is safe because leases come first,
+//! and a replica is always leased before it is cancelled or counted.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,45 +11,42 @@ use std::{
 
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId};
 
-/// So long an order waits that nobody is in a hurry to hear.
+/// How long an acknowledgement waits for other orders.
 const PATIENCE_MS: u64 = 50;
-/// So many counted ballots wait for nothing.
+/// This many pending acknowledgements are sent without waiting.
 const COUNTED_WAITING_MAX: usize = 64;
 
-/// Something for a worker.
+/// An instruction for a worker.
 #[derive(Debug, Clone)]
 pub enum Order<Lease> {
-    /// Compute this.
     Lease(Lease),
-    /// Nobody needs this replica any more.
+    /// The replica's result is not needed.
     Cancel(ReplicaId),
-    /// The ballot on this replica is safe.
+    /// The ballot for this replica is durable, so the worker may drop it.
     Counted(ReplicaId),
-    /// Another outcome was accepted.
+    /// A different outcome was accepted.
     Correct {
-        /// What the worker voted on.
         replica: ReplicaId,
-        /// What it is to hold.
+        /// The digest of the outcome that must replace the worker's.
         accepted: Digest,
     },
 }
 
-/// What one worker is told at once.
+/// The orders that are sent to one worker together.
 #[derive(Debug, Clone)]
 pub struct Orders<Lease> {
-    /// What it is to compute.
     pub leases: Vec<Lease>,
-    /// What nobody needs any more.
     pub cancels: Vec<ReplicaId>,
-    /// Whose ballots are safe.
+    /// The replicas whose ballots are durable.
     pub counted: Vec<ReplicaId>,
-    /// What was accepted instead of its outcomes.
+    /// Each replica with the digest that was accepted instead of the worker's.
     pub corrections: Vec<(ReplicaId, Digest)>,
 }
 
-/// The workers that are there.
+/// The connected workers.
 pub trait Peers<Lease> {
-    /// Sends this to a worker, without waiting. One that does not read is to be disconnected.
+    /// Sends orders to a worker without blocking. The implementation must disconnect a worker that does not
+    /// read them.
     fn send(&mut self, worker: NodeId, orders: Orders<Lease>);
 }
 
@@ -70,13 +67,13 @@ impl<Lease> Orders<Lease> {
     }
 }
 
-/// What has gathered for each worker that is there.
+/// The pending orders of each connected worker.
 #[derive(Debug)]
 pub(crate) struct Outboxes<Lease> {
     workers: BTreeMap<NodeId, Orders<Lease>>,
-    /// Those whose orders leave at the end of this turn.
+    /// The workers whose orders are sent at the end of this round.
     urgent: BTreeSet<NodeId>,
-    /// Those whose orders wait for company, and until when.
+    /// The workers whose orders may wait until `due_ms`.
     patient: BTreeSet<NodeId>,
     due_ms: Option<u64>,
 }
@@ -89,7 +86,7 @@ impl<Lease> Default for Outboxes<Lease> {
 }
 
 impl<Lease> Outboxes<Lease> {
-    /// A worker is there, over a new connection: what gathered for the one before is void.
+    /// Opens an empty outbox for a new connection, discarding the orders for the worker's previous one.
     pub(crate) fn open(&mut self, worker: NodeId) {
         self.close(&worker);
         self.workers.insert(worker, Orders::default());
@@ -108,16 +105,16 @@ impl<Lease> Outboxes<Lease> {
         waiting.insert(worker);
     }
 
-    /// When orders that wait are to be sent.
+    /// Returns the time at which the delayed orders are due.
     pub(crate) fn due_ms(&self) -> Option<u64> {
         self.due_ms
     }
 
-    /// What is to be sent to one worker now.
+    /// Removes and returns the due orders of one worker.
     pub(crate) fn next_due(&mut self, now_ms: u64) -> Option<(NodeId, Orders<Lease>)> {
         if !self.patient.is_empty() {
             let due_ms = *self.due_ms.get_or_insert(now_ms + PATIENCE_MS);
-            // A clock that was put back has waited for nothing.
+            // Delayed orders are also due if the clock has moved backwards.
             if !(due_ms.saturating_sub(PATIENCE_MS)..due_ms).contains(&now_ms) {
                 self.urgent.append(&mut self.patient);
             }
@@ -128,7 +125,7 @@ impl<Lease> Outboxes<Lease> {
         Some((worker, orders))
     }
 
-    /// Nothing waits for this worker any more.
+    /// Removes a worker from the urgent and delayed sets.
     fn settle(&mut self, worker: &NodeId) {
         self.urgent.remove(worker);
         self.patient.remove(worker);
@@ -158,7 +155,7 @@ mod tests {
     fn that_a_ballot_is_counted_waits_for_something_worth_a_message_or_for_many_others() {
         let mut outboxes = Outboxes::default();
         outboxes.add(WORKER, counted(0));
-        assert!(outboxes.next_due(0).is_none(), "nobody is there");
+        assert!(outboxes.next_due(0).is_none(), "the worker is not connected");
         outboxes.open(WORKER);
         outboxes.add(WORKER, counted(0));
         assert!(outboxes.next_due(100).is_none());

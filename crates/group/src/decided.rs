@@ -1,7 +1,7 @@
-//! How far the changes are decided: the member that leads knows it first, and the others need not hear it for each change.
+//! Limits how often the leader sends the commit index to a follower.
 //!
-//! A member takes in what it knows to be decided. Where it hears of many changes at once, it writes them to its state together, and
-//! half of the messages between the members are saved.
+//! A follower that learns of many committed entries at once applies them in one write. Skipping the appends
+//! that carry only a commit index also halves the number of messages.
 
 use std::time::Duration;
 
@@ -13,24 +13,24 @@ use openraft::{
 
 use crate::Unsynced;
 
-/// So often a member hears of it at most: far less than the time between two heartbeats, one of which may be spared for it.
+/// The minimum interval between updates of a follower's commit index. It is far below the heartbeat interval,
+/// because a heartbeat within it is skipped.
 const EVERY: Duration = Duration::from_millis(50);
 
-/// A moment, as Raft's runtime has it.
+/// The instant type of Raft's runtime.
 type Moment<C> = <<C as RaftTypeConfig>::AsyncRuntime as AsyncRuntime>::Instant;
 
-/// What one member has heard by one way.
+/// Throttles the commit index on the connection to one follower.
 #[derive(Debug)]
 pub struct Heard<C: RaftTypeConfig> {
     last: Option<Word<C>>,
-    /// The changes that this member does not have on its own disk: nobody hears yet that they are decided.
+    /// The entries that the leader has not synced. They must not be announced as committed.
     unsynced: Unsynced,
 }
 
-/// When it heard how far the changes are decided, and the last of those that it has.
+/// When the follower last received the commit index, and the last entry that it acknowledged.
 type Word<C> = (Moment<C>, Option<LogId<<C as RaftTypeConfig>::NodeId>>);
 
-/// Why a member was not reached.
 type Failed<C> = RPCError<
     <C as RaftTypeConfig>::NodeId,
     <C as RaftTypeConfig>::Node,
@@ -38,23 +38,23 @@ type Failed<C> = RPCError<
 >;
 
 impl<C: RaftTypeConfig> Heard<C> {
-    /// It has heard nothing.
     #[must_use]
     pub fn of(unsynced: Unsynced) -> Self {
         Self { last: None, unsynced }
     }
 
-    /// Says to the member what is news by now; `say` sends it. A member whose own disk hangs falls silent here, so that another one is
-    /// elected.
+    /// Sends `request` with `say`. If the follower received the commit index recently, omits the index and
+    /// skips an empty request. A leader with a stalled disk blocks here, so its heartbeats stop and another
+    /// leader is elected.
     ///
     /// # Errors
-    /// Those of `say`, and when the own disk fails.
+    /// Fails if `say` fails or the local disk fails.
     pub async fn hear(
         &mut self,
         mut request: AppendEntriesRequest<C>,
         say: impl AsyncFnOnce(AppendEntriesRequest<C>) -> Result<AppendEntriesResponse<C::NodeId>, Failed<C>>,
     ) -> Result<AppendEntriesResponse<C::NodeId>, Failed<C>> {
-        // Whatever becomes of this, it counts only when it was answered.
+        // Clear the record for now. Only a successful response sets it again.
         let fresh = self.last.take().filter(|(at, has)| at.elapsed() < EVERY && request.prev_log_id <= *has);
         if fresh.is_some() {
             if request.entries.is_empty() {

@@ -1,7 +1,8 @@
-//! Elections that end in a draw.
+//! Breaks split votes between candidates.
 //!
-//! Raft looks at the clock at fixed intervals, and draws lots for its patience only once. So members whose times fall together come
-//! forward together, each votes for itself, and that may go on for as long as they run.
+//! openraft checks its timers at fixed intervals and randomises the election timeout only once. Members with
+//! equal timeouts therefore campaign at the same time and vote for themselves, and this can repeat
+//! indefinitely.
 
 use std::time::Duration;
 
@@ -10,11 +11,12 @@ use rand::Rng;
 
 use crate::{ELECTION_MS, HEARTBEAT_MS};
 
-/// Whoever was not elected comes forward again within so long: Raft looks at the clock after one and a half heartbeats.
+/// The longest time before a losing candidate campaigns again. openraft checks its timers every 1.5
+/// heartbeats.
 const AGAIN: Duration = Duration::from_millis(ELECTION_MS.end + HEARTBEAT_MS * 3 / 2);
 
-/// Has a member that comes forward leave the next time to others, or not, as a coin falls; until it stops. `may_lead` says whether it may
-/// come forward at all.
+/// Makes a candidate skip its next election with probability 1/2. Runs until Raft stops. `may_lead` returns
+/// whether elections may be enabled again.
 pub async fn settle_draws<C: RaftTypeConfig>(raft: Raft<C>, may_lead: impl Fn() -> bool) {
     let mut metrics = raft.metrics();
     while metrics.wait_for(|metrics| metrics.state.is_candidate()).await.is_ok() {

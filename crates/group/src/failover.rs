@@ -1,9 +1,10 @@
-//! Replaces a dead leader in one round. openraft's timer fires on a coarse tick, on which followers often split their votes, or
-//! a follower with a short log goes first.
+//! Replaces a dead leader in one election round. openraft's timer fires on a coarse tick, so followers often
+//! split their votes, or a follower with a short log campaigns first.
 //!
-//! A follower whose leader is silent for a whole lease asks it once. If it does not answer, the follower holds a pre-vote (Ongaro's
-//! dissertation, section 9.6), and starts an election only if a majority answers and its own log is the most recent of theirs.
-//! openraft's timer remains for all other cases. This module only chooses the moment of an election, so safety does not rest on it.
+//! A follower that receives nothing from its leader for a whole lease probes the leader once. If the probe
+//! fails, the follower holds a pre-vote (Ongaro's dissertation, section 9.6). It starts an election only if a
+//! majority responds and its own log is the most recent among them. openraft's timer covers all other cases.
+//! This module only chooses when an election starts, so safety does not depend on it.
 
 use std::time::Duration;
 
@@ -17,23 +18,24 @@ use crate::{
     network::{Candidacy, pre_vote},
 };
 
-/// Followers refuse to vote for this long after they heard the leader.
+/// Followers refuse to vote for this long after the leader's last message.
 const LEASE: Duration = Duration::from_millis(ELECTION_MS.end);
-/// These two end before openraft's timer can fire, which is `ELECTION_MS.start` after the lease.
+/// This timeout and the next together expire before openraft's timer can fire, which is `ELECTION_MS.start`
+/// after the lease.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(150);
 const PRE_VOTE_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Group {
     pub(crate) fn candidacy(&self) -> Candidacy {
         let view = self.views().now();
-        // Without a known leader an election is under way already.
+        // Without a known leader, an election is already in progress.
         if view.leads || view.leader.is_none() || self.leader_heard.borrow().elapsed() < LEASE {
             return Candidacy::HearsLeader;
         }
         Candidacy::Ready { last: self.storage.last(), member: self.member }
     }
 
-    /// Runs until Raft stops.
+    /// Starts an election when the leader fails, and compacts the log. Runs until Raft stops.
     pub(crate) async fn watch_leader(self) {
         let (mut views, mut heard) = (self.views(), self.leader_heard.subscribe());
         let watch = async {

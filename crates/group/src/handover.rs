@@ -1,8 +1,8 @@
 //! Transfers the leadership, which openraft 0.9 lacks (Ongaro's dissertation, section 3.10). The leader holds back proposals
 //! until the successor has its whole log, stops its heartbeats, and asks the successor to start an election.
 //!
-//! The successor must win its first election. After a lost one the old leader is a follower whose election timer runs, and any
-//! member may win the next.
+//! The successor must win its first election. If it loses, the old leader becomes a follower with a running
+//! election timer, and any member may win the next one.
 
 use std::time::Duration;
 
@@ -11,14 +11,15 @@ use transport::task::BoxFuture;
 
 use crate::{ELECTION_MS, Group};
 
-/// How long proposals wait for a successor that does not take over.
+/// How long proposals are held back if the successor does not take over.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, and start elections of their own
-/// `ELECTION_MS.start` later at the earliest. This time lies between the two.
+/// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, and start their own
+/// elections at least `ELECTION_MS.start` after that. This delay lies between the two.
 const LEASE_OVER: Duration = Duration::from_millis(ELECTION_MS.end + 100);
 
 impl Group {
-    /// Hands over to `successor`, whom `ask_to_campaign` tells to call [`Group::campaign`]. The views show whether it was elected.
+    /// Transfers the leadership to `successor`. `ask_to_campaign` must make the successor call
+    /// [`Group::campaign`]. [`Group::views`] shows whether it was elected.
     pub fn hand_over<'a>(&'a self, successor: u64, ask_to_campaign: BoxFuture<'a, ()>) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let handover = async {
@@ -32,7 +33,7 @@ impl Group {
         })
     }
 
-    /// Starts an election, as the leader of `term` has asked.
+    /// Starts an election at the request of the leader of `term`.
     pub fn campaign(&self, term: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             // Among three voters the old leader's vote is enough. A larger group also needs the votes of followers.

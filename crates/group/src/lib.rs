@@ -1,24 +1,25 @@
-//! Several coordinators, one ledger: a change counts once a majority of them has it on the disk.
+//! Replicates one state across several coordinators with Raft. A proposal is committed once a majority has it
+//! on disk.
 //!
-//! The protocol is Raft, by [`openraft`]; its log lies in the [`journal`] and travels over the connections of
-//! [`transport`]. What the members share is a [`State`]: each of them takes in the same changes, in the same order. Only the
-//! member that leads proposes changes, and a majority decides who leads: any minority may be gone.
+//! The implementation is [`openraft`], with its log in the [`journal`] and its messages on [`transport`]
+//! connections. Every member applies the same proposals to its [`State`] in the same order. Only the elected
+//! leader proposes, and the group tolerates the loss of any minority.
 //!
-//! | file | what it is |
+//! | file | purpose |
 //! |---|---|
-//! | `storage.rs` | votes and changes on the disk |
-//! | `mark.rs` | whether the disk has lost some of them |
-//! | `unsynced.rs` | changes that others are asked for while the own disk writes them |
-//! | `machine.rs` | changes that were decided go to the [`State`]; one that missed too many catches up at once |
-//! | `standstill.rs` | a member that meets a change of a newer version |
-//! | `decided.rs` | when the others hear what is decided |
-//! | `draws.rs` | elections that nobody wins |
-//! | `failover.rs` | the followers of a dead leader agree on one candidate |
-//! | `handover.rs` | the leader hands over to another member |
+//! | `storage.rs` | stores votes and log entries |
+//! | `mark.rs` | detects a log that has lost acknowledged entries |
+//! | `unsynced.rs` | replicates entries while the leader's disk is still writing them |
+//! | `machine.rs` | applies committed proposals to the [`State`] and installs snapshots |
+//! | `standstill.rs` | pauses a member that meets a proposal of a newer version |
+//! | `decided.rs` | limits how often followers receive the commit index |
+//! | `draws.rs` | breaks split votes |
+//! | `failover.rs` | selects one candidate after the leader fails |
+//! | `handover.rs` | transfers the leadership |
 //! | `old_log.rs` | reads the log of older versions |
-//! | `links.rs` | a connection to each of the others, kept and made again |
-//! | `network.rs` | what Raft says, over them |
-//! | `view.rs` | who belongs to the group, and who leads |
+//! | `links.rs` | maintains a connection to each peer |
+//! | `network.rs` | sends and serves Raft's messages |
+//! | `view.rs` | reports the members and the leader |
 #![forbid(unsafe_code)]
 
 mod decided;
@@ -70,20 +71,20 @@ use network::Network;
 use standstill::Standstill;
 use storage::Storage;
 
-/// How often the member that leads is heard, in milliseconds. What it says must also be on the others' disks within that time.
+/// The leader's heartbeat interval. Followers must also sync appended entries within this time.
 pub const HEARTBEAT_MS: u64 = 150;
-/// Nobody votes for another one before the longer of these times has passed without it. After that, and a time at random within these
-/// bounds, one comes forward.
+/// The election timeout. After the leader's last message, a follower refuses to vote for `ELECTION_MS.end`.
+/// It then waits a random time in this range before it starts an election.
 pub const ELECTION_MS: std::ops::Range<u64> = 250..350;
-/// A member that lacks so few changes has caught up.
+/// A member that lacks at most this many log entries counts as caught up.
 const CLOSE: u64 = 64;
-/// What to do with a member whose log is lost.
+/// The advice for a member whose log is lost.
 const ANEW: &str = "start it with an empty --state-dir and --join TOKEN";
-/// How long a member that missed them may take to catch up, in milliseconds.
+/// The timeout for installing a snapshot.
 const CATCH_UP_MS: u64 = 24 * 3600 * 1000;
 
 openraft::declare_raft_types!(
-    /// With what Raft is used here.
+    /// The type configuration for openraft.
     pub(crate) Types:
         D = Change,
         R = Taken,
@@ -92,7 +93,7 @@ openraft::declare_raft_types!(
         SnapshotData = Position,
 );
 
-/// A change of the state, in its own words.
+/// A proposal, encoded by the `State`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Change(Arc<serde_bytes::ByteBuf>);
 
@@ -102,88 +103,87 @@ impl AsRef<[u8]> for Change {
     }
 }
 
-/// Whether a change that was decided fitted the state.
+/// Whether a committed proposal was applied to the state, as opposed to skipped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Taken(bool);
 
-/// Where a member is reached: `host:port`.
+/// A member's address, as `host:port`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Address(String);
 
-/// How far the state was after a change, in its own words.
+/// The position of the state after a proposal, encoded by the `State`. It serves as the Raft snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Position(#[serde(with = "serde_bytes")] Vec<u8>);
 
-/// What the members share. Each has its own, and all go through the same changes.
+/// The replicated state. Each member has its own copy and applies the same proposals.
 pub trait State: Send + Sync + 'static {
-    /// Takes in changes that were decided, in their order. Changes that it has already, or that do not fit it, are passed over. For
-    /// each whether it was taken. It need not be durable yet: after a crash, those since the last [`State::position`] come again.
+    /// Applies committed proposals in order, and returns for each one whether it was applied. Proposals that
+    /// are already applied or do not continue the state are skipped. The result need not be durable: after a
+    /// crash, the proposals since the last [`State::position`] are replayed.
     ///
     /// # Errors
-    /// [`Untaken`] when it cannot go on.
+    /// Fails if a proposal cannot be applied.
     fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, Untaken>>;
 
-    /// How far it is; durable when it returns.
+    /// Makes the state durable and returns its position.
     ///
     /// # Errors
-    /// When it cannot go on, in words for the operator: the member stops.
+    /// Returns a message for the operator, and the member stops.
     fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>>;
 
-    /// Fetches what it lacks up to a position from the members at these addresses, however long that takes; durable when it returns.
+    /// Fetches the state up to `position` from the addresses in `members`, without a time limit, and makes it
+    /// durable.
     ///
     /// # Errors
-    /// As [`State::position`].
+    /// Returns a message for the operator, and the member stops.
     fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> BoxFuture<'_, Result<(), String>>;
 }
 
-/// Why a state does not take in a change, in words for the operator.
+/// Why the state cannot apply a proposal. The message is for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Untaken {
-    /// A newer version wrote it. The member keeps it until that version takes its place.
+    /// A newer version wrote the proposal. The member retains it until the member is upgraded.
     #[error("{0}")]
     Newer(String),
-    /// The member stops.
+    /// The member must stop.
     #[error("{0}")]
     Failed(String),
 }
 
-/// What a member needs to take part.
+/// The configuration of a member.
 #[derive(Debug, Clone)]
 pub struct Setup {
-    /// Where it keeps votes and changes. What another owner left in it is dropped.
+    /// Stores votes and log entries. Data of a different member is discarded.
     pub journal: journal::Journal,
-    /// Where older versions kept them. The mark is a file beside this folder.
+    /// The log directory of older versions. The mark file is stored next to it.
     pub folder: PathBuf,
-    /// Its number, which no other member ever had.
+    /// The member number, which is never reused.
     pub member: u64,
-    /// Where the others reach it: `host:port`.
+    /// The address at which peers reach this member, as `host:port`.
     pub address: String,
-    /// The key that all members have.
+    /// The key that all members share.
     pub key: SecretKey,
-    /// How they are connected.
     pub connection: ConnectionConfig,
-    /// How many changes are kept for members that are behind; who misses more catches up at once.
+    /// The number of log entries retained for lagging members. A member that lags further installs a
+    /// snapshot.
     pub changes_kept: u64,
 }
 
-/// Why something did not come about.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GroupError {
-    /// Another member leads, or none.
     #[error("this coordinator does not lead its group")]
     NotLeading,
-    /// It does, and too few members answer to be sure of it.
+    /// This member is the leader, but too few members respond to confirm it.
     #[error("less than half of the coordinators answer")]
     Unheard,
-    /// The member cannot go on.
     #[error("this coordinator has left service: {0}")]
     Stopped(String),
-    /// A change of the members is under way.
+    /// A membership change is in progress.
     #[error("the members of the group are being changed; try again")]
     Busy,
 }
 
-/// This member of a group.
+/// The local member's handle to its group.
 ///
 /// Its methods return boxed futures, so openraft is compiled in this crate and not again in each caller.
 #[derive(Clone)]
@@ -193,7 +193,7 @@ pub struct Group {
     links: Links,
     standstill: Standstill,
     member: u64,
-    /// Proposals share this lock, and a handover takes it alone.
+    /// Proposals hold this lock shared, and a leadership transfer holds it exclusively.
     proposals: Arc<RwLock<()>>,
     /// When a leader's last message arrived.
     leader_heard: watch::Sender<Instant>,
@@ -201,10 +201,10 @@ pub struct Group {
 }
 
 impl Group {
-    /// Takes part, with what it kept. Must be called within a tokio runtime.
+    /// Starts the member from its stored log. Must be called within a tokio runtime.
     ///
     /// # Errors
-    /// [`GroupError::Stopped`] when its folder cannot be used.
+    /// [`GroupError::Stopped`] if the log or the state cannot be used.
     pub fn open(setup: Setup, state: Box<dyn State>) -> BoxFuture<'static, Result<Self, GroupError>> {
         Box::pin(async move {
             let Setup { journal, folder, member, address, key, connection, changes_kept } = setup;
@@ -229,7 +229,7 @@ impl Group {
                 Raft::new(member, Arc::new(config(changes_kept)), network, storage.clone(), machine).await;
             let raft = raft.map_err(|error| GroupError::Stopped(error.to_string()))?;
             if raft.metrics().borrow().membership_config.voter_ids().eq([member]) {
-                // Nobody else could be elected: there is nobody to wait for.
+                // The only voter need not wait for an election timeout.
                 let elected = raft.trigger().elect().await;
                 elected.map_err(|error| GroupError::Stopped(error.to_string()))?;
             }
@@ -251,15 +251,16 @@ impl Group {
         })
     }
 
-    /// Makes this member the first of a new group. Does nothing where it belongs to one.
+    /// Founds a new group with this member as its only voter. Does nothing if the member already belongs to a
+    /// group.
     ///
     /// # Errors
-    /// [`GroupError::Stopped`].
+    /// [`GroupError::Stopped`] if Raft has stopped.
     pub fn found(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
             let itself = BTreeMap::from([(self.member, Address(self.address.clone()))]);
             match self.raft.initialize(itself).await {
-                // A crash may have come between this and what follows.
+                // Continue if already initialised, because a crash may have interrupted the steps below.
                 Ok(()) | Err(RaftError::APIError(_)) => {}
                 Err(RaftError::Fatal(error)) => return Err(GroupError::Stopped(error.to_string())),
             }
@@ -281,10 +282,10 @@ impl Group {
         })
     }
 
-    /// Makes sure that this member leads now and has taken in everything that was decided before.
+    /// Confirms that this member is the leader and has applied all committed entries.
     ///
     /// # Errors
-    /// [`GroupError`].
+    /// Fails if this member is not the leader, cannot reach a majority, or has stopped.
     pub fn lead(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
             match self.raft.ensure_linearizable().await {
@@ -298,10 +299,10 @@ impl Group {
         })
     }
 
-    /// Proposes a change; returns whether it fitted the state once it was decided.
+    /// Proposes `change`, waits for its commit, and returns whether the state applied it.
     ///
     /// # Errors
-    /// [`GroupError`]; the change may be decided all the same.
+    /// Fails if this member is not the leader or has stopped. The proposal may still be committed.
     pub fn propose(&self, change: Vec<u8>) -> BoxFuture<'_, Result<bool, GroupError>> {
         Box::pin(async move {
             let _no_handover = self.proposals.read().await;
@@ -310,11 +311,11 @@ impl Group {
         })
     }
 
-    /// Takes a member in. If it is to vote, it does so once it has caught up; else it follows without a vote. A member that was reached
-    /// at the same address before is gone.
+    /// Adds a member as a learner and, if `votes` is set, promotes it once it has caught up. Removes any
+    /// other member with the same address.
     ///
     /// # Errors
-    /// [`GroupError`].
+    /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn admit<'a>(
         &'a self,
         member: u64,
@@ -345,30 +346,32 @@ impl Group {
     /// Records a member's new address.
     ///
     /// # Errors
-    /// [`GroupError`].
+    /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn relocate(&self, member: u64, address: String) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(self.change(ChangeMembers::SetNodes(BTreeMap::from([(member, Address(address))]))))
     }
 
-    /// A member spoke from the address `seen`. If its recorded address gives no connection, this member dials that one as well:
-    /// the group may need it to elect the leader who records the move. Returns the new address once it works.
+    /// Records that a message from `member` came from the address `seen`. If the recorded address is
+    /// unreachable, this member dials `seen` too, because the group may need that member to elect the leader
+    /// that records the move. Returns the new address once it is connected.
     #[must_use]
     pub fn heard_from(&self, member: u64, seen: &str) -> Option<String> {
         self.links.heard_from(member, seen)
     }
 
-    /// Gives a member a vote that is there and has caught up. To be awaited to its end: whoever has begun to vote is waited for.
+    /// Makes a member a voter. The member must be reachable and caught up, because it counts towards the
+    /// quorum as soon as the change begins. The future must be awaited to completion.
     ///
     /// # Errors
-    /// [`GroupError`].
+    /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn promote(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move { self.change(ChangeMembers::AddVoterIds(BTreeSet::from([member]))).await })
     }
 
-    /// Waits until a member has nearly all changes: one that voted before that would hold up the others.
+    /// Waits until a member has nearly the whole log. A lagging voter would delay commits.
     ///
     /// # Errors
-    /// [`GroupError::NotLeading`].
+    /// [`GroupError::NotLeading`] if this member is not the leader.
     pub fn until_close(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
         self.until_within(member, CLOSE)
     }
@@ -386,10 +389,10 @@ impl Group {
         })
     }
 
-    /// Takes the member at an address out of the group; false where there is none.
+    /// Removes the member at `address`. Returns `false` if no member has that address.
     ///
     /// # Errors
-    /// [`GroupError`].
+    /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn dismiss<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<bool, GroupError>> {
         Box::pin(async move {
             let members = self.views().now().members;
@@ -413,48 +416,47 @@ impl Group {
         Ok(())
     }
 
-    /// Changes who belongs to the group: those that vote, and those that will.
     async fn change(&self, change: ChangeMembers<u64, Address>) -> Result<(), GroupError> {
         self.raft.change_membership(change, false).await.map_err(not_written).map(drop)
     }
 
-    /// Who belongs to the group and who leads, as it changes.
+    /// Subscribes to changes of the membership and the leader.
     #[must_use]
     pub fn views(&self) -> Views {
         Views::new(self.member, self.raft.server_metrics(), self.raft.metrics())
     }
 
-    /// Answers what another member said.
+    /// Handles an encoded Raft message from a peer and returns the encoded response.
     ///
     /// # Errors
-    /// When that was for somebody else, or this member has stopped.
+    /// Fails if the message is invalid or addressed to another member, or if this member has stopped.
     pub fn answer<'a>(&'a self, said: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
         Box::pin(async move { network::answer(self, said).await })
     }
 
-    /// The connection to another member, while there is one.
+    /// Returns the connection to a peer, if it is connected.
     #[must_use]
     pub fn connection(&self, member: &Member) -> Option<Connection> {
         self.links.to(member.number, &member.address).borrow().clone()
     }
 
-    /// Gives up the connections to those that do not belong to the group.
+    /// Drops the connections to nodes that are not members.
     pub fn tidy(&self) {
         let members = self.views().now().members;
         self.links.retain(|number| members.iter().any(|member| member.number == number));
     }
 
-    /// This member's number.
+    /// Returns this member's number.
     #[must_use]
     pub fn member(&self) -> u64 {
         self.member
     }
 
-    /// Takes part no longer; what was decided is on the disk.
+    /// Shuts the member down and syncs its log.
     pub fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.standstill.end("it stops".to_owned());
-            // It ends however it ends.
+            // A failed shutdown also ends Raft.
             let _ = self.raft.shutdown().await;
             self.links.close();
             // The watcher holds the log open.

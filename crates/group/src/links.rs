@@ -1,4 +1,5 @@
-//! A connection to each of the others, kept and made again: whoever has something to say finds it ready.
+//! Maintains a connection to each peer and reconnects in the background, so that senders do not wait for a
+//! handshake.
 
 use std::{
     collections::BTreeMap,
@@ -15,23 +16,22 @@ use wire::{
     message::{Hello, Introduction},
 };
 
-/// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The connections of one member.
+/// A member's connections to its peers.
 #[derive(Clone)]
 pub(crate) struct Links(Arc<Shared>);
 
 struct Shared {
     key: SecretKey,
     config: ConnectionConfig,
-    /// By the numbers of the members.
+    /// Keyed by member number.
     links: Mutex<BTreeMap<u64, Link>>,
 }
 
 struct Link {
     address: String,
-    /// A link to where the member last spoke from. It is used while this one has no connection.
+    /// A link to the address that the peer last sent from. It is used while the main link is disconnected.
     detour: Option<Box<Link>>,
     connection: watch::Receiver<Option<Connection>>,
     task: AbortHandle,
@@ -58,7 +58,7 @@ impl Links {
         Self(Arc::new(Shared { key, config, links: Mutex::default() }))
     }
 
-    /// The connection to a member, as it comes and goes.
+    /// Returns a watch on the connection to a member, and starts dialling if necessary.
     pub(crate) fn to(&self, member: u64, address: &str) -> watch::Receiver<Option<Connection>> {
         let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(link) = links.get(&member).filter(|link| link.address == address) {
@@ -93,7 +93,7 @@ impl Links {
         link.working_detour().map(|detour| detour.address.clone())
     }
 
-    /// Keeps the connections to these members, and no others.
+    /// Drops the connections to members for which `belongs` returns `false`.
     pub(crate) fn retain(&self, belongs: impl Fn(u64) -> bool) {
         self.0.links.lock().unwrap_or_else(PoisonError::into_inner).retain(|number, _| belongs(*number));
     }
@@ -103,7 +103,7 @@ impl Links {
     }
 }
 
-/// Stays connected with the member at an address.
+/// Connects to `address`, reconnects whenever the connection is lost, and publishes the current connection.
 async fn keep(
     key: SecretKey,
     config: ConnectionConfig,

@@ -1,7 +1,8 @@
-//! Changes that were decided go to the state, in their order.
+//! Implements openraft's state machine: applies committed proposals to the replicated state in order, and
+//! builds and installs snapshots.
 //!
-//! The state passes over what it has already. So how far it is need be kept, and durable there, only now and then, for the log to
-//! become shorter; after a start some changes come again.
+//! The state skips proposals that it has already applied. Its position therefore needs to be durable only
+//! occasionally, to let the log be purged. After a restart, some proposals are replayed.
 
 use std::io;
 
@@ -17,7 +18,6 @@ use crate::{
     storage::{Kept, Storage, unwritten},
 };
 
-/// The state of this member.
 pub(crate) struct Machine {
     state: Box<dyn State>,
     storage: Storage,
@@ -26,7 +26,8 @@ pub(crate) struct Machine {
     standstill: Standstill,
 }
 
-/// Notes that this member is to catch up, before its log is forgotten up to there: then a crash in the middle costs nothing.
+/// Durably records that a snapshot is being installed, before Raft purges the log up to it. After a crash,
+/// the installation resumes.
 pub(crate) async fn note_due(
     storage: &Storage,
     meta: &SnapshotMeta<u64, Address>,
@@ -46,7 +47,8 @@ fn addresses(membership: &StoredMembership<u64, Address>) -> Vec<String> {
 }
 
 impl Machine {
-    /// Goes on from what was kept. Where this member was catching up, it does that first, however long it takes.
+    /// Restores the last snapshot record. First completes an interrupted snapshot installation, without a
+    /// time limit.
     pub(crate) async fn new(
         mut state: Box<dyn State>,
         storage: Storage,
@@ -62,7 +64,7 @@ impl Machine {
         Ok(Self { state, storage, applied, membership, standstill })
     }
 
-    /// Hands over the changes that have gathered.
+    /// Applies and drains the buffered proposals, and appends the results to `taken`.
     async fn take(
         &mut self,
         changes: &mut Vec<Bytes>,
@@ -84,7 +86,7 @@ fn stuck(reason: String) -> StorageError<u64> {
     StorageIOError::write_state_machine(AnyError::error(reason)).into()
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "`map_err` gives it away")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 fn unkept(error: io::Error) -> StorageError<u64> {
     StorageIOError::write_snapshot(None, AnyError::error(&error)).into()
 }
@@ -164,7 +166,7 @@ impl RaftStateMachine<Types> for Machine {
     }
 }
 
-/// Keeps how far the state was when it was asked.
+/// Stores the snapshot record that was captured when Raft requested the builder.
 pub(crate) struct Keeper {
     storage: Storage,
     kept: Result<Kept, String>,

@@ -1,7 +1,8 @@
-//! The last change of which others heard that this member has it, in a file of its own.
+//! Records the last log entry that this member acknowledged, in a file separate from the log.
 //!
-//! A log cannot tell that its end is missing. After a disk has lost what it had synced, its member would vote for one that lacks
-//! decided changes. So this is written after each sync, without waiting for the disk: where it is a little old it claims less.
+//! A log cannot detect that its tail is missing. If a disk loses synced entries, the member could vote for a
+//! candidate that lacks committed entries. The mark detects this. It is written after each sync but is not
+//! synced itself, which is safe because a stale mark only claims fewer entries.
 
 use std::{
     fs::{File, OpenOptions},
@@ -12,7 +13,7 @@ use std::{
 
 use wire::merkle::leaf_digest;
 
-/// The term and the index.
+/// The term and index of a log entry.
 type Place = (u64, u64);
 
 const FORGOTTEN: Place = (0, 0);
@@ -25,7 +26,7 @@ impl Mark {
         OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path).map(Self)
     }
 
-    /// What it says; nothing where it was forgotten, or cannot be read.
+    /// Returns the marked entry, or `None` if the mark is cleared or unreadable.
     pub(crate) fn read(&self) -> Option<Place> {
         let mut bytes = [0; 48];
         self.0.read_exact_at(&mut bytes, 0).ok()?;
@@ -35,14 +36,14 @@ impl Mark {
         (found != FORGOTTEN && leaf_digest(place).0 == *digest).then_some(found)
     }
 
-    /// Others hear that this member has everything up to here.
+    /// Records that this member acknowledges all entries up to the given one.
     pub(crate) fn note(&self, (term, index): Place) -> io::Result<()> {
         let mut bytes = [term.to_le_bytes(), index.to_le_bytes()].concat();
         bytes.extend(leaf_digest(&bytes).0);
         self.0.write_all_at(&bytes, 0)
     }
 
-    /// The end of the log goes by right. Blocks on the disk.
+    /// Clears the mark before a legitimate truncation of the log. Blocks on the disk.
     pub(crate) fn forget(&self) -> io::Result<()> {
         self.note(FORGOTTEN)?;
         self.0.sync_data()

@@ -1,4 +1,4 @@
-//! What Raft says to the other members, and what they answer.
+//! Sends Raft's requests to peers, and serves the requests that peers send.
 
 use std::{future::Future, time::Duration};
 
@@ -22,19 +22,19 @@ use crate::{
     Address, Group, GroupError, Heard, Member, Position, Types, Unsynced, links::Links, machine::note_due,
 };
 
-/// The longest message: some changes, or a single long one.
+/// The size limit of a message, which holds several proposals or a single large one.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
-/// Changes of so many bytes together arrive within a moment.
+/// An append of up to this size is expected to arrive within one heartbeat.
 const SHORT_BYTES: usize = 64 * 1024;
-/// How long a member may pause within one.
+/// How long the transfer of a message may stall.
 const STALL: Duration = Duration::from_secs(30);
-/// How soon a member that was not reached is tried again.
+/// The delay before retrying an unreachable member.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// What is said to a member.
+/// A request and its addressee.
 #[derive(Serialize, Deserialize)]
 struct Said<S> {
-    /// The member that is meant: at its address there may be another one by now.
+    /// The number of the addressed member. A different member may have taken over the address.
     to: u64,
     what: S,
 }
@@ -43,7 +43,7 @@ struct Said<S> {
 enum Question {
     Append(AppendEntriesRequest<Types>),
     Vote(VoteRequest<u64>),
-    /// That member has missed changes that nobody has kept.
+    /// Installs a snapshot on a member that lacks purged entries.
     CatchUp {
         vote: Vote<u64>,
         meta: SnapshotMeta<u64, Address>,
@@ -60,31 +60,31 @@ enum Answer {
     PreVote(Candidacy),
 }
 
-/// A member's answer to a pre-vote. Of the members that hear no leader, the greatest starts the election.
+/// A member's response to a pre-vote. Among the members that have lost the leader, the one with the greatest
+/// value starts the election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Candidacy {
-    /// The term and index of its last entry, and its number.
+    /// The term and index of the member's last entry, and its member number.
     Ready { last: Option<(u64, u64)>, member: u64 },
     /// Greater than every `Ready`, so it prevents an early election.
     HearsLeader,
 }
 
-/// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
 enum Unanswered {
     #[error(transparent)]
     Stream(#[from] StreamError),
     #[error(transparent)]
     Frame(#[from] FrameError),
-    #[error("it says: {0}")]
+    #[error("the request failed: {0}")]
     Refused(String),
-    #[error("its answer is none to this question")]
+    #[error("the response does not match the request")]
     Other,
-    #[error("what it lacks was forgotten meanwhile")]
+    #[error("the entries that the member lacks were purged")]
     Forgotten,
 }
 
-/// Finds the way to the other members.
+/// Creates the Raft clients for peers.
 pub(crate) struct Network {
     links: Links,
     unsynced: Unsynced,
@@ -105,16 +105,16 @@ impl RaftNetworkFactory<Types> for Network {
     }
 }
 
-/// The way to one member.
+/// The Raft client for one peer.
 pub(crate) struct Line {
     heard: Heard<Types>,
     sending: Sending,
 }
 
-/// What is sent to it.
+/// Sends appends to one peer.
 struct Sending {
     way: Way,
-    /// Long changes on their way.
+    /// The large append in flight, if any.
     under_way: Option<LongAppend>,
 }
 
@@ -125,9 +125,9 @@ struct Way {
     address: Address,
 }
 
-/// Changes that may need longer than Raft waits for an answer. They travel on while it asks again.
+/// An append that may outlast Raft's RPC timeout. The transfer continues while Raft retries the request.
 struct LongAppend {
-    /// The election, and the changes before the first one and with the last.
+    /// Identifies the request by its vote, its previous log id and its last log id.
     what: (Vote<u64>, [Option<LogId<u64>>; 2]),
     answer: JoinHandle<Result<Answer, Unanswered>>,
 }
@@ -155,7 +155,8 @@ impl Sending {
         }
     }
 
-    /// Sends long changes, or waits for those that are under way. Meanwhile the member hears that somebody leads.
+    /// Starts a large append, or waits for the same one if it is already in flight. Sends a heartbeat
+    /// alongside it, so that the follower does not start an election.
     async fn append_long(&mut self, request: AppendEntriesRequest<Types>) -> Result<Answer, Unanswered> {
         let last = request.entries.last().map(|entry| entry.log_id);
         let what = (request.vote, [request.prev_log_id, last]);
@@ -174,17 +175,17 @@ impl Sending {
             },
         };
         self.under_way = None;
-        answer.unwrap_or_else(|_| Err(Unanswered::Refused("it was broken off".to_owned())))
+        answer.unwrap_or_else(|_| Err(Unanswered::Refused("the append was aborted".to_owned())))
     }
 }
 
 impl Way {
-    /// Asks as soon as there is a connection; whoever asks gives up in time.
+    /// Waits for a connection and sends the request. The caller must apply a timeout.
     async fn ask(&self, what: Question) -> Result<Answer, Unanswered> {
         let mut connection = self.links.to(self.to, &self.address.0);
         let connection = connection.wait_for(Option::is_some).await;
         let connection: Option<Connection> = connection.ok().and_then(|connection| connection.clone());
-        let connection = connection.ok_or_else(|| Unanswered::Refused("it is gone".to_owned()))?;
+        let connection = connection.ok_or_else(|| Unanswered::Refused("the connection was dropped".to_owned()))?;
         let said = codec::encode(&Said { to: self.to, what });
         let opening = Opening::Group(GroupRequest::Log { length_bytes: said.len() as u64 });
         let mut stream = connection.ask(&opening, vec![Bytes::from(said)]).await?;
@@ -199,25 +200,26 @@ impl Way {
     }
 }
 
-/// Asks a member for its candidacy; none if it cannot be reached.
+/// Requests a member's candidacy. Returns `None` if the member is unreachable.
 pub(crate) async fn pre_vote(links: Links, member: Member) -> Option<Candidacy> {
     match (Way { links, to: member.number, address: Address(member.address) }).ask(Question::PreVote).await {
         Ok(Answer::PreVote(candidacy)) => Some(candidacy),
         Err(Unanswered::Stream(_) | Unanswered::Frame(_)) => None,
-        // An older version refuses the question.
+        // An older version refuses the request.
         _ => Some(Candidacy::HearsLeader),
     }
 }
 
-/// Whether the first entry follows the one that is named before it. Raft may forget entries that are about to be sent to a member that
-/// did not answer for a while. Without the first ones nothing may be sent: after an error Raft begins again with what it has.
+/// Returns whether the first entry directly follows `prev_log_id`. Raft may purge entries that it is about to
+/// send to a member that was unresponsive. A request with such a gap must not be sent. Failing it makes Raft
+/// restart from the entries that remain.
 #[must_use]
 pub fn is_whole<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bool {
     let next = request.prev_log_id.as_ref().map_or(0, |before| before.index + 1);
     request.entries.first().is_none_or(|first| first.get_log_id().index == next)
 }
 
-/// Whether changes are longer than what surely travels between two heartbeats.
+/// Returns whether an append may take longer than one heartbeat to transfer.
 fn is_long(request: &AppendEntriesRequest<Types>) -> bool {
     let length = |entry: &Entry<Types>| match &entry.payload {
         EntryPayload::Normal(change) => change.0.len(),
@@ -277,13 +279,13 @@ impl RaftNetwork<Types> for Line {
     }
 }
 
-/// Answers another member.
+/// Handles an encoded request from a peer and returns the encoded response.
 pub(crate) async fn answer(group: &Group, said: &[u8]) -> Result<Vec<u8>, GroupError> {
     let (raft, storage, own) = (&group.raft, &group.storage, group.member);
     let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
     let Said { to, what } = codec::decode("message", said, said.len()).map_err(|error| stopped(&error))?;
     if to != own {
-        let reason = format!("it was for member {to}, and here is {own}");
+        let reason = format!("the message is for member {to}, but this is member {own}");
         return Err(GroupError::Stopped(reason));
     }
     let answer = match what {
@@ -303,10 +305,10 @@ pub(crate) async fn answer(group: &Group, said: &[u8]) -> Result<Vec<u8>, GroupE
     Ok(codec::encode(&answer))
 }
 
-/// Reads what another member said, which follows its request.
+/// Reads the encoded Raft message that follows a peer's request header.
 ///
 /// # Errors
-/// When it does not come, or is too long.
+/// Fails if the message stalls or exceeds the size limit.
 pub async fn read(reader: &mut transport::FrameReader, length_bytes: u64) -> Result<Vec<u8>, FrameError> {
     reader.exact_bytes(length_bytes, MESSAGE_BYTES_MAX, STALL).await
 }

@@ -1,4 +1,4 @@
-//! Reads the folder of [`raft_log`] files in which older versions kept Raft's log.
+//! Reads the directory of [`raft_log`] files in which older versions stored the Raft log.
 
 use std::{
     fs, io,
@@ -32,16 +32,17 @@ impl raft_log::Types for Format {
     }
 }
 
-/// The operations that put the same log into a journal; none if there is no such folder. The folder is not changed.
+/// Returns the operations that recreate the log in a journal, or none if the directory does not exist. The
+/// directory is not modified.
 ///
 /// # Errors
-/// If the log cannot be read, or there is no room for a temporary copy.
+/// Fails if the log cannot be read or a temporary copy cannot be written.
 pub fn read_old_log(folder: &Path) -> io::Result<Vec<Operation>> {
     let files = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         files => files?,
     };
-    // Opening a log repairs its end.
+    // Work on a copy, because opening a log repairs its tail.
     let copy = tempfile::tempdir()?;
     for file in files {
         let file = file?;

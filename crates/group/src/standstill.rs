@@ -1,7 +1,8 @@
-//! A member that meets a change of a newer version keeps it, and waits to be replaced by that version: a group is upgraded one member
-//! after the other.
+//! Pauses a member that meets a proposal from a newer version, until the member is upgraded. This allows
+//! rolling upgrades of a group.
 //!
-//! Until then its log goes on and counts for a majority. It does not lead, for it could not take in what was decided.
+//! A paused member still appends to its log and counts towards the majority. It does not lead, because it
+//! cannot apply committed entries.
 
 use std::sync::Arc;
 
@@ -15,18 +16,18 @@ use crate::{Types, Views};
 enum Course {
     #[default]
     Goes,
-    /// It waits, for this reason.
+    /// Waiting for an upgrade, with the reason.
     Stands(String),
-    /// It ends, for this reason.
+    /// Stopping, with the reason.
     Ends(String),
 }
 
-/// Whether the state of a member goes on.
+/// Tracks whether a member is applying proposals or waiting for an upgrade.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Standstill(Arc<watch::Sender<Course>>);
 
 impl Standstill {
-    /// The state cannot go on, for this reason. Returns why the member ends, when it does.
+    /// Pauses the member and waits until it stops. Returns the reason for stopping.
     pub(crate) async fn stand(&self, reason: String) -> String {
         warn!(%reason, "this coordinator keeps what it cannot read, and does not lead");
         let mut course = self.0.subscribe();
@@ -44,17 +45,18 @@ impl Standstill {
         }
     }
 
-    /// Whether the state takes in what is decided.
+    /// Returns whether the member applies committed proposals.
     pub(crate) fn goes(&self) -> bool {
         *self.0.borrow() == Course::Goes
     }
 
-    /// The member ends.
+    /// Stops the member, which releases a waiting [`Standstill::stand`].
     pub(crate) fn end(&self, reason: String) {
         self.0.send_replace(Course::Ends(reason));
     }
 
-    /// Sees to it that a member whose state stands does not lead. One that was elected right then ends, so that another one is.
+    /// Disables elections once the member is paused. If the member wins an election anyway, stops it so that
+    /// another one is elected.
     pub(crate) async fn watch(self, raft: Raft<Types>, mut views: Views) {
         let mut course = self.0.subscribe();
         let Ok(Course::Stands(reason)) =

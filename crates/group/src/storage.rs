@@ -1,5 +1,5 @@
-//! Stores Raft's votes and entries in the coordinator's [`Journal`]. A vote is durable before anybody hears of it, and an entry
-//! before this member says that it has it.
+//! Stores Raft's votes and log entries in the coordinator's [`Journal`]. A vote is durable before it is sent,
+//! and an entry is durable before it is acknowledged.
 
 use std::{
     fmt::Debug,
@@ -23,20 +23,21 @@ use wire::codec;
 
 use crate::{Address, Change, Position, Syncing, Types, Unsynced, mark::Mark, old_log::read_old_log};
 
-/// The extension of the [`Mark`], whose name is otherwise that of the old log's folder.
+/// The file extension of the [`Mark`]. The rest of its path is that of the old log directory.
 const MARK: &str = "mark";
-/// This many bytes of applied changes stay in memory for members that are behind. A member that lacks more copies the ledger.
+/// The bytes of applied entries that stay in memory for lagging members. A member that lags further copies
+/// the ledger.
 const HELD_BYTES: usize = 32 * 1024 * 1024;
-/// A member stops when it holds this many bytes of changes, which happens only while it cannot apply them.
+/// A member stops if its entries in memory exceed this size, which happens only while it cannot apply them.
 const HELD_BYTES_MAX: usize = 2 * 1024 * 1024 * 1024;
-/// The most requests that share one sync.
+/// The maximum number of requests that share one sync.
 const SYNC_QUEUE_MAX: usize = 1024;
-/// About so many bytes of changes are given out together. They must arrive, and be written, before the next heartbeat.
+/// The approximate size limit of one append. Its entries must arrive and be synced before the next heartbeat.
 const TOGETHER_BYTES: usize = 64 * 1024;
 
-/// Who waits for the next sync.
+/// A request that waits for the next sync.
 enum Waiter {
-    /// With the id of the last entry.
+    /// Appended entries, with the id of the last one.
     Entries(Syncing<Types>, (u64, u64)),
     Other(oneshot::Sender<io::Result<()>>),
 }
@@ -64,29 +65,30 @@ fn sync_for_waiters(
     }
 }
 
-/// How far the state was at the last look, and who belonged to the group.
+/// The stored Raft snapshot: the last applied entry, the membership and the state's position.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Kept {
     pub(crate) applied: Option<LogId<u64>>,
     pub(crate) membership: StoredMembership<u64, Address>,
     pub(crate) position: Position,
-    /// How far this member is to catch up before anything else: the changes before that are forgotten.
+    /// A snapshot whose installation is incomplete. It must be installed first, because the log up to it is
+    /// purged.
     pub(crate) due: Option<Box<Kept>>,
 }
 
-/// The log of one member.
+/// The Raft log of one member.
 #[derive(Clone)]
 pub(crate) struct Storage {
     journal: Journal,
     waiters: mpsc::Sender<Waiter>,
-    /// Changes while the journal wants a checkpoint.
+    /// Signals that the journal needs a checkpoint.
     full: watch::Receiver<()>,
     mark: Arc<Mark>,
     unsynced: Unsynced,
 }
 
 impl Storage {
-    /// Takes the journal for `member`. The log in `old_folder` moves into it, if there is one.
+    /// Claims the journal for `member`, and migrates the log in `old_folder` into it if there is one.
     pub(crate) fn open(
         journal: Journal,
         member: u64,
@@ -112,17 +114,18 @@ impl Storage {
         Ok(storage)
     }
 
-    /// The term and index of the last entry.
+    /// Returns the term and index of the last entry.
     pub(crate) fn last(&self) -> Option<(u64, u64)> {
         self.journal.look(Contents::last)
     }
 
-    /// Whether the log ends before an entry that this member has acknowledged.
+    /// Returns whether the log ends before an entry that this member has acknowledged.
     pub(crate) fn has_lost_changes(&self) -> bool {
         self.mark.read() > self.last()
     }
 
-    /// Bounds the journal's file and memory by size, where openraft only counts entries. Runs until Raft stops.
+    /// Bounds the size of the journal's file and memory, because openraft only counts entries. Runs until
+    /// Raft stops.
     pub(crate) async fn compact(mut self, raft: &Raft<Types>) -> Option<()> {
         loop {
             self.full.changed().await.ok()?;
@@ -145,7 +148,7 @@ impl Storage {
         }
     }
 
-    /// Waits until the disk has all changes up to this index.
+    /// Waits until all entries up to index `last` are on disk.
     pub(crate) async fn until_synced(&self, last: u64) -> io::Result<()> {
         self.unsynced.until_synced(last).await
     }
@@ -161,11 +164,11 @@ impl Storage {
         synced.await.map_err(io::Error::other)?
     }
 
-    /// Keeps how far the state is; durable when it returns. What is due beyond that stays due, whoever noted it meanwhile, and what was
-    /// seen earlier and comes later takes nothing back.
+    /// Durably stores a snapshot record, unless the stored one is newer. A pending snapshot beyond the
+    /// resulting record stays pending, even if it was recorded concurrently.
     pub(crate) async fn keep(&self, seen: Kept) -> io::Result<()> {
         self.journal.stage(|contents| {
-            // The start has read it already.
+            // Decoding cannot fail here, because it succeeded at startup.
             let before = read_kept(contents).unwrap_or_default();
             let (mut kept, mut other) =
                 if before.applied > seen.applied { (before, seen) } else { (seen, before) };
@@ -177,7 +180,7 @@ impl Storage {
         self.sync().await
     }
 
-    /// What was kept last.
+    /// Returns the stored snapshot record.
     pub(crate) fn kept(&self) -> io::Result<Kept> {
         self.journal.look(read_kept)
     }
@@ -218,12 +221,12 @@ fn from_log_id(log_id: &LogId<u64>) -> (u64, u64) {
     (log_id.leader_id.term, log_id.index)
 }
 
-/// Marks votes in the order of [`ballot`]. Those without it are of an earlier form, in which the highest bit of a member's number stood
-/// for an election as well.
+/// Flags a vote in the encoding of [`ballot`]. A vote without the flag has the legacy encoding, in which the
+/// highest bit of the member number also meant "elected".
 const ORDERED: u64 = 1 << 63;
 
-/// A vote, in the order in which one may follow another: by term, and within it for nobody, for a candidate, for one that a majority
-/// has elected.
+/// Encodes a vote so that a later vote compares greater. The order is by term, and within a term: no
+/// candidate, a candidate, an elected leader.
 fn ballot(vote: &Vote<u64>) -> (u64, u64) {
     let candidate = vote.leader_id.voted_for.map_or(0, |member| member + 1);
     (ORDERED | vote.leader_id.term << 1 | u64::from(vote.committed), candidate)
@@ -234,17 +237,18 @@ fn to_vote((election, candidate): (u64, u64)) -> Vote<u64> {
     let term = if is_ordered { (election & !ORDERED) >> 1 } else { election };
     let mut vote = Vote::new(term, 0);
     vote.leader_id.voted_for = candidate.checked_sub(1);
-    // One of the earlier form counts as given to a candidate that may be nobody: no other one gets it, and whoever leads is followed.
+    // A legacy vote counts as an uncommitted vote for a candidate that may not exist. The member then votes
+    // for no other candidate in that term, but follows any leader.
     vote.committed = is_ordered && election & 1 == 1;
     vote
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "`map_err` gives it away")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 pub(crate) fn unwritten(error: io::Error) -> StorageError<u64> {
     StorageIOError::write_logs(AnyError::error(&error)).into()
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "`map_err` gives it away")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 fn unread(error: io::Error) -> StorageError<u64> {
     StorageIOError::read_logs(AnyError::error(&error)).into()
 }
@@ -300,7 +304,7 @@ impl RaftLogStorage<Types> for Storage {
 
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
         let Some(committed) = committed else { return Ok(()) };
-        // It saves time after a start and may be a little old: it is written with the next change.
+        // The commit index only speeds up a restart and may be stale, so it is written with the next sync.
         self.journal.stage(|_| [Operation::Commit(from_log_id(&committed))]);
         Ok(())
     }
@@ -338,7 +342,7 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
-        // Until then a sync may be under way that is noted in the mark.
+        // Wait for syncs in flight, which would otherwise rewrite the mark after it is cleared.
         self.sync().await.map_err(unwritten)?;
         let mark = Arc::clone(&self.mark);
         let forgotten = task::spawn_blocking(move || mark.forget()).await;
@@ -371,8 +375,8 @@ mod tests {
 
     #[tokio::test]
     async fn how_far_the_state_was_earlier_takes_nothing_back() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let storage = open(folder.path()).expect("a fresh folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let storage = open(folder.path()).expect("a fresh directory");
         let at = |index| Kept { applied: Some(to_log_id((1, index))), ..Kept::default() };
         for (seen, kept) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
             storage.keep(at(seen)).await.expect("a good disk");
@@ -382,20 +386,20 @@ mod tests {
 
     #[tokio::test]
     async fn whoever_lost_an_election_follows_who_won_it_whatever_their_numbers() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let mut storage = open(folder.path()).expect("a fresh folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let mut storage = open(folder.path()).expect("a fresh directory");
         let mut term = 0;
         for loser in NUMBERS {
             for winner in NUMBERS {
                 term += 1;
                 for vote in [Vote::new(term, loser), elected(term, winner)] {
-                    storage.save_vote(&vote).await.expect("one follows the other");
+                    storage.save_vote(&vote).await.expect("the vote is saved");
                     assert_eq!(storage.read_vote().await.expect("readable"), Some(vote));
                 }
             }
         }
         drop(storage);
-        let mut again = open(folder.path()).expect("it was closed");
+        let mut again = open(folder.path()).expect("the log reopens");
         let last = elected(term, u64::MAX - 1);
         assert_eq!(again.read_vote().await.expect("readable"), Some(last));
     }
@@ -403,15 +407,15 @@ mod tests {
     #[tokio::test]
     async fn a_vote_of_the_earlier_form_is_given_to_nobody_else_and_follows_whoever_leads() {
         for (term, member) in (1..).zip(NUMBERS) {
-            let folder = tempfile::tempdir().expect("a temporary folder");
-            let mut storage = open(folder.path()).expect("a fresh folder");
-            // Elected, as it was written then.
+            let folder = tempfile::tempdir().expect("a temporary directory");
+            let mut storage = open(folder.path()).expect("a fresh directory");
+            // A vote for an elected leader in the legacy encoding.
             let earlier = (term, (member + 1) | 1 << 63);
             storage.journal.stage(|_| [Operation::Vote(earlier)]);
-            let read = storage.read_vote().await.expect("readable").expect("there is one");
+            let read = storage.read_vote().await.expect("readable").expect("a vote is stored");
             assert!(read.leader_id.term == term && !read.committed, "{read}");
             assert!(elected(term, member) > read, "{read}");
-            storage.save_vote(&elected(term, member)).await.expect("it follows");
+            storage.save_vote(&elected(term, member)).await.expect("the vote is saved");
         }
     }
 }

@@ -1,15 +1,15 @@
-//! The member that leads asks the others for a change while its own disk still writes it.
+//! Lets the leader replicate an entry while its own disk is still writing it.
 //!
-//! Raft would wait for that disk first. So it is told at once that a change is written. What follows from that waits here until it is
-//! true: no change is taken in, and nobody hears that it is decided. Until then it rests on the other members alone, and a crash of
-//! this one may lose it, of which nobody was told.
+//! openraft would wait for the leader's disk first, so this module reports the write as complete immediately.
+//! Until the write really completes, the entry is neither applied nor announced as committed. A crash of the
+//! leader in that window may lose the entry, but no client has been told of it.
 
 use std::{io, sync::Arc};
 
 use openraft::{RaftLogId, RaftTypeConfig, Vote, entry::RaftPayload, storage::LogFlushed};
 use tokio::sync::watch;
 
-/// The changes that Raft takes for written, and the disk of this member may lack.
+/// Tracks the entries that Raft considers written but that may not be on this member's disk yet.
 #[derive(Debug, Clone)]
 pub struct Unsynced {
     member: u64,
@@ -18,13 +18,13 @@ pub struct Unsynced {
 
 #[derive(Debug, Default)]
 struct Waiting {
-    /// Where each run of changes begins that the disk still writes. They are written in their order.
+    /// The first index of each write in flight. Writes complete in order.
     firsts: Vec<u64>,
-    /// Why nothing more can be written.
+    /// The error of a failed write, after which all waits fail.
     failed: Option<String>,
 }
 
-/// Changes on their way to the disk, and who is to hear of it.
+/// A write in flight. [`Syncing::end`] notifies its waiters.
 pub struct Syncing<C: RaftTypeConfig>(Waits<C>);
 
 enum Waits<C: RaftTypeConfig> {
@@ -32,7 +32,7 @@ enum Waits<C: RaftTypeConfig> {
     Others(Promise),
 }
 
-/// That the changes from an index on will be written.
+/// A write, starting at index `first`, that was already reported to Raft as complete.
 struct Promise {
     unsynced: Unsynced,
     first: u64,
@@ -53,7 +53,7 @@ impl Drop for Promise {
 }
 
 impl<C: RaftTypeConfig> Syncing<C> {
-    /// The disk has them, or cannot.
+    /// Reports the result of the write.
     pub fn end(self, outcome: io::Result<()>) {
         match self.0 {
             Waits::Raft(flushed) => flushed.log_io_completed(outcome),
@@ -63,7 +63,6 @@ impl<C: RaftTypeConfig> Syncing<C> {
 }
 
 impl Unsynced {
-    /// Those of a member that takes part.
     #[must_use]
     pub fn of(member: u64) -> Self {
         Self { member, waiting: Arc::new(watch::Sender::default()) }
@@ -73,17 +72,18 @@ impl Unsynced {
         vote.committed && vote.leader_id.voted_for() == Some(self.member)
     }
 
-    /// The vote with which a member begins. Where it led, the others may have changes of its term that its disk has lost: it must be
-    /// elected anew, for in that term it would give others the same places.
+    /// Adjusts the stored vote at startup. A former leader must be elected again, because followers may hold
+    /// entries of its term that its disk lost. Resuming that term would assign the same indices to different
+    /// entries.
     #[must_use]
     pub fn begin_with(&self, mut vote: Vote<u64>) -> Vote<u64> {
         vote.committed &= !self.leads(&vote);
         vote
     }
 
-    /// These entries are being written, and can be read. Raft hears at once that they are written, where this member was elected by
-    /// this vote: then they are its own, and the others are to be asked. A change of the members waits for the disk, for the next one
-    /// may not begin before it is decided.
+    /// Registers a write of `entries`, which must already be readable. If `vote` makes this member the
+    /// leader, reports the write to Raft as complete, so that replication starts. A membership change waits
+    /// for the disk, because the next one must not start before it is committed.
     pub fn begin<C: RaftTypeConfig<NodeId = u64>>(
         &self,
         vote: Option<&Vote<u64>>,
@@ -101,14 +101,14 @@ impl Unsynced {
         };
         self.waiting.send_modify(|waiting| waiting.firsts.push(first));
         flushed.log_io_completed(Ok(()));
-        let outcome = Err(io::Error::other("the log is not written any more"));
+        let outcome = Err(io::Error::other("the log writer has stopped"));
         Syncing(Waits::Others(Promise { unsynced: self.clone(), first, outcome }))
     }
 
-    /// Waits until the disk has all changes up to this index.
+    /// Waits until all entries up to index `last` are on disk.
     ///
     /// # Errors
-    /// When it cannot write them.
+    /// Fails if a write has failed.
     pub async fn until_synced(&self, last: u64) -> io::Result<()> {
         let mut waiting = self.waiting.subscribe();
         let ended = waiting

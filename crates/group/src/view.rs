@@ -1,50 +1,46 @@
-//! Who belongs to the group and who leads, as one member sees it.
+//! Reports the group's members and its leader, as the local member sees them.
 
 use openraft::{RaftMetrics, metrics::RaftServerMetrics};
 use tokio::sync::watch;
 
 use crate::Address;
 
-/// A member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// Its number.
     pub number: u64,
-    /// Where it is reached.
+    /// The member's address, as `host:port`.
     pub address: String,
-    /// Whether it votes, or catches up yet.
+    /// `false` for a learner.
     pub votes: bool,
 }
 
-/// The group at one moment.
+/// The local member's view of the group at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct View {
-    /// The number of the last election that this member knows of.
+    /// The latest term that the local member knows of.
     pub term: u64,
-    /// The number of the member that leads, where one is known.
+    /// The leader's member number, if a leader is known.
     pub leader: Option<u64>,
-    /// Whether that is this one.
+    /// Whether the local member is the leader.
     pub leads: bool,
-    /// All members, this one among them.
+    /// All members, including the local one.
     pub members: Vec<Member>,
 }
 
 impl View {
-    /// Where the member is that leads.
     #[must_use]
     pub fn leader_address(&self) -> Option<&str> {
         let leader = self.members.iter().find(|member| Some(member.number) == self.leader);
         leader.map(|leader| leader.address.as_str())
     }
 
-    /// Where its members are.
     #[must_use]
     pub fn addresses(&self) -> Vec<String> {
         self.members.iter().map(|member| member.address.clone()).collect()
     }
 }
 
-/// The group as it changes.
+/// A subscription to changes of the [`View`].
 #[derive(Clone)]
 pub struct Views {
     own: u64,
@@ -61,7 +57,6 @@ impl Views {
         Self { own, server, all }
     }
 
-    /// As it is now.
     #[must_use]
     pub fn now(&self) -> View {
         let server = self.server.borrow();
@@ -78,12 +73,14 @@ impl Views {
         }
     }
 
-    /// Waits until it has changed since this was asked last; false when this member has stopped. Cancel-safe.
+    /// Waits until the view differs from the last call. Returns `false` if the member has stopped.
+    /// Cancel-safe.
     pub async fn changed(&mut self) -> bool {
         self.server.changed().await.is_ok()
     }
 
-    /// How many changes each member is behind the one that leads, as that one knows it; nothing elsewhere.
+    /// Returns each member's number and its lag behind the leader, in log entries. The list is empty unless
+    /// the local member is the leader.
     #[must_use]
     pub fn behind(&self) -> Vec<(u64, u64)> {
         let all = self.all.borrow();
@@ -94,7 +91,7 @@ impl Views {
             .collect()
     }
 
-    /// Why this member has stopped, if it has.
+    /// Returns the fatal error that stopped the local member, if any.
     #[must_use]
     pub fn failed(&self) -> Option<String> {
         self.all.borrow().running_state.as_ref().err().map(ToString::to_string)

@@ -1,18 +1,18 @@
-//! Holds in memory what the operations of a journal add up to.
+//! Defines the journal's operations, and the in-memory contents that result from applying them.
 
 use std::{collections::VecDeque, ops::Range, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-/// The term and the index of an entry. A single coordinator's term is 0.
+/// The term and index of an entry. A standalone coordinator uses term 0.
 pub type EntryId = (u64, u64);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload {
-    /// A change of the ledger.
+    /// A change to the ledger.
     Change(Arc<ByteBuf>),
-    /// One of Raft's own entries.
+    /// An internal Raft entry.
     Control(Arc<ByteBuf>),
 }
 
@@ -25,16 +25,18 @@ impl Payload {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
-    /// Drops everything, and gives the journal to a member of a group or to a single coordinator.
+    /// Drops all contents, and assigns the journal to a group member or (with `None`) to a standalone
+    /// coordinator.
     Reset {
         member: Option<u64>,
     },
     Append(EntryId, Payload),
     /// Drops the entries from this index on.
     Truncate(u64),
-    /// Drops the entries up to this one.
+    /// Drops the entries up to and including this one.
     Purge(EntryId),
-    /// The database has the entries up to this one. They leave the file, and stay in memory until they are purged.
+    /// Records that the database has the entries up to this one. They are dropped from the file, but stay in
+    /// memory until they are purged.
     Checkpoint(EntryId),
     Vote((u64, u64)),
     Commit(EntryId),
@@ -43,7 +45,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// An estimate of its encoded length.
+    /// Estimates the encoded size.
     pub(crate) fn length_bytes(&self) -> usize {
         64 + if let Self::Append(_, payload) = self { payload.bytes().len() } else { 0 }
     }
@@ -51,7 +53,7 @@ impl Operation {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Contents {
-    /// Whose Raft log this is. Without a member, every entry is committed.
+    /// The member that owns this Raft log. If `None`, every entry counts as committed.
     pub member: Option<u64>,
     pub vote: Option<(u64, u64)>,
     pub committed: Option<EntryId>,
@@ -92,7 +94,7 @@ impl Contents {
             self.entries.drain(self.places(indices)).map(|(_, payload)| payload.bytes().len()).sum::<usize>();
     }
 
-    /// The operations that rebuild these contents, without the entries up to the checkpoint.
+    /// Returns the operations that rebuild these contents, without the entries up to the checkpoint.
     pub(crate) fn since_checkpoint(&self) -> Vec<Operation> {
         let purged = self.purged.max(self.checkpoint);
         let mut operations = vec![Operation::Reset { member: self.member }];
@@ -109,7 +111,7 @@ impl Contents {
         self.entries.range(self.places(indices))
     }
 
-    /// The changes of the ledger, committed or not.
+    /// Returns the ledger changes, whether or not they are committed.
     pub fn changes(&self) -> impl Iterator<Item = &[u8]> {
         self.entries
             .iter()
@@ -117,12 +119,12 @@ impl Contents {
             .map(|(_, payload)| payload.bytes())
     }
 
-    /// The last entry, which may be purged.
+    /// Returns the id of the last entry, even if that entry is purged.
     pub fn last(&self) -> Option<EntryId> {
         self.entries.back().map(|(id, _)| *id).or(self.purged)
     }
 
-    /// The size of the entries in memory.
+    /// Returns the total size of the entries in memory.
     pub fn payload_bytes(&self) -> usize {
         self.payload_bytes
     }

@@ -1,10 +1,9 @@
-//! The journal's file: a short record goes to the disk itself, past the pages of the system.
+//! Writes short journal records directly to the disk, bypassing the page cache.
 //!
-//! A record of the journal is written once, to a place that the file has already, and read again only after a crash. Written
-//! with `O_DIRECT` and `O_DSYNC` it is durable when the call returns, by a single write that says so where the disk
-//! understands that, and without a copy in the system's pages that would have to be looked for and marked clean. Where a
-//! file system knows no such writes, or wants them longer than a block, the file is written and synced in two steps as
-//! any other.
+//! A record is written once, to preallocated blocks, and is read only after a crash. With `O_DIRECT` and
+//! `O_DSYNC` it is durable when the call returns. That takes a single write on a disk that supports forced
+//! unit access, and leaves no dirty page for the kernel to find and clean. If the file system does not
+//! support direct writes or needs a larger alignment, the file falls back to a buffered write and a sync.
 
 use std::{
     fs::{File, OpenOptions},
@@ -17,10 +16,10 @@ use redb::{StorageBackend, backends::FileBackend};
 
 use crate::file::BLOCK_BYTES;
 
-/// The longest direct write. What is longer gains nothing from it.
+/// The size limit for a direct write. Larger writes gain nothing from bypassing the cache.
 const DIRECT_BYTES_MAX: usize = 64 * 1024;
 
-/// A file whose short writes are durable by themselves.
+/// A file whose short, block-aligned writes are durable without a separate sync.
 #[derive(Debug)]
 pub struct DirectFile {
     file: FileBackend,
@@ -29,13 +28,13 @@ pub struct DirectFile {
 
 #[derive(Debug)]
 struct State {
-    /// None where the file system cannot.
+    /// `None` if the file system does not support direct writes.
     direct: Option<Direct>,
-    /// Whether something was written in the usual way since the last sync.
+    /// Whether a buffered write has happened since the last sync.
     is_unsynced: bool,
 }
 
-/// The file once more, opened for direct writes, and room for one of them.
+/// A second descriptor of the file, opened for direct writes, and a buffer with space to align one write.
 #[derive(Debug)]
 struct Direct {
     file: File,
@@ -43,10 +42,10 @@ struct Direct {
 }
 
 impl DirectFile {
-    /// Opens a file, or makes it.
+    /// Opens or creates a file.
     ///
     /// # Errors
-    /// When it cannot be opened for reading and writing.
+    /// Fails if the file cannot be opened for reading and writing.
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let file = FileBackend::new(file).map_err(io::Error::other)?;
@@ -75,7 +74,7 @@ fn open_direct(_: &Path) -> io::Result<File> {
 }
 
 impl Direct {
-    /// Writes whole blocks; they are durable when this returns.
+    /// Writes whole blocks durably.
     #[cfg(target_os = "linux")]
     fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         use std::os::unix::fs::FileExt;
@@ -94,7 +93,7 @@ impl Direct {
     }
 }
 
-/// Whether the file system or the disk takes no such write, rather than failing at it.
+/// Returns whether the error means that direct writes are unsupported, as opposed to an I/O failure.
 fn is_refusal(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
 }
@@ -147,7 +146,7 @@ mod tests {
 
     #[test]
     fn what_was_written_is_read_again_whichever_way_it_went() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a directory");
         let path = folder.path().join("journal");
         let file = DirectFile::open(&path).expect("opens");
         let mut expected = vec![7; 256 * 1024];
@@ -168,13 +167,13 @@ mod tests {
 
     #[test]
     fn a_file_that_refuses_direct_writes_is_written_in_the_usual_way() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a directory");
         let path = folder.path().join("journal");
         let file = DirectFile::open(&path).expect("opens");
-        // Without room it refuses, as a disk with long blocks does.
+        // An empty buffer makes the direct write fail as it does on a disk with larger blocks.
         let direct = Direct { file: File::open(&path).expect("opens"), room: Vec::new() };
         file.state().direct = Some(direct);
-        file.write(0, &[5; BLOCK_BYTES]).expect("written all the same");
+        file.write(0, &[5; BLOCK_BYTES]).expect("the fallback writes");
         assert!(file.state().direct.is_none() && file.state().is_unsynced);
         file.sync_data().expect("syncs");
         assert!(!file.state().is_unsynced);

@@ -1,13 +1,14 @@
-//! Lays records out in the journal's file.
+//! Defines the layout of records in the journal's file.
 //!
-//! Records form generations, and the first record of a generation holds everything that is still needed. Even generations use the
-//! even stripes of the file and odd generations the odd ones. A new generation therefore never overwrites the one before it, and
-//! both can grow. Each record starts a block, so a torn write harms no other record.
+//! Records are grouped into generations, and the first record of a generation holds all contents that are
+//! still needed. Even generations use the even stripes of the file, and odd generations use the odd stripes.
+//! A new generation therefore never overwrites the previous one, and both can grow. Each record starts on a
+//! block boundary, so a torn write damages no other record.
 //!
 //! | bytes | field of a record |
 //! |---|---|
-//! | 32 | BLAKE3 of all that follows |
-//! | 16 | the file's random salt, so that no user's text in an overwritten record can pass for a record |
+//! | 32 | BLAKE3 of the rest of the record |
+//! | 16 | the file's random salt, so that user data left from an old record cannot be mistaken for a record |
 //! | 8 | the generation, little-endian |
 //! | 8 | the length of the body, little-endian |
 
@@ -15,24 +16,25 @@ use std::{io, ops::Range};
 
 use redb::StorageBackend;
 
-/// Many disks write this many bytes whole or not at all.
+/// Many disks write a block of this size atomically.
 pub(crate) const BLOCK_BYTES: usize = 4096;
 const STRIPE_BYTES: usize = 512 * 1024;
 const HEADER_BYTES: usize = 64;
-/// A file that a burst has made longer shrinks to this length.
+/// A file that grew beyond this size during a burst is truncated back to it.
 const USUAL_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// Where the next record goes.
+/// The position of the next record.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Cursor {
     salt: [u8; 16],
     generation: u64,
-    /// Counted within the stripes of the generation.
+    /// The offset within the concatenated stripes of the generation.
     offset: usize,
 }
 
 impl Cursor {
-    /// Cuts `length` bytes at the ends of stripes. Gives each piece's offset in the file, and its range within these bytes.
+    /// Splits `length` bytes at stripe boundaries. Yields each piece's file offset and its range within those
+    /// bytes.
     fn pieces(self, length: usize) -> impl Iterator<Item = (usize, Range<usize>)> {
         let (is_odd, mut done) = (self.generation % 2 == 1, 0);
         std::iter::from_fn(move || {
@@ -44,7 +46,7 @@ impl Cursor {
     }
 }
 
-/// The record at an offset: a cursor behind it, and its body.
+/// Parses the record at `offset`. Returns the cursor after it and its body, or `None` if it is invalid.
 fn record_at(stripes: &[u8], offset: usize, wanted_salt: Option<[u8; 16]>) -> Option<(Cursor, &[u8])> {
     let (checksum, covered) = stripes.get(offset..)?.split_first_chunk::<32>()?;
     let (salt, rest) = covered
@@ -58,7 +60,7 @@ fn record_at(stripes: &[u8], offset: usize, wanted_salt: Option<[u8; 16]>) -> Op
     (blake3::hash(&covered[..HEADER_BYTES - 32 + body.len()]) == *checksum).then_some((cursor, body))
 }
 
-/// Hands the records of the newest generation to `take`.
+/// Passes each record of the newest generation to `take`, and returns the cursor after the last one.
 pub(crate) fn read(
     file: &dyn StorageBackend,
     mut take: impl FnMut(&[u8]) -> io::Result<()>,
@@ -80,7 +82,7 @@ pub(crate) fn read(
         take(body)?;
         end = next;
     }
-    // A record is written only after the one before it is durable, so no crash leaves a gap.
+    // A record is written only after the previous one is durable, so a gap means corruption and not a crash.
     let mut records = halves.iter().flat_map(|half| {
         (0..half.len()).step_by(BLOCK_BYTES).filter_map(|at| record_at(half, at, Some(end.salt)))
     });
@@ -103,7 +105,8 @@ pub(crate) struct JournalFile {
 impl JournalFile {
     pub(crate) fn open(file: Box<dyn StorageBackend>, end: Option<Cursor>) -> io::Result<Self> {
         let cursor = if let Some(end) = end {
-            // After a failed sync Linux shows pages that the disk lacks. Writing them again makes them durable.
+            // After a failed sync, Linux may serve cached pages that the disk lacks. Rewriting them makes
+            // them durable.
             let length = usize::try_from(file.len()?).map_err(io::Error::other)?;
             for (at, range) in (Cursor { offset: 0, ..end }).pieces(end.offset) {
                 let mut piece = vec![0; range.len().min(length.saturating_sub(at))];
@@ -124,7 +127,8 @@ impl JournalFile {
         Ok(opened)
     }
 
-    /// Makes both halves reach `offset`. The new blocks are written once, so that a record changes no metadata.
+    /// Extends both the even and the odd stripes to `offset`. The new blocks are zero-filled now, so that
+    /// writing a record changes no metadata.
     fn grow(&mut self, offset: usize) -> io::Result<()> {
         let length = 2 * offset.next_multiple_of(STRIPE_BYTES);
         if length > self.length {
@@ -136,7 +140,8 @@ impl JournalFile {
         Ok(())
     }
 
-    /// Writes a record durably, and returns its length. `is_first` makes it begin a generation.
+    /// Writes a record durably and returns its padded length. If `is_first` is set, the record starts a new
+    /// generation.
     pub(crate) fn write(&mut self, body: &[u8], is_first: bool) -> io::Result<u64> {
         if is_first && self.cursor.offset > 0 {
             (self.cursor.generation, self.cursor.offset) = (self.cursor.generation + 1, 0);

@@ -1,7 +1,9 @@
-//! Keeps a coordinator's write-ahead log: the changes that its database may not have yet, and Raft's vote.
+//! Implements a coordinator's write-ahead log. It holds the ledger changes that the database may not have
+//! yet, and Raft's vote.
 //!
-//! A single coordinator appends to the journal directly, and a member of a group appends through Raft. A commit is one write to
-//! blocks that the file already has. Appending to a growing file would need a second write for the file's length.
+//! A standalone coordinator appends to the journal directly, and a group member appends through Raft. A
+//! commit is a single write to preallocated blocks, because appending to a growing file would need a second
+//! write for the file's length.
 #![forbid(unsafe_code)]
 
 mod contents;
@@ -22,10 +24,10 @@ pub use self::{
     direct::DirectFile,
 };
 
-/// After this many bytes the owner should make its database durable, and stage an [`Operation::Checkpoint`].
+/// After this many bytes, the caller should make its database durable and stage an [`Operation::Checkpoint`].
 const CHECKPOINT_BYTES: u64 = 4 * 1024 * 1024 - 256 * 1024;
 
-/// A journal that was read and is not written yet.
+/// A journal that has been read from its file but is not yet open for writing.
 #[derive(Debug, Default)]
 pub struct Recovered {
     pub contents: Contents,
@@ -36,7 +38,8 @@ impl Recovered {
     /// Reads a file without changing it.
     ///
     /// # Errors
-    /// If the file cannot be read; [`io::ErrorKind::InvalidData`] if it is damaged before its last record.
+    /// Fails if the file cannot be read, and with [`io::ErrorKind::InvalidData`] if it is damaged before its
+    /// last record.
     pub fn read(file: &dyn StorageBackend) -> io::Result<Self> {
         let mut contents = Contents::default();
         let cursor = file::read(file, |body| {
@@ -50,7 +53,7 @@ impl Recovered {
         Ok(Self { contents, cursor })
     }
 
-    /// Whether the file has no record in this format.
+    /// Returns whether the file has no record in this format.
     pub fn is_blank(&self) -> bool {
         self.cursor.is_none()
     }
@@ -62,16 +65,17 @@ pub struct Journal(Arc<Locks>);
 
 #[derive(Debug)]
 struct Locks {
-    /// Never held while the disk works.
+    /// Never held during disk I/O.
     staged: Mutex<Staged>,
-    /// None after a failed write, and after [`Journal::close`].
+    /// `None` after a failed write or after [`Journal::close`].
     file: Mutex<Option<JournalFile>>,
 }
 
 #[derive(Debug)]
 struct Staged {
     contents: Contents,
-    /// None if the next record begins a generation, and so holds everything.
+    /// The operations for the next record. `None` if that record starts a new generation, and so holds the
+    /// full contents.
     operations: Option<Vec<Operation>>,
     bytes_since_checkpoint: u64,
 }
@@ -89,10 +93,10 @@ impl Staged {
 }
 
 impl Journal {
-    /// Continues the journal that was read from `file`. A blank one is erased.
+    /// Opens for writing the journal that was read from `file`. A file without valid records is erased.
     ///
     /// # Errors
-    /// If the disk refuses.
+    /// Fails on a disk error.
     pub fn resume(file: Box<dyn StorageBackend>, recovered: Recovered) -> io::Result<Self> {
         let file = Mutex::new(Some(JournalFile::open(file, recovered.cursor)?));
         let staged = Staged { contents: recovered.contents, operations: None, bytes_since_checkpoint: 0 };
@@ -103,12 +107,13 @@ impl Journal {
         self.0.staged.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Looks at the contents, staged operations included.
+    /// Calls `look` with the contents, including staged operations.
     pub fn look<T>(&self, look: impl FnOnce(&Contents) -> T) -> T {
         look(&self.staged().contents)
     }
 
-    /// Applies the operations that `decide` returns. The next [`Journal::sync`] makes them durable, all or none.
+    /// Applies the operations that `decide` returns. The next [`Journal::sync`] makes them durable
+    /// atomically.
     pub fn stage<I: IntoIterator<Item = Operation>>(&self, decide: impl FnOnce(&Contents) -> I) {
         let mut staged = self.staged();
         for operation in decide(&staged.contents) {
@@ -116,10 +121,11 @@ impl Journal {
         }
     }
 
-    /// Writes what was staged, and blocks until it is durable.
+    /// Writes the staged operations and blocks until they are durable.
     ///
     /// # Errors
-    /// If the disk refuses, now or earlier: after a failure nobody knows what the disk holds.
+    /// Fails if this write or any earlier one failed, because the state of the disk is unknown after a
+    /// failure.
     pub fn sync(&self) -> io::Result<()> {
         let mut guard = self.0.file.lock().unwrap_or_else(PoisonError::into_inner);
         let file = guard
@@ -145,13 +151,13 @@ impl Journal {
         self.staged().bytes_since_checkpoint >= CHECKPOINT_BYTES
     }
 
-    /// Ends all writing, and empties the file if nothing in it is needed.
+    /// Stops all writing, and empties the file if its contents are not needed.
     pub fn close(&self) {
         let file = self.0.file.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(file) =
             file.filter(|_| self.look(|contents| contents.member.is_none() && contents.payload_bytes() == 0))
         {
-            // Changes that stay are skipped at the next start.
+            // If erasing fails, the next start skips the changes that are already applied.
             let _ = file.erase();
         }
     }

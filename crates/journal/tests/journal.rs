@@ -1,4 +1,4 @@
-//! The journal on a disk that loses power, fails a sync, or rots.
+//! Tests the journal on a simulated disk that loses power, fails syncs and flips bits.
 
 use std::{
     io,
@@ -15,7 +15,7 @@ struct Image {
     shown: Vec<u8>,
     durable: Vec<u8>,
     dirty: Vec<usize>,
-    /// The next sync fails, and saves only the dirty blocks whose bit is set here.
+    /// If set, the next sync fails and persists only the dirty blocks whose bit is set in this mask.
     fails: Option<u64>,
 }
 
@@ -28,7 +28,7 @@ impl Disk {
     }
 
     fn open(&self) -> Journal {
-        Journal::resume(Box::new(self.clone()), Recovered::read(self).expect("a sound journal"))
+        Journal::resume(Box::new(self.clone()), Recovered::read(self).expect("a valid journal"))
             .expect("a good disk")
     }
 
@@ -84,7 +84,7 @@ fn commit(journal: &Journal, operation: Operation) {
     journal.sync().expect("a good disk");
 }
 
-/// What must survive: the vote, the checkpoint, and the term and length of each entry after it.
+/// The data that must survive: the vote, the checkpoint, and the term and length of each later entry.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Model {
     term: u64,
@@ -135,7 +135,7 @@ fn failed_syncs_and_power_cuts_lose_nothing_that_was_synced_and_leave_no_half_re
     let mut lots = (0_u64..).map(|seed| {
         u64::from_le_bytes(*blake3::hash(&seed.to_le_bytes()).as_bytes().first_chunk().expect("32 bytes"))
     });
-    let mut draw = || lots.next().expect("they never end");
+    let mut draw = || lots.next().expect("the sequence is infinite");
     let (disk, mut synced, mut lost) = (Disk::default(), Model::default(), 0);
     let mut journal = disk.open();
     for round in 0..150 {

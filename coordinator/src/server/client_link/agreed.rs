@@ -1,11 +1,11 @@
-//! Agreed values for clients: one with its proof, and many as they change.
+//! Serves agreed values to clients: a single value with its proof, or a stream of changes.
 
 use transport::{Connection, Stream};
 use wire::message::Response;
 
 use super::{Asked, Shared, Unanswered, ask, prove};
 
-/// What stands under a key, with the proof that it does.
+/// Returns the value of `key` with the inclusion proof of its ledger entry.
 pub(super) async fn proven(key: String, shared: &Shared) -> Result<Response, Unanswered> {
     let asked = key.clone();
     let Some(value) = ask(shared, |reply| Asked::Agreed { key: asked, reply }).await? else {
@@ -17,7 +17,7 @@ pub(super) async fn proven(key: String, shared: &Shared) -> Result<Response, Una
     })
 }
 
-/// Tells what stands under the keys that begin so, and what changes there, until the client leaves.
+/// Streams the values of all keys with `prefix`, and then their changes, until the client disconnects.
 pub(super) async fn follow(
     stream: &mut Stream,
     prefix: String,

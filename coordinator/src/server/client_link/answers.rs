@@ -1,4 +1,5 @@
-//! Looks at outcomes for what a report says of them. The coordinator has the accepted ones, and asks workers for the others.
+//! Inspects a job's outcomes for its report: which are lost, which runs were refused, and where disputed
+//! outcomes differ. Accepted outcomes are local, and disputed ones are fetched from workers.
 
 use std::time::Duration;
 
@@ -17,12 +18,12 @@ use crate::server::{
     core::{Asked, JobResult},
 };
 
-/// Longer answers are not looked at: both are in memory for as long as it takes to find where they part.
+/// Larger outcomes are not compared, because the comparison holds both in memory.
 const ANSWER_BYTES_MAX: u64 = 16 * 1024 * 1024;
-/// Whoever waits for a result waits so long for the two.
+/// How long a result may be delayed by fetching the two outcomes of a dispute.
 const ANSWERS_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Adds the findings to the result's context. Blocks, unless the job is reconciled and runs no program.
+/// Adds the findings to the result's context. May block, unless the job is reconciled and runs no program.
 pub(super) fn inspect(JobResult { work, context, .. }: &mut JobResult, verdicts: &Verdicts, shared: &Shared) {
     let may_be_lost = context.removed.is_none() && context.state == JobState::Incomplete;
     let (job, found) = (context.job, &mut context.outcomes);
@@ -53,7 +54,8 @@ pub(super) fn inspect(JobResult { work, context, .. }: &mut JobResult, verdicts:
     }));
 }
 
-/// Both answers, if workers that gave them are connected and still have them.
+/// Fetches the outcomes of both sides of a dispute. Returns `None` unless each side has a connected worker
+/// that still holds its outcome.
 async fn obtain(shared: &Shared, [one, other]: [Side; 2], limit_bytes: u64) -> Option<[Bytes; 2]> {
     let limit_bytes = limit_bytes.min(ANSWER_BYTES_MAX);
     let both = async { tokio::join!(answer(shared, one, limit_bytes), answer(shared, other, limit_bytes)) };

@@ -1,4 +1,5 @@
-//! Answers `coordinator ledger show` and `archive` while this coordinator has the database open.
+//! Serves `coordinator ledger show` and `coordinator ledger archive` while the running coordinator holds the
+//! database open.
 
 use transport::{Stream, task};
 use wire::{

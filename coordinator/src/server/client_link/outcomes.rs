@@ -1,6 +1,6 @@
-//! The accepted outcomes of a result, task after task. They are many and short, or few and long: short ones gather until
-//! they fill a frame, long ones are named, for the client to fetch as blobs, and tasks that have none are counted, so that what
-//! was never computed costs nothing.
+//! Sends the accepted outcomes of a result in task order. Short outcomes are batched into frames. Long
+//! outcomes are sent as digests, and the client fetches them as blobs. A run of tasks without an outcome is
+//! sent as a count.
 
 use std::io;
 
@@ -44,7 +44,7 @@ struct Row<'s> {
     shared: &'s Shared,
     job: JobId,
     together: Vec<u8>,
-    /// How many tasks without an outcome come before the next one.
+    /// The length of the current run of tasks without an outcome.
     absent: u64,
 }
 
@@ -94,7 +94,7 @@ impl Row<'_> {
     }
 }
 
-/// What a client may fetch: outcomes and expression files that a result or the ledger has named, and the ledger's head.
+/// The blobs that a client may fetch: outcomes, expression files and the ledger's head.
 pub(super) struct ForClients(pub(super) Shared);
 
 impl BlobSource for ForClients {

@@ -1,4 +1,5 @@
-//! Sends a result with a finished report, to a client that asks a question or is too old to write the report itself.
+//! Sends a result together with a report that the coordinator renders. Used for questions, and for old
+//! clients that cannot render the report themselves.
 
 use std::{io, sync::Arc};
 
@@ -20,7 +21,8 @@ pub(super) struct ReadyResult {
     written: WrittenReport,
 }
 
-/// Whether the report needs neither the disk nor a worker. It can then be written while the verdict is being committed.
+/// Returns whether the report needs neither the disk nor a worker, so that it can be rendered while the
+/// verdict is being committed.
 pub(super) fn is_at_hand(result: &JobResult) -> bool {
     result.entries.is_some()
         && result.work.plan.files().is_none()

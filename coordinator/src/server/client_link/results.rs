@@ -1,5 +1,6 @@
-//! Sends the result of a job: its entries as they stand in the certificate, and its outcomes. The client writes the report from
-//! them. If it waits for a long job, it gets most entries while the job runs.
+//! Sends the result of a job: its ledger entries as they appear in the certificate, and its outcomes. The
+//! client renders the report from them. A client that waits for a long job receives most entries while the
+//! job is running.
 
 use std::{sync::Arc, time::Duration};
 
@@ -27,16 +28,17 @@ use crate::{
     },
 };
 
-/// So often it is written what was decided meanwhile.
+/// The interval at which new entries of a running job are sent to a waiting client.
 const EARLY_PAUSE: Duration = Duration::from_secs(1);
-/// A job of which every task is decided may take so long to be over before its result is told without the last votes. Longer than
-/// the second that the vote gives them at least, so that result and certificate are not made on two sides of the end.
+/// How long the result of a fully decided job waits for late ballots. This exceeds the vote's minimum grace
+/// period of one second, so that the job does not finish between building the result and building the
+/// certificate.
 const LAST_VOTES_PAUSE: Duration = Duration::from_secs(3);
 
-/// Somebody waits for the end of a job.
+/// Waits for a job to finish on behalf of a client.
 struct Waiting<'c> {
     connection: &'c Connection,
-    /// None where the job is not known.
+    /// `None` if the job is unknown.
     progress: Option<watch::Receiver<JobProgress>>,
     pause: Duration,
 }
@@ -47,7 +49,7 @@ impl<'c> Waiting<'c> {
         Ok(Self { connection, progress, pause: Duration::ZERO })
     }
 
-    /// Lets some time pass, but for the first time; whether the job still runs then.
+    /// Waits for one interval (not at all on the first call), and returns whether the job is still running.
     async fn goes_on(&mut self) -> Result<bool, Unanswered> {
         let Some(progress) = &mut self.progress else { return Ok(false) };
         tokio::select! {
@@ -60,7 +62,7 @@ impl<'c> Waiting<'c> {
             }
             _ = self.connection.closed() => return Err(Unanswered::Gone),
         }
-        // Whether it is over by then or not.
+        // After the timeout, continue without the late ballots.
         let _ = timeout(LAST_VOTES_PAUSE, progress.wait_for(|progress| progress.state.is_over())).await;
         Ok(false)
     }
@@ -76,7 +78,6 @@ pub(super) async fn until_decided(
     Ok(())
 }
 
-/// Runs work that blocks on the disk.
 pub(super) async fn blocking<T: Send + 'static>(
     shared: &Shared,
     work: impl FnOnce(&Shared) -> Result<T, Unanswered> + Send + 'static,
@@ -85,7 +86,8 @@ pub(super) async fn blocking<T: Send + 'static>(
     task::spawn_blocking(move || work(&shared)).await.map_err(|_| Unanswered::Stopping)?
 }
 
-/// A job of which every task is decided. It is planned again unless the caller has its `work`.
+/// Returns the result of a job whose tasks are all decided. Plans the job again unless the caller passes its
+/// `work`.
 pub(super) async fn decided(
     job: JobId,
     work: Option<Work>,
@@ -104,7 +106,7 @@ pub(super) async fn decided(
     };
     let work = work.ok_or_else(|| refused(match &context.removed {
         Some(why) => format!("{why}, and its expression file with it, without which there is neither report nor certificate"),
-        None => "the ledger does not say what it was; run `coordinator ledger verify`".to_owned(),
+        None => "its submission is missing from the ledger; run `coordinator ledger verify`".to_owned(),
     }))?;
     Ok(JobResult { work, context, entries: None })
 }
@@ -118,7 +120,8 @@ fn with_signers<T>(shared: &Shared, write: impl FnOnce(Signers<'_>) -> T) -> T {
     write(Signers { coordinator: shared.admission.key(), others: &cosign })
 }
 
-/// Answers a request for a certified result. `awaited_by` is the client's connection if the client waits for the job.
+/// Serves a request for a certified result. `awaited_by` is the client's connection if the client waits for
+/// the job.
 pub(super) async fn send(
     stream: &mut Stream,
     (job, with_file): (JobId, bool),
@@ -134,7 +137,8 @@ pub(super) async fn send(
             if sent_work.is_none() {
                 send_job(stream, sent_work.insert(running.work), with_file).await?;
             }
-            // The client may have to rewrite what it writes from this context.
+            // This context is provisional, so the client may have to rewrite the output that it renders from
+            // it.
             send_context(
                 stream,
                 &ReportContext { state: JobState::Running, ..running.context },
@@ -165,7 +169,7 @@ pub(super) async fn send(
     Ok(stream.writer.finish().await?)
 }
 
-/// The abridged certificate without its entries.
+/// The abridged certificate without its entries, and the job's verdicts.
 type Signed = (Vec<u8>, Verdicts);
 
 /// Signs the certificate. Also returns the late entries that the client does not have yet.
@@ -211,7 +215,8 @@ async fn send_context(
     context: &ReportContext,
     verdicts: &Verdicts,
 ) -> Result<(), Unanswered> {
-    // A job that ended may still get late ballots, from workers that have not voted on it yet.
+    // A finished job may still get late ballots from workers that have not voted on it, so its context lists
+    // all workers.
     let is_named = |worker| context.state != JobState::Running || verdicts.voters.contains(worker);
     let workers = context.members.workers.iter().filter(|(worker, _)| is_named(*worker));
     let members = Members {
@@ -233,7 +238,7 @@ async fn send_entries(stream: &mut Stream, mut draft: Draft, shared: &Shared) ->
     }
 }
 
-/// Sends a certificate alone, by way of a temporary file.
+/// Sends only the certificate, staging it in a temporary file.
 pub(super) async fn send_certificate(
     stream: &mut Stream,
     job: JobId,

@@ -1,4 +1,5 @@
-//! What a standing backup gets: all that its copy of the ledger lacks, and from then on whatever comes.
+//! Streams the ledger to a standby backup: first the entries and outcomes that its copy lacks, then new ones
+//! as they are committed.
 
 use std::{
     collections::{BTreeMap, HashSet, VecDeque},
@@ -24,25 +25,26 @@ use crate::{
     server::outcomes::AcceptedOutcomes,
 };
 
-/// About so many bytes go together.
+/// The approximate size of one segment.
 const TOGETHER_BYTES: usize = 1024 * 1024;
-/// What comes so soon after something else goes with it: the ledger's database need not follow each commit.
+/// Commits within this delay are sent together, so that the ledger's database need not be updated for every
+/// commit.
 const PAUSE: Duration = Duration::from_millis(100);
-/// How often it is looked for what has no entry.
+/// How often to poll for awaited outcomes, which arrive without a ledger entry.
 const AWAITED_PAUSE: Duration = Duration::from_secs(1);
-/// Most bytes of names of outcomes that a copy lacks: a million of them.
+/// The size limit for the list of outcomes that a backup lacks, enough for a million.
 const AWAITED_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// So many outcomes of each job are looked for at a time.
+/// The maximum number of awaited outcomes per job that one poll looks up.
 const LOOKED_FOR: usize = 256;
 
-/// The ledger that is followed.
+/// The ledger and the outcomes to stream.
 pub(crate) struct Source {
     pub(crate) ledger: Reader,
     pub(crate) outcomes: Arc<AcceptedOutcomes>,
     pub(crate) progress: watch::Receiver<Progress>,
 }
 
-/// Sends what follows the entries of `copy`, until whoever has it leaves.
+/// Streams everything after the prefix `copy` of the ledger, until the backup disconnects.
 pub(crate) async fn follow(
     stream: &mut Stream,
     (copy, awaited_bytes): (TreeRoot, u64),
@@ -86,7 +88,7 @@ pub(crate) async fn follow(
         }
         tokio::select! {
             news = progress.changed() => news.map_err(|_| Unanswered::Stopping)?,
-            // A long outcome comes without an entry.
+            // No entry announces the arrival of a long outcome, so poll.
             () = tokio::time::sleep(AWAITED_PAUSE), if !following.awaited.is_empty() => {}
             _ = connection.closed() => return Ok(()),
         }
@@ -98,23 +100,25 @@ fn is_beginning(ledger: &Reader, copy: &TreeRoot) -> Result<bool, LedgerError> {
     Ok(copy.size <= ledger.head()?.head.tree.size && ledger.root(copy.size)? == *copy)
 }
 
-/// How far a standing backup is.
+/// The position of one backup in the stream.
 struct Following {
     ledger: Reader,
     outcomes: Arc<AcceptedOutcomes>,
-    /// The first entry that it does not have.
+    /// The position of the first entry that the backup lacks.
     next: u64,
-    /// The accepted outcomes that it lacks of jobs that are not over for it: the coordinator fetches long ones after the verdict.
+    /// The accepted outcomes that the backup lacks, for jobs whose end it has not received. The coordinator
+    /// fetches long outcomes only after the verdict.
     awaited: BTreeMap<JobId, VecDeque<Digest>>,
-    /// Whether it had everything a moment ago.
+    /// Whether the last read reached the end of the ledger.
     is_current: bool,
 }
 
 impl Following {
-    /// Reads what comes next. Blocks on the disk.
+    /// Reads the next segment. Blocks on the disk.
     fn read(&mut self) -> Result<Stretch, LedgerError> {
         let entries = self.ledger.entries(self.next..)?;
-        // Newer than the entries, so that it has every outcome that was written with one of them.
+        // Open the rows after the entries, so that they include every outcome that was committed with those
+        // entries.
         let rows = self.ledger.job_rows()?;
         let outcomes = Arc::clone(&self.outcomes);
         let mut gathered = Gathered {
@@ -140,7 +144,8 @@ impl Following {
             if let Record::Over { job, .. } = &entry.record
                 && let Some(awaited) = self.awaited.get_mut(job)
             {
-                // What is here of a job comes before its end. What was lost or removed never comes.
+                // Send a job's available outcomes before its end. Lost or removed outcomes are skipped for
+                // good.
                 while !gathered.is_full()
                     && let Some(digest) = awaited.pop_front()
                 {
@@ -177,7 +182,7 @@ impl Following {
     }
 }
 
-/// A stretch while it is read.
+/// A segment under construction.
 struct Gathered<'o> {
     rows: JobRows,
     outcomes: &'o AcceptedOutcomes,
@@ -191,7 +196,7 @@ impl Gathered<'_> {
         self.length_bytes >= TOGETHER_BYTES
     }
 
-    /// Takes in an accepted outcome; false where it is not here.
+    /// Adds an accepted outcome to the segment. Returns `false` if the coordinator does not have the outcome.
     fn give(&mut self, job: JobId, digest: Digest) -> bool {
         if self.given.contains(&(job, digest)) {
             return true;
@@ -203,7 +208,7 @@ impl Gathered<'_> {
             }
             Ok(None) if self.outcomes.is_long(&digest) => self.stretch.long.push(digest),
             Ok(None) => return false,
-            // The copy is as good without it as the ledger here.
+            // Skip the outcome: the backup is then no worse than this ledger.
             Err(error) => warn!(%error, "an accepted outcome cannot be read"),
         }
         self.given.insert((job, digest));

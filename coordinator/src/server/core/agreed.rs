@@ -1,4 +1,5 @@
-//! Small values that the cluster agrees on, and its settings among them.
+//! Handles proposals for agreed values, the cluster's small replicated key-value store, which also holds the
+//! cluster's settings.
 
 use record::{
     agreed::SETTINGS,
@@ -11,7 +12,7 @@ use super::{Answer, Core};
 use crate::room::Room;
 
 impl Core {
-    /// Agrees on a value, or says why not.
+    /// Validates and records a proposal. Returns the new value, or the reason for rejecting it.
     pub(super) fn propose(
         &mut self,
         proposed: (String, String),
@@ -30,13 +31,14 @@ impl Core {
         self.state().agreed().get(&key).cloned().ok_or_else(|| "the ledger has no room for it".to_owned())
     }
 
-    /// What was agreed on is durable: those who follow it are told, and settings count.
+    /// Notifies subscribers and enforces the storage limit after an agreed value is committed.
     pub(super) fn heed_agreed(&mut self) {
         self.agreed_changes.send_replace(());
         self.make_room();
     }
 
-    /// The setting that a proposal changes, if it changes one. `client` is none for the operator.
+    /// Validates a proposal that changes a cluster setting, and returns that setting. Returns `None` for
+    /// other keys. `client` is `None` for the operator.
     fn check_setting(
         &self,
         (key, value): &(String, String),

@@ -1,4 +1,4 @@
-//! Audits: the evidence that auditors need is obtained from its prover, and kept while they test it.
+//! Fetches the evidence for an audit from the prover, and retains it while the auditors check it.
 
 use std::sync::Arc;
 
@@ -16,19 +16,20 @@ use wire::{
 use super::{Core, Event, errands::fetch_and_keep};
 use crate::server::{outcomes::AcceptedOutcomes, witnesses::Witnesses};
 
-/// What came of an errand for evidence.
+/// The result of fetching the evidence for an audit.
 #[derive(Debug)]
 pub struct Obtained {
     pub job: JobId,
     pub index: u64,
-    /// Which outcome, and whose.
+    /// Identifies the outcome and its prover.
     pub order: AuditOrder,
-    /// Whether the outcome was fetched, and not here before; or why there is nothing.
+    /// `Ok(true)` if the outcome had to be fetched, `Ok(false)` if it was already stored.
     pub result: Result<bool, String>,
 }
 
 impl Core {
-    /// Gets what auditors need: the outcome, where it did not come along with its ballot, and the witness.
+    /// Starts fetching the evidence: the outcome unless it is already stored, and the witness if `witness` is
+    /// set.
     pub(super) fn obtain(&mut self, job: JobId, index: u64, order: AuditOrder, witness: bool) {
         self.keep_inline(job, index, order.outcome);
         let (Some(sender), Some(record)) = (self.sender.upgrade(), self.jobs.get_mut(&job)) else { return };
@@ -50,7 +51,7 @@ impl Core {
         };
         task::spawn(async move {
             let result = errand.run(is_here, witness).await;
-            // The owner is gone only when the coordinator stops.
+            // The send fails only if the coordinator is stopping.
             let _ = sender.send(Event::Obtained(Obtained { job, index, order, result })).await;
         });
     }
@@ -67,7 +68,7 @@ impl Core {
                 self.tell_or_log(Input::EvidenceHeld { job, index, prover });
             }
             Err(reason) => {
-                warn!(worker = %prover.short(), index, %reason, "a worker did not hand out what an audit needs");
+                warn!(worker = %prover.short(), index, %reason, "a worker did not serve the evidence for an audit");
                 self.tell_or_log(Input::EvidenceWithheld { job, index, prover });
             }
         }
@@ -77,13 +78,13 @@ impl Core {
             .job(job)
             .is_none_or(|job| job.tally(index).is_none_or(|tally| !tally.is_open()))
         {
-            // Whoever announced the verdict has forgotten what was here then; this came later.
+            // The task was decided during the fetch, so the cleanup at the verdict missed this witness.
             self.forget_witnesses(job, index);
             self.witnesses.remove(outcome, prover);
         }
     }
 
-    /// Nobody audits this task any more.
+    /// Deletes the witnesses of a task whose audits are finished.
     pub(super) fn forget_witnesses(&mut self, job: JobId, index: u64) {
         let given = self.jobs.get_mut(&job).and_then(|record| record.witnesses.remove(&index));
         for (outcome, prover) in given.into_iter().flatten() {
@@ -92,7 +93,7 @@ impl Core {
     }
 }
 
-/// A way to a prover, and what is to be brought back.
+/// A background fetch of evidence from a prover.
 struct Errand {
     connection: Option<Connection>,
     outcomes: Arc<AcceptedOutcomes>,
@@ -106,7 +107,7 @@ impl Errand {
     /// Returns whether the outcome was fetched.
     async fn run(self, is_here: bool, witness: bool) -> Result<bool, String> {
         let Self { connection, outcomes, witnesses, plan, index, order } = self;
-        let connection = connection.ok_or_else(|| "it is not connected".to_owned())?;
+        let connection = connection.ok_or_else(|| "the worker is not connected".to_owned())?;
         let AuditOrder { outcome, prover, .. } = order;
         if witness {
             let limit_bytes = plan.task(index).map_or(0, |task| task.witness_bytes_max());
@@ -128,5 +129,5 @@ async fn fetch_witness(
     let name = BlobName::Witness(outcome, prover);
     let witness = blob::fetch(connection, name, limit_bytes).await.map_err(|error| error.to_string())?;
     let kept = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
-    kept.map_err(|error| error.to_string())?.map_err(|error| format!("it cannot be kept: {error}"))
+    kept.map_err(|error| error.to_string())?.map_err(|error| format!("the witness cannot be stored: {error}"))
 }

@@ -1,4 +1,5 @@
-//! Writing down before telling: records gather for the ledger, and what rests on them is done once they are durable.
+//! Batches entries and outcomes for the ledger, and runs the actions that depend on them once they are
+//! committed.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -13,34 +14,34 @@ use wire::{digest::Digest, limits::INLINE_OUTCOME_BYTES_MAX, names::JobId, statu
 use super::{Core, submission::JobRecord};
 use crate::ledger::{Batch, Committer, LedgerError, Progress, Refused, ShortOutcome};
 
-/// What is told once it is durable, beside what the machine orders.
+/// An action of the core that waits until the preceding entries are committed.
 pub(super) enum Answer {
-    /// The value of a job is removed: it leaves the disk.
+    /// Deletes the removed value of a job from the disk.
     Removed(JobId),
-    /// An answer to a client.
+    /// Sends a reply to a client.
     Reply(Box<dyn FnOnce() + Send>),
-    /// Another value was agreed on.
+    /// Announces that an agreed value changed.
     Agreed,
-    /// The state of a job, for those who watch it.
+    /// Publishes a job's progress to its watchers.
     Progress(JobId, Box<JobProgress>),
 }
 
-/// What is kept beside the log, in one commit with the entries.
+/// Changes to the outcome rows, committed atomically with the entries.
 #[derive(Default)]
 pub(super) struct Beside {
-    /// Accepted outcomes that are needed after a restart.
+    /// Accepted outcomes that must survive a restart.
     pub(super) outcomes: Vec<ShortOutcome>,
-    /// Jobs whose outcomes are needed no longer.
+    /// Jobs whose outcome rows are to be deleted.
     pub(super) forget: Vec<JobId>,
 }
 
-/// Outcomes that are rows of the ledger, and whose.
+/// Identifies outcome rows by job and digest.
 type Rows = Vec<(JobId, Digest)>;
 
-/// The ledger, as the driver writes to it.
+/// Adapts the ledger to the driver's `Log` trait.
 pub(super) struct Journal {
     pub(super) writer: Box<dyn Committer>,
-    /// The outcomes in batches that are not durable yet, that are in memory only until then.
+    /// The medium outcomes of each uncommitted batch, by batch number. They stay in memory until the commit.
     rows: VecDeque<(u64, Rows)>,
 }
 
@@ -49,7 +50,7 @@ impl Journal {
         Self { writer, rows: VecDeque::new() }
     }
 
-    /// The outcomes that have become durable since it was asked last.
+    /// Removes and returns the rows of the first `batches` batches, which are now durable.
     fn written_rows(&mut self, batches: u64) -> Rows {
         let written = self.rows.partition_point(|(number, _)| *number <= batches);
         self.rows.drain(..written).flat_map(|(_, rows)| rows).collect()
@@ -69,7 +70,7 @@ impl Log<Beside> for Journal {
                 }
                 Ok(())
             }
-            // That it has stopped is seen where its progress is watched.
+            // The event loop detects a stopped writer through its progress channel.
             Err(Refused::Full(batch) | Refused::Stopped(batch)) => {
                 let Batch { entries, outcomes, forget, .. } = *batch;
                 Err(driver::Batch { entries, beside: Beside { outcomes, forget } })
@@ -79,13 +80,14 @@ impl Log<Beside> for Journal {
 }
 
 impl Core {
-    /// Writes something down; what is told from now on waits for it.
+    /// Appends a record. All later replies wait for its commit.
     pub(super) fn record(&mut self, record: Record) {
         self.driver.record(record, self.now_ms());
         self.obey();
     }
 
-    /// Adds an entry that the machine has applied to the next commit, with the outcome that it accepts.
+    /// Adds an entry that the vote's state machine has applied to the next commit, together with the outcome
+    /// that the entry accepts.
     pub(super) fn write_entry(&mut self, entry: Entry) {
         if let Record::Decided(decided) = &entry.record {
             self.note_stderr(decided);
@@ -111,16 +113,16 @@ impl Core {
         self.driver.write_down(entry);
     }
 
-    /// Hands what gathered to the ledger, if it is time.
+    /// Submits the pending batch to the ledger if it is due.
     pub(super) fn write_down(&mut self) {
         let now_ms = self.now_ms();
         self.driver.commit(&mut self.journal, now_ms);
     }
 
-    /// The disk has come further: what waited for it is done.
+    /// Runs the actions that waited for the newly committed batches.
     ///
     /// # Errors
-    /// What stopped the ledger.
+    /// Returns the error that stopped the ledger.
     pub(super) fn committed(&mut self, progress: &Progress) -> Result<(), Arc<LedgerError>> {
         if let Some(error) = &progress.failed {
             return Err(Arc::clone(error));
@@ -144,7 +146,7 @@ impl Core {
         }
     }
 
-    /// Keeps the accepted outcome of a task, where it came along with a ballot.
+    /// Stores the accepted outcome of a task if it arrived inline with a ballot.
     pub(super) fn keep_inline(&mut self, job: JobId, index: u64, accepted: Digest) {
         let is_removed = self.is_removed(job);
         let Some(record) = self.jobs.get_mut(&job) else { return };
@@ -163,13 +165,14 @@ impl Core {
                 self.driver.beside().outcomes.push(ShortOutcome { job, digest: accepted, bytes });
             }
             Err(error) => {
-                warn!(%error, "an accepted outcome cannot be kept");
+                warn!(%error, "an accepted outcome cannot be stored");
                 record.kept.remove(&accepted);
             }
         }
     }
 
-    /// An errand has kept an outcome for a job, which may have had it already, or be gone.
+    /// Assigns a fetched outcome to its job. Drops the reference if the job already holds the outcome, was
+    /// dropped, or had its value removed.
     pub(super) fn keep_fetched(&mut self, job: JobId, digest: Digest) {
         let is_removed = self.is_removed(job);
         let is_wanted = |record: &&mut JobRecord| !record.kept.contains(&digest) && !is_removed;
@@ -183,7 +186,7 @@ impl Core {
         }
     }
 
-    /// Outcomes that are rows of the ledger now need no memory.
+    /// Frees the memory of the outcomes whose rows are now committed.
     fn outcomes_written(&mut self, batches: u64) {
         for (job, digest) in self.journal.written_rows(batches) {
             if self.jobs.get(&job).is_some_and(|record| record.kept.contains(&digest)) {

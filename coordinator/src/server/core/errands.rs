@@ -1,4 +1,4 @@
-//! Errands: what takes its time, in a task of its own, and comes back to the owner as an event.
+//! Fetches and compares outcomes in background tasks, which report their results to the core as events.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -12,7 +12,7 @@ use super::{Core, Event};
 use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
-    /// Fetches the accepted outcome from a worker that voted for it, and keeps it.
+    /// Fetches and stores the accepted outcome from a worker that voted for it.
     pub(super) fn fetch(&self, worker: NodeId, job: JobId, index: u64, digest: Digest) {
         let work = self.jobs.get(&job).and_then(|record| record.work.as_ref());
         let (Some(sender), Some(work)) = (self.sender.upgrade(), work) else { return };
@@ -22,14 +22,15 @@ impl Core {
         task::spawn(async move {
             let result = match connection {
                 Some(connection) => fetch_and_keep(&connection, &outcomes, &plan, index, digest).await,
-                None => Err("it is not connected".to_owned()),
+                None => Err("the worker is not connected".to_owned()),
             };
-            // The owner is gone only when the coordinator stops.
+            // The send fails only if the coordinator is stopping.
             let _ = sender.send(Event::Fetched { job, index, worker, result: result.map(|()| digest) }).await;
         });
     }
 
-    /// Finds out where a dissenter's outcome parts from the accepted one, for the report, before it is corrected.
+    /// Finds where a dissenter's outcome differs from the accepted one, for the report. The correction is
+    /// sent afterwards.
     pub(super) fn compare(&mut self, worker: NodeId, replica: ReplicaId, accepted: Digest) {
         let index = replica.index;
         let cast = self.driver.machine().job(replica.job).and_then(|job| job.tally(index));
@@ -40,7 +41,7 @@ impl Core {
         else {
             return self.driver.order(worker, Order::Correct { replica, accepted });
         };
-        // Once it is known where the two part, the bytes are not needed again.
+        // The dissenting bytes are needed only for this comparison.
         let inline = record.inline.get_mut(&index).and_then(|outcomes| outcomes.remove(&said));
         if record.inline.get(&index).is_some_and(BTreeMap::is_empty) {
             record.inline.remove(&index);
@@ -51,7 +52,7 @@ impl Core {
             places.range((worker, 0)..=(worker, u64::MAX)).count() >= NOTES_MAX
                 || places.contains_key(&(worker, index))
         });
-        // Whoever dissents when the job is over is told without that.
+        // A finished job has no plan, so a late dissenter is corrected without a comparison.
         let plan = record.work.as_ref().filter(|_| !known).map(|work| Arc::clone(&work.plan));
         let outcomes = Arc::clone(&self.outcomes);
         task::spawn(async move {
@@ -72,7 +73,7 @@ impl Core {
             } else {
                 None
             };
-            // The owner is gone only when the coordinator stops.
+            // The send fails only if the coordinator is stopping.
             let _ = sender.send(Event::Compared { worker, replica, accepted, place }).await;
         });
     }
@@ -91,7 +92,7 @@ pub(super) async fn fetch_and_keep(
         .map_err(|error| error.to_string())?;
     let keeper = Arc::clone(outcomes);
     let kept = task::spawn_blocking(move || keeper.put(digest, bytes)).await;
-    kept.map_err(|error| error.to_string())?.map_err(|error| format!("it cannot be kept: {error}"))?;
+    kept.map_err(|error| error.to_string())?.map_err(|error| format!("the outcome cannot be stored: {error}"))?;
     if outcomes.is_long(&digest) {
         outcomes.copied(BlobName::Outcome(digest)).await;
     }

@@ -1,4 +1,5 @@
-//! What reaches the owner of the vote: words of workers, requests of clients, and the ends of errands.
+//! Defines the events in the core's queue: messages from workers, requests from clients, and results of
+//! background tasks.
 
 use std::sync::Arc;
 
@@ -19,221 +20,201 @@ use wire::{
 
 use super::{auditing::Obtained, work::Work};
 
-/// Something for the owner.
 #[derive(Debug)]
 pub enum Event {
-    /// An errand for what auditors need has ended.
+    /// A fetch of evidence for an audit has finished.
     Obtained(Obtained),
-    /// A worker was let in.
     WorkerIn(WorkerIn),
-    /// A worker's connection is gone.
     WorkerOut {
         worker: NodeId,
-        /// Which of its connections.
+        /// Distinguishes this connection from a newer one of the same worker.
         session: u64,
     },
-    /// A client was let in.
     ClientIn {
-        /// Who runs it.
         operator: String,
-        /// To be closed when its key is revoked.
+        /// Closed if the client's key is revoked.
         connection: Connection,
-        /// Counts the connections of this coordinator.
+        /// Identifies this connection among all connections to the coordinator.
         session: u64,
     },
-    /// A client's connection is gone.
     ClientOut { session: u64 },
-    /// A worker said something.
+    /// A worker sent a message.
     Heard { worker: NodeId, word: Word },
-    /// The accepted outcome of a task was fetched and kept, or not.
+    /// A fetch of a task's accepted outcome has finished.
     Fetched {
         job: JobId,
         index: u64,
-        /// Who was asked.
+        /// The worker that was asked for the outcome.
         worker: NodeId,
-        /// The digest under which it is kept, or why not.
+        /// The digest of the stored outcome, or the reason for the failure.
         result: Result<Digest, String>,
     },
-    /// It is known where a dissenter's outcome parts from the accepted one, or that it cannot be known.
+    /// The comparison of a dissenter's outcome with the accepted one has finished.
     Compared {
         worker: NodeId,
-        /// Its replica.
         replica: ReplicaId,
-        /// The accepted digest.
         accepted: Digest,
-        /// Where, in words.
+        /// Describes where the outcomes differ. `None` if they could not be compared.
         place: Option<String>,
     },
-    /// A client's request.
     Asked(Asked),
 }
 
-/// A worker that was let in.
+/// A newly admitted worker.
 #[derive(Debug)]
 pub struct WorkerIn {
     pub worker: NodeId,
-    /// Who runs it.
     pub operator: String,
-    /// What it said of itself.
     pub introduction: WorkerIntroduction,
-    /// Takes what is to be said to it.
+    /// The queue of messages to the worker.
     pub outbox: mpsc::Sender<Box<CoordinatorMessage>>,
-    /// For blobs.
+    /// Used to fetch blobs.
     pub connection: Connection,
-    /// Counts the connections of this coordinator.
+    /// Identifies this connection among all connections to the coordinator.
     pub session: u64,
 }
 
-/// What a worker said, as far as it was checked on its connection.
+/// A worker's message, after validation by its connection task.
 #[derive(Debug)]
 pub enum Word {
-    /// Ballots whose signature is its own, each outcome with its ballot's digest.
+    /// Ballots with a verified signature. Each inline outcome matches its ballot's digest.
     Cast(Vec<Said<AuthenticBallot>>),
-    /// It cannot run a replica.
+    /// The worker cannot run a replica.
     Failed { replica: ReplicaId, reason: String },
-    /// It is alive, and these are under way.
+    /// The worker is alive and is running these replicas.
     Heartbeat { under_way: Vec<(ReplicaId, u16)>, draining: bool, stderr: Vec<RunStderr> },
-    /// It replaced its outcome.
+    /// The worker replaced its outcome after a correction.
     Corrected {
         replica: ReplicaId,
-        /// What it holds now.
+        /// The digest that the worker holds now.
         digest: Digest,
     },
 }
 
-/// A job that is ready to run.
+/// A parsed and planned job.
 #[derive(Debug)]
 pub struct Submission {
-    /// What is written down of it.
+    /// The record for the ledger.
     pub submitted: Submitted,
-    /// The expression file's text, where the job names one; on disk already.
+    /// The text of the job's expression file, if it has one. The file is already on disk.
     pub file: Option<Arc<str>>,
-    /// What the text says.
     pub spec: JobSpec,
-    /// Its tasks.
     pub plan: Arc<Plan>,
-    /// Which user of the client submitted it.
+    /// Identifies the submitting user among the users of one client.
     pub user: u64,
 }
 
-/// What became of a submission.
+/// The result of a submission.
 #[derive(Debug)]
 pub enum Received {
-    /// It is a job now.
     New(Taken),
-    /// It has been one before: whoever sent it did not hear of that.
+    /// The job already exists. The client retried because it missed the first response.
     Again(JobId),
 }
 
-/// A job, and what its report needs.
+/// A job and the data for its report.
 #[derive(Debug)]
 pub struct JobResult {
     pub work: Work,
     pub context: ReportContext,
-    /// Its entries, if they need not be read from the ledger.
+    /// The job's entries, if they are in memory. Otherwise they are read from the ledger.
     pub entries: Option<Vec<Entry>>,
 }
 
-/// A job that was taken.
+/// A newly admitted job and the channels to follow it.
 #[derive(Debug)]
 pub struct Taken {
     pub job: JobId,
     pub is_question: bool,
-    /// Comes when it is durable that it was taken: nobody may hear of it before.
+    /// Resolves when the submission is committed. The job must not be reported to the client before that.
     pub is_durable: oneshot::Receiver<()>,
-    /// Its progress from now on, as far as it is durable.
+    /// The job's committed progress.
     pub progress: watch::Receiver<JobProgress>,
-    /// Its result once it is over, where the client waits for that. It may come before it is durable, to be made ready;
-    /// nobody may hear of it before the progress says that the job is over.
+    /// Receives the result of the finished job, if the client follows it. The result may arrive before its
+    /// commit, so that the report can be prepared. It must not be sent until `progress` shows that the job is
+    /// finished.
     pub result: oneshot::Receiver<Box<JobResult>>,
 }
 
-/// A client's request and the way back.
+/// A request to the core, with the channel for the reply.
 #[derive(Debug)]
 pub enum Asked {
-    /// Run a job.
     Submit {
-        /// The job, parsed and planned.
         submission: Box<Submission>,
-        /// Whether the client waits for the end of the job, and not for the word that it is taken.
+        /// Whether the client waits for the job's result, and not only for its admission.
         follow: bool,
-        /// What became of it, or why not.
         reply: oneshot::Sender<Result<Received, String>>,
     },
-    /// Watch a job.
+    /// Subscribes to a job's progress.
     Watch {
         job: JobId,
-        /// Its progress from now on.
+        /// `None` if the job is unknown.
         reply: oneshot::Sender<Option<watch::Receiver<JobProgress>>>,
     },
-    /// Stop a job.
+    /// Stops a job.
     Abandon {
         job: JobId,
-        /// By whom; none is the coordinator's operator, who may stop any job.
+        /// The requesting client. `None` is the coordinator's operator, who may stop any job.
         by: Option<NodeId>,
         reply: oneshot::Sender<Result<(), String>>,
     },
-    /// All jobs.
+    /// Lists the jobs.
     Status(oneshot::Sender<Vec<JobStatus>>),
-    /// All workers.
     Workers(oneshot::Sender<Vec<WorkerStatus>>),
-    /// What the result of a job that runs would say now; none where it does not run.
+    /// Returns the provisional result of a running job, or `None` if the job is not running.
     Running { job: JobId, reply: oneshot::Sender<Option<Box<JobResult>>> },
-    /// The results of a job.
+    /// Returns the report context of a decided job.
     Result {
         job: JobId,
-        /// What is known of it, or why not.
         reply: oneshot::Sender<Result<Box<ReportContext>, String>>,
     },
-    /// Remove the value of a job that is over.
+    /// Removes the value of a finished job.
     Forget {
         job: JobId,
         by: NodeId,
-        /// Whether that is the coordinator's operator, who may remove any.
+        /// Whether `by` is the coordinator's operator, who may remove any value.
         is_owner: bool,
         reply: oneshot::Sender<Result<(), String>>,
     },
-    /// The age of the oldest unanswered question, in milliseconds.
+    /// Returns the age of the oldest unanswered question, in milliseconds.
     OldestQuestion(oneshot::Sender<Option<u64>>),
-    /// How much room the results take.
+    /// Returns the disk usage of the stored results.
     Room(oneshot::Sender<ResultsRoom>),
-    /// The certificate of a task.
+    /// Returns the certificate of a task, if the task is accepted.
     Certificate {
         job: JobId,
         index: u64,
-        /// The certificate, if the task is accepted.
         reply: oneshot::Sender<Option<Certificate>>,
     },
-    /// The connection of a worker, if there is one.
+    /// Returns the connection of a worker, if it is connected.
     Connection {
         worker: NodeId,
-        /// The connection.
         reply: oneshot::Sender<Option<Connection>>,
     },
-    /// All clients.
     Clients(oneshot::Sender<Vec<ClientStatus>>),
-    /// Take workers that are gone off the list.
+    /// Removes disconnected workers from the list.
     Remove { workers: Vec<NodeId>, reply: oneshot::Sender<Result<(), String>> },
-    /// Let the engines of a worker out of their quarantine.
+    /// Releases a worker's engines from quarantine.
     Readmit { worker: NodeId, reply: oneshot::Sender<Result<(), String>> },
-    /// Agree on a value.
+    /// Sets an agreed value.
     Propose {
-        /// Its key, and what is to stand there.
+        /// The key and its new value.
         proposed: (String, String),
-        /// Only if the key has this version now; 0 where it has no value.
+        /// If set, the key must currently have this version. Version 0 means that the key has no value.
         if_version: Option<u64>,
-        /// By whom, and whether that is the coordinator's operator.
+        /// The requesting client, and whether it is the coordinator's operator.
         by: (NodeId, bool),
         reply: oneshot::Sender<Result<AgreedValue, String>>,
     },
-    /// What stands under a key.
+    /// Reads an agreed value.
     Agreed { key: String, reply: oneshot::Sender<Option<AgreedValue>> },
-    /// The first of what stands under the keys that begin so, from a position of the ledger on; nothing where there is no more.
+    /// Returns the next page of agreed values whose keys start with `prefix`, from ledger position `position`
+    /// on. The page is empty at the end.
     AgreedFrom { prefix: String, position: u64, reply: oneshot::Sender<Vec<AgreedValue>> },
-    /// Lock a key out.
+    /// Revokes a key.
     Revoke {
         node: NodeId,
-        /// Done.
+        /// Resolves when the revocation is committed.
         reply: oneshot::Sender<()>,
     },
 }

@@ -1,7 +1,7 @@
-//! Who belongs to the cluster: clients that are let in, keys that are locked out, and workers that are taken off the list.
+//! Manages the cluster's membership: enrols clients, revokes keys and removes workers from the list.
 //!
-//! All of it stands in the ledger. The machine that decides knows nothing of it: a worker that was taken off the list keeps its
-//! record there, and what it still owes.
+//! Every change is a ledger entry. The vote ignores these changes, so a removed worker keeps its standing and
+//! its outstanding obligations.
 
 use record::ledger::Record;
 use tokio::sync::oneshot;
@@ -12,11 +12,11 @@ use wire::{identity::NodeId, status::ClientStatus};
 use super::{Answer, Core};
 use crate::server::queries;
 
-/// What a node is told whose key was revoked while it was connected.
+/// The close reason for a node whose key is revoked while it is connected.
 const REVOKED: &str = "the key is revoked; ask the coordinator's operator";
 
 impl Core {
-    /// Takes over the keys that an earlier version revoked without the ledger.
+    /// Records the keys from the legacy revocation file in the ledger.
     pub(crate) fn take_over_revoked(&mut self, keys: Vec<NodeId>) {
         for node in keys {
             if !self.admission.is_revoked(&node) {
@@ -27,7 +27,8 @@ impl Core {
         self.write_down();
     }
 
-    /// Closes the connection of a node whose key was revoked after it was let in and before it came here.
+    /// Closes the connection and returns `true` if the node's key was revoked between its admission and this
+    /// event.
     pub(super) fn is_turned_away(&self, connection: &Connection) -> bool {
         let is_revoked = self.admission.is_revoked(&connection.peer());
         if is_revoked {
@@ -52,7 +53,7 @@ impl Core {
         queries::clients(self.state(), &self.clients.values().map(Connection::peer).collect())
     }
 
-    /// Locks a key out, and drops its connections once that is durable.
+    /// Revokes a key, and closes its connections once the revocation is committed.
     pub(super) fn revoke(&mut self, node: NodeId, reply: oneshot::Sender<()>) {
         if !self.admission.is_revoked(&node) {
             info!(%node, "key revoked");
@@ -65,12 +66,12 @@ impl Core {
             for connection in connections {
                 connection.close(CloseCode::Refused, REVOKED);
             }
-            // Whoever asked may be gone.
+            // The requester may have disconnected.
             let _ = reply.send(());
         })));
     }
 
-    /// Takes workers off the list, all of them or none.
+    /// Removes workers from the list. If any of them is connected, removes none.
     pub(super) fn remove(&mut self, workers: Vec<NodeId>) -> Result<(), String> {
         if let Some(present) = workers.iter().find(|worker| self.peers.contains_key(worker)) {
             let name = self.state().name_of(present);

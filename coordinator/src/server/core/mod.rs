@@ -1,9 +1,10 @@
-//! The one owner of the vote: it drives the pure machine with what arrives and does what the machine says.
+//! Runs the core, the single task that owns the vote's state machine on a leader. The core feeds events to
+//! the state machine and executes its outputs.
 //!
-//! Everything that waits happens elsewhere. Connections check what peers say and put it in the owner's queue; what the
-//! machine orders is either a message that fits a peer's queue now, or an errand in a task of its own whose end comes back as
-//! an event. What must survive a crash goes to the ledger first: the [`driver`] holds back whatever would tell of it, and
-//! `takeover` starts the next leader from the committed state.
+//! The core never waits for I/O. Connection tasks validate incoming messages and put them in the core's
+//! queue. An output becomes either a message in a worker's queue or a background task that reports back with
+//! an event. Anything that must survive a crash goes to the ledger first: the [`driver`] holds back messages
+//! that depend on it, and `takeover` starts the next leader from the committed state.
 
 mod agreed;
 mod auditing;
@@ -61,67 +62,69 @@ use durable::{Answer, Beside, Journal};
 use retention::Retention;
 use submission::JobRecord;
 
-/// Most events that are handled before watchers are told.
+/// The maximum number of events that are handled before watchers are notified.
 const EVENTS_PER_TURN: usize = 256;
 
-/// So far ahead is the alarm where nothing is due.
+/// The timer's delay when no timeout is pending.
 const NO_ALARM: Duration = Duration::from_hours(24);
 
-/// The owner of the vote. [`Core::run`] ends when it is told to stop.
+/// Owns the vote's state machine for one term.
 pub struct Core {
     driver: Driver<Machine, Answer, Lease, Beside>,
     journal: Journal,
-    /// What the ledger says of keys, for all connections to look at.
+    /// The enrolled and revoked keys, shared with the connection tasks.
     admission: Arc<Admission>,
     outcomes: Arc<AcceptedOutcomes>,
     witnesses: Arc<Witnesses>,
     long_tasks: Arc<LongTasks>,
     peers: BTreeMap<NodeId, Peer>,
-    /// The connections of clients, by their sessions.
+    /// Client connections by session number.
     clients: BTreeMap<u64, Connection>,
-    /// The jobs that the machine knows.
+    /// The jobs that the vote's state machine holds.
     jobs: BTreeMap<JobId, JobRecord>,
-    /// The state knows only how many of these tasks were decided.
+    /// The total task counts of abandoned jobs. The ledger's state knows only how many tasks were decided.
     abandoned_task_counts: BTreeMap<JobId, u64>,
     retention: Retention,
     agreed_changes: watch::Sender<()>,
-    /// The jobs that somebody watches, and those of which something was written down since it was told last how far they are.
+    /// The jobs that have a watcher, or that have new entries since their last progress update.
     watched: BTreeSet<JobId>,
     events: mpsc::Receiver<Event>,
-    /// For errands to report back.
+    /// Lets background tasks send their results to the core.
     sender: mpsc::WeakSender<Event>,
     started: Instant,
-    /// What the clock said when `started` was, in milliseconds since 1970, and never less than in the ledger's last entry.
+    /// The Unix time of `started`, but never earlier than the ledger's last entry.
     started_ms: u64,
 }
 
-/// A worker that is connected.
+/// A connected worker.
 struct Peer {
-    /// Takes what is to be said to it. Boxed: a channel keeps room for 32, and most of the time nothing is in it.
+    /// The queue of outgoing messages. They are boxed because a channel allocates 32 slots and is usually
+    /// empty.
     outbox: mpsc::Sender<Box<CoordinatorMessage>>,
     connection: Connection,
     session: u64,
-    /// How many of its words on this connection could not be.
+    /// The number of messages on this connection that the vote rejected.
     rejected: u32,
-    /// How many frames with ballots came.
+    /// The number of ballot bundles received.
     bundles: u64,
-    /// How much memory it has for tasks, as it says.
+    /// The memory for tasks that the worker reported.
     memory_bytes: Option<u64>,
-    /// Whether it announced that it shuts down.
+    /// Whether the worker announced that it is shutting down.
     is_leaving: bool,
 }
 
 impl Core {
-    /// Owns the vote until `stop` is cancelled or nobody can send events any more.
+    /// Runs the event loop until `stop` is cancelled or all senders are dropped.
     ///
     /// # Errors
-    /// [`LedgerError`] when what happens cannot be written down any more; nothing that was not written was told.
+    /// Fails if entries cannot be committed. No uncommitted entry has been reported to a worker or client.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), Arc<LedgerError>> {
         let mut batch = Vec::with_capacity(EVENTS_PER_TURN);
         let mut progress = self.journal.writer.progress();
         let mut alarm = std::pin::pin!(tokio::time::sleep(NO_ALARM));
         loop {
-            // An alarm that comes early makes a turn in which nothing is due, which costs less than setting it anew each time.
+            // Only move the timer earlier. A spurious wake-up is cheaper than resetting the timer in every
+            // round.
             if let Some(due) = self.due().filter(|due| *due < alarm.deadline()) {
                 alarm.as_mut().reset(due);
             }
@@ -155,12 +158,12 @@ impl Core {
         Ok(())
     }
 
-    /// The state with the entries that are not committed yet.
+    /// Returns the ledger's state, including uncommitted entries.
     fn state(&self) -> &State {
         self.driver.machine().state()
     }
 
-    /// When something is to be done though nothing comes.
+    /// Returns the deadline of the next timeout.
     fn due(&self) -> Option<tokio::time::Instant> {
         self.driver.next_timeout_ms().map(|at_ms| self.instant(at_ms))
     }
@@ -175,7 +178,7 @@ impl Core {
         tokio::time::Instant::from_std(self.started) + Duration::from_millis(after_ms)
     }
 
-    /// Tells the machine, and does what follows.
+    /// Passes an input to the vote's state machine and executes the outputs.
     fn tell(&mut self, input: Input) -> Result<(), Rejected> {
         let now_ms = self.now_ms();
         let result = self.driver.tell(input, now_ms);
@@ -216,12 +219,13 @@ impl Core {
     fn fetched(&mut self, job: JobId, index: u64, worker: NodeId, result: Result<Digest, String>) {
         match result {
             Ok(digest) => {
-                // The errand kept it for the job, which may have had it already, or be gone.
+                // The fetch added a reference, although the job may already hold the outcome or may have been
+                // dropped.
                 self.keep_fetched(job, digest);
                 self.tell_or_log(Input::OutcomeHeld { job, index });
             }
             Err(reason) => {
-                warn!(worker = %worker.short(), index, %reason, "a worker did not hand out its outcome");
+                warn!(worker = %worker.short(), index, %reason, "a worker did not serve its outcome");
                 self.tell_or_log(Input::OutcomeWithheld { job, index, worker });
             }
         }
@@ -303,8 +307,8 @@ impl Core {
         }
     }
 
-    /// A ballot. An outcome that came with it is held only if the ballot counts: no worker can make the coordinator
-    /// hold more than one short outcome for each replica that it was leased.
+    /// Counts a ballot. Its inline outcome is retained only if the ballot counts, so a worker can make the
+    /// coordinator hold at most one short outcome per leased replica.
     fn cast(&mut self, worker: NodeId, said: Said<AuthenticBallot>) {
         let Said { ballot, outcome, compute_us } = said;
         let (replica, digest) = (ballot.ballot().replica, ballot.ballot().digest);
@@ -316,7 +320,7 @@ impl Core {
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
         if let (Some(bytes), Some(tally), Some(record)) = (outcome, tally, self.jobs.get_mut(&replica.job)) {
             let counted = tally.ballots().get(&worker).map(|cast| cast.ballot.ballot().digest);
-            // What is kept already, by an earlier ballot or another task, is not needed again.
+            // Skip an outcome that is already stored for an earlier ballot or another task.
             if counted == Some(digest) && !record.kept.contains(&digest) {
                 record.inline.entry(replica.index).or_default().insert(digest, bytes);
             }
@@ -327,7 +331,7 @@ impl Core {
         self.obey();
     }
 
-    /// Does everything that the driver says.
+    /// Executes all pending steps of the driver.
     fn obey(&mut self) {
         while let Some(step) = self.driver.next_step() {
             match step {
@@ -389,7 +393,8 @@ impl Core {
         self.forget_witnesses(job, index);
     }
 
-    /// What is told of a job is what is durable of it, also to whoever asks for it while the disk hangs.
+    /// Publishes the progress of watched jobs. An update is published only when it is durable, so clients see
+    /// committed progress even while the disk is stalled.
     fn tell_watchers(&mut self) {
         let mut news = Vec::new();
         let mut watched = std::mem::take(&mut self.watched);

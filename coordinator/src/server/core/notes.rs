@@ -1,4 +1,5 @@
-//! The details of a report that its ballots do not hold. Each stands in the ledger, so it outlives a restart.
+//! Records the details of a report that ballots do not contain: why replicas failed, and the standard error
+//! of failed runs. They are ledger entries, so they survive a restart.
 
 use record::{
     ledger::{Decided, Record, Topic},
@@ -13,7 +14,7 @@ use wire::{
 use super::Core;
 
 impl Core {
-    /// The formula of a replica, if this worker holds its lease.
+    /// Returns the formula of a replica, or `None` if `worker` does not hold its lease.
     fn leased_formula(&self, worker: NodeId, replica: &ReplicaId) -> Option<Formula> {
         let mut leases = self.driver.machine().job(replica.job)?.tally(replica.index)?.outstanding();
         leases.find_map(|(number, issued)| {
@@ -21,7 +22,8 @@ impl Core {
         })
     }
 
-    /// Records why a worker could not compute a task. If others can, the verdict does not show it.
+    /// Records why a worker could not compute a task. The verdict does not show this if other workers
+    /// succeed.
     pub(super) fn note_failure(&mut self, worker: NodeId, replica: &ReplicaId, reason: &str) {
         let ReplicaId { job, index, .. } = *replica;
         let (Some(formula), Some(record)) = (self.leased_formula(worker, replica), self.state().job(job))
@@ -35,7 +37,7 @@ impl Core {
         }
     }
 
-    /// Whether the report would name this failed run.
+    /// Returns whether this failed run is early enough to be listed in the report.
     fn is_among_first_failures(&self, job: JobId, run: (u64, u32)) -> bool {
         self.state()
             .job(job)
@@ -69,7 +71,7 @@ impl Core {
             return;
         };
         for (run, text) in runs {
-            // Only queued: the verdict must reach the log first.
+            // Only queue the note, because the verdict must reach the log first.
             self.driver
                 .record(Record::Noted { job, index, worker, topic: Topic::Stderr(run), text }, self.now_ms());
         }

@@ -1,4 +1,5 @@
-//! What is noted of workers and goes to the log: how they are heard, what they broke, and what they said that could not be.
+//! Logs changes in the liveness and quarantine of workers, and disconnects a worker after too many rejected
+//! messages.
 
 use record::standing::QuarantineReason;
 use tracing::{info, warn};
@@ -27,25 +28,26 @@ impl Core {
         let worker = worker.short();
         warn!(
             %worker, %name, %engine, %reason,
-            "an engine of a worker is in quarantine: it gets no leases until a pause is over, or `coordinator readmit` ends it"
+            "an engine of a worker is in quarantine: it gets no leases until the period expires or `coordinator readmit` ends it"
         );
     }
 
     pub(super) fn note_readmission(&self, worker: NodeId, engine: Engine) {
         let name = self.state().name_of(&worker);
         let worker = worker.short();
-        info!(%worker, %name, %engine, "an engine of a worker is let out of its quarantine");
+        info!(%worker, %name, %engine, "an engine of a worker is released from quarantine");
     }
 
-    /// A word was rejected. Some are late and nobody's fault; a worker of which many are loses its connection.
+    /// Counts a rejected message, and closes the connection at the limit. A few rejections are normal,
+    /// because messages can arrive late.
     pub(super) fn note_rejection(&mut self, worker: NodeId, reason: &str) {
         let Some(peer) = self.peers.get_mut(&worker) else { return };
         peer.rejected += 1;
         if peer.rejected == REJECTED_WORDS_MAX {
             let said = format!(
-                "{REJECTED_WORDS_MAX} words of this worker were rejected, which is the limit; the last because {reason}"
+                "{REJECTED_WORDS_MAX} messages of this worker were rejected, which is the limit; the last because {reason}"
             );
-            warn!(worker = %worker.short(), reason = %said, "a worker says too much that cannot be; its connection is closed");
+            warn!(worker = %worker.short(), reason = %said, "a worker sent too many invalid messages; its connection is closed");
             peer.connection.close(CloseCode::BadInput, &said);
         }
     }

@@ -1,4 +1,4 @@
-//! What workers are told, in as few frames as it fits.
+//! Sends leases, cancellations and corrections to workers, packed into as few frames as possible.
 
 use std::{collections::BTreeMap, mem};
 
@@ -14,20 +14,20 @@ use wire::{
 
 use super::{Core, Peer};
 
-/// The workers that are connected.
 struct Connected<'c>(&'c BTreeMap<NodeId, Peer>);
 
 impl Peers<Lease> for Connected<'_> {
-    /// A worker whose queue is full has stopped reading: it is dropped, and what was leased to it goes to others.
+    /// A full queue means that the worker has stopped reading. Its connection is closed, and its leases go to
+    /// other workers.
     fn send(&mut self, worker: NodeId, orders: Orders<Lease>) {
         let Some(peer) = self.0.get(&worker) else { return };
         for message in frames(orders) {
             match peer.outbox.try_send(Box::new(message)) {
-                // A connection that is gone is noticed where it is read.
+                // The connection's reader reports a closed connection.
                 Ok(()) | Err(TrySendError::Closed(_)) => {}
                 Err(TrySendError::Full(_)) => {
-                    warn!(worker = %worker.short(), "a worker does not read what it is told; dropping its connection");
-                    peer.connection.close(CloseCode::Full, "the worker does not read what it is told");
+                    warn!(worker = %worker.short(), "a worker does not read its messages; dropping its connection");
+                    peer.connection.close(CloseCode::Full, "the worker does not read its messages");
                     return;
                 }
             }
@@ -36,7 +36,7 @@ impl Peers<Lease> for Connected<'_> {
 }
 
 impl Core {
-    /// Queues what is due.
+    /// Queues the orders that are due on the workers' connections.
     pub(super) fn send_orders(&mut self) {
         let now_ms = self.now_ms();
         while self.driver.send_next(&mut Connected(&self.peers), now_ms) {}
@@ -76,7 +76,7 @@ fn frames(orders: Orders<Lease>) -> Vec<CoordinatorMessage> {
     messages
 }
 
-/// How many leases from the first on fit into one frame; at least one.
+/// Returns how many leases from the start of the slice fit into one frame, but at least one.
 fn fitting(leases: &[Lease]) -> usize {
     let mut bytes = 0;
     let fits = |lease: &&Lease| {

@@ -1,4 +1,4 @@
-//! What the owner tells clients: progress, workers, and what it knows of a job that is over.
+//! Handles requests to the core, and builds the replies about jobs, workers and results.
 
 use record::report::ReportContext;
 use tokio::sync::{oneshot, watch};
@@ -19,7 +19,8 @@ impl Core {
                 let taken = self.submit(*submission, follow);
                 let answer = move || drop(reply.send(taken));
                 if follow {
-                    // Whoever follows tells nobody before it is durable, and is in no hurry to say that it was taken.
+                    // Reply at once. The connection task waits for the commit before it reports the job, so
+                    // no urgent commit is needed.
                     answer();
                 } else {
                     self.driver.when_durable(Answer::Reply(Box::new(answer)));
@@ -34,7 +35,7 @@ impl Core {
                         self.watched.insert(job);
                         Some(record.progress.subscribe())
                     }
-                    // It is over, and nothing more happens to it.
+                    // The job is finished, so its progress will not change.
                     None => self.progress(job).map(|progress| watch::channel(progress).1),
                 };
                 self.reply(reply, receiver);
@@ -47,7 +48,7 @@ impl Core {
                 let forgotten = self.forget(job, by, is_owner);
                 self.reply(reply, forgotten);
             }
-            // These tell nothing that is not durable, and need not wait for a disk that hangs.
+            // These replies reveal no uncommitted state, so they do not wait for a stalled disk.
             Asked::Room(reply) => drop(reply.send(self.room())),
             Asked::Status(reply) => drop(reply.send(self.status())),
             Asked::OldestQuestion(reply) => {
@@ -64,13 +65,15 @@ impl Core {
                 let running = work.and_then(|work| {
                     Some(Box::new(JobResult { work, context: self.past(job)?, entries: None }))
                 });
-                // Nobody hears of it before the job is decided, which is told when it is durable.
+                // The client uses this only after the job is decided, and that is reported only after the
+                // commit.
                 drop(reply.send(running));
             }
             Asked::Result { job, reply } => {
                 let result = self.result(job);
                 if self.end_is_told(job) {
-                    // What it rests on is durable; what came after the end, a late ballot, is no reason to wait.
+                    // The job's end is committed. Later entries, such as late ballots, need not delay the
+                    // reply.
                     drop(reply.send(result));
                 } else {
                     self.reply(reply, result);
@@ -82,7 +85,7 @@ impl Core {
             }
             Asked::Connection { worker, reply } => {
                 let connection = self.peers.get(&worker).map(|peer| peer.connection.clone());
-                // Whoever asked may be gone: then nobody needs the answer.
+                // The requester may have disconnected.
                 let _ = reply.send(connection);
             }
             Asked::Clients(reply) => {
@@ -114,18 +117,18 @@ impl Core {
         }
     }
 
-    /// Answers with what is true now, once everything that it rests on is durable.
+    /// Sends `answer` once all entries recorded so far are committed.
     fn reply<T: Send + 'static>(&mut self, reply: oneshot::Sender<T>, answer: T) {
-        // Whoever asked may be gone: then nobody needs the answer.
+        // The requester may have disconnected.
         self.driver.when_durable(Answer::Reply(Box::new(move || drop(reply.send(answer)))));
     }
 
-    /// Whether those who watch a job have heard that it is over, which they do once that is durable.
+    /// Returns whether the job's end has been published to its watchers, which implies that it is committed.
     fn end_is_told(&self, job: JobId) -> bool {
         self.jobs.get(&job).is_none_or(|record| record.progress.borrow().state.is_over())
     }
 
-    /// Stops a job for its submitter, or for the operator (`by` is none).
+    /// Stops a job at the request of its submitter, or of the operator if `by` is `None`.
     fn abandon(&mut self, job: JobId, by: Option<NodeId>) -> Result<(), String> {
         self.check_may(job, by, "stop it")?;
         if self.state().end_of(job).is_some() {
@@ -134,7 +137,8 @@ impl Core {
         self.tell(Input::JobAbandoned { job }).map_err(|_| unknown(job))
     }
 
-    /// Whether this client (none is the operator) may do something with a job.
+    /// Checks that `by` is the job's submitter or the operator (`None`). `what` names the action in the error
+    /// message.
     pub(super) fn check_may(&self, job: JobId, by: Option<NodeId>, what: &str) -> Result<(), String> {
         let submitter = self.state().job(job).ok_or_else(|| unknown(job))?.submitter;
         if by.is_some_and(|by| by != submitter) {
@@ -147,7 +151,7 @@ impl Core {
         queries::jobs(self.state(), self.now_ms(), |id, _| {
             let now = self.progress(id)?;
             let Some(record) = self.jobs.get(&id) else { return Some(now) };
-            // Counts are told once they are committed, and so is the job itself.
+            // Report only committed counts, and omit a job whose submission is not committed.
             let committed = record.progress.borrow().clone();
             let JobProgress { waiting, permille, paused, .. } = now;
             (committed != JobProgress::starting()).then_some(JobProgress {
@@ -179,13 +183,13 @@ impl Core {
         self.driver.machine().workers().filter_map(status).collect()
     }
 
-    /// What the report of a job needs, as it stands now.
+    /// Returns the current context for a job's report.
     pub(super) fn past(&self, id: JobId) -> Option<ReportContext> {
         let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
         queries::result(self.state(), id, status, self.retention.missing.contains(&id))
     }
 
-    /// The same, once every task is decided.
+    /// Returns the context for a job's report, or an error if the job is unknown or still running.
     fn result(&self, id: JobId) -> Result<Box<ReportContext>, String> {
         let past = self.past(id).filter(|past| past.state != wire::status::JobState::Running);
         past.map(Box::new).ok_or_else(|| queries::no_result(self.state(), id))

@@ -1,5 +1,6 @@
-//! Keeps the values of ended jobs until their owner removes them, or until the oldest must make room. A removal is an entry, and
-//! the bytes go when it is committed. The ballots of the job stay.
+//! Retains the values of finished jobs until their submitter or the operator removes them, or until the
+//! storage limit evicts the oldest. A removal is a ledger entry, and the bytes are deleted after its commit.
+//! The job's ballots remain.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,12 +14,12 @@ use crate::{
     server::{outcomes::AcceptedOutcomes, queries},
 };
 
-/// The values that take room on the leader's disk.
+/// Tracks the job values that are stored on the leader's disk.
 #[derive(Debug, Default)]
 pub(super) struct Retention {
-    /// The limit from this coordinator's settings.
+    /// The storage limit from this coordinator's settings.
     keep_bytes: u64,
-    /// By the position of the job's end.
+    /// Keyed by the ledger position of the job's end, so the oldest comes first.
     values: BTreeMap<u64, (JobId, StoredValue)>,
     short_bytes: u64,
     /// Values whose removal is not committed yet.
@@ -32,7 +33,7 @@ impl Retention {
         Self { keep_bytes, ..Self::default() }
     }
 
-    /// Finds the values on the disk, and holds their files.
+    /// Finds the stored values on disk and adds references to their files.
     pub(super) fn restore(
         &mut self,
         applied: &Applied,
@@ -62,12 +63,12 @@ impl Core {
         Some(self.state().job(id)?.end?.position)
     }
 
-    /// Whether the value of a job was removed. No late ballot brings it back.
+    /// Returns whether a job's value was removed. A late ballot must not store it again.
     pub(super) fn is_removed(&self, id: JobId) -> bool {
         self.state().job(id).is_some_and(|job| job.removal.is_some())
     }
 
-    /// Counts the value of a job that has just ended.
+    /// Starts tracking the value of a job that has just finished.
     pub(super) fn retain_value(&mut self, id: JobId) {
         let machine = self.driver.machine();
         let (Some(record), Some(job), Some(position)) =
@@ -88,7 +89,8 @@ impl Core {
         }
     }
 
-    /// Frees the memory of the ended jobs that the machine has dropped. The value of a question leaves the disk too.
+    /// Frees the memory of finished jobs that the vote's state machine has dropped. Also deletes the value of
+    /// a question from the disk.
     pub(super) fn drop_old_jobs(&mut self) {
         let count = self.jobs.len().saturating_sub(self.driver.machine().jobs_known());
         let is_gone = |job: &&JobId| self.driver.machine().job(**job).is_none();
@@ -112,7 +114,7 @@ impl Core {
         }
     }
 
-    /// Removes the value of a job for its submitter, or for the operator.
+    /// Removes the value of a job at the request of its submitter or the operator.
     pub(super) fn forget(&mut self, id: JobId, by: NodeId, is_owner: bool) -> Result<(), String> {
         self.check_may(id, (!is_owner).then_some(by), "remove its result")?;
         let job = self.state().job(id).filter(|job| job.end.is_some());
@@ -136,7 +138,7 @@ impl Core {
         self.driver.when_durable_by_itself(Answer::Removed(job));
     }
 
-    /// The removal of a value is committed.
+    /// Deletes a job's outcomes after their removal is committed.
     pub(super) fn removed(&mut self, job: JobId) {
         let kept = self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.kept)).unwrap_or_default();
         for digest in kept.into_iter().chain(self.retention.leaving.remove(&job).unwrap_or_default().long) {
@@ -145,7 +147,7 @@ impl Core {
         self.make_room();
     }
 
-    /// Removes the oldest value if all together exceed their room. The newest always stays.
+    /// Evicts the oldest value if the total exceeds the storage limit. The newest value is never evicted.
     pub(super) fn make_room(&mut self) {
         if self.retention.leaving.is_empty()
             && self.retention.values.len() > 1

@@ -1,4 +1,4 @@
-//! Jobs as they are taken, and what is kept of each beside what the machine knows.
+//! Admits submitted jobs, and defines the per-job data that the core holds outside the vote's state machine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,26 +22,26 @@ use super::{
     work::{PlannedTasks, Work},
 };
 
-/// A job, beside what the machine knows of it.
+/// The core's data for one job.
 pub(super) struct JobRecord {
-    /// What it is, while it is open.
+    /// The job's text and plan. `None` once the job is finished.
     pub(super) work: Option<Work>,
     pub(super) progress: watch::Sender<JobProgress>,
-    /// What watchers have been told, or will be as soon as it is durable.
+    /// The last progress that was published or is waiting for its commit.
     pub(super) progress_queued: Option<JobProgress>,
-    /// Short outcomes that came with ballots of tasks that are not settled, by task number.
+    /// The inline outcomes from ballots on unsettled tasks, by task index.
     pub(super) inline: BTreeMap<u64, BTreeMap<Digest, Vec<u8>>>,
-    /// The standard error of failed runs whose task is not decided yet: by task, worker and position.
+    /// The standard error of failed runs in undecided tasks, by task, worker and run.
     pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
-    /// The accepted digests that are kept, and those that are or were audited.
+    /// The digests of the stored outcomes, both accepted and audited ones.
     pub(super) kept: BTreeSet<Digest>,
-    /// How many bytes the ledger has of them.
+    /// The total size of the stored outcomes that are rows of the ledger.
     pub(super) short_bytes: u64,
-    /// What was obtained for audits, by task number: of which outcome, and from whom.
+    /// The outcome digest and prover of each fetched witness, by task index.
     pub(super) witnesses: BTreeMap<u64, Vec<(Digest, NodeId)>>,
-    /// What was written down of a job of few tasks, to its end, so that its result need not be read from the disk.
+    /// The entries of a small job up to its end, cached so that its result needs no disk read.
     pub(super) past: Option<Vec<Entry>>,
-    /// Takes the result as soon as the job is over.
+    /// Receives the result as soon as the job is finished.
     pub(super) follower: Option<oneshot::Sender<Box<JobResult>>>,
 }
 
@@ -86,19 +86,20 @@ impl Core {
             self.jobs.remove(&job);
             return Err(rejected.to_string());
         }
-        // Whoever submitted may be gone.
+        // The submitter may have disconnected.
         self.driver
             .when_durable_by_itself(Answer::Reply(Box::new(move || durably.send(()).unwrap_or_default())));
         Ok(Received::New(Taken { job, is_question, is_durable, progress, result }))
     }
 
-    /// Hands the result of a job that is over to whoever is to tell it as soon as its progress says so.
+    /// Passes the result of a finished job to the submitter's connection task, which sends it once the end is
+    /// committed.
     pub(super) fn give_result(&mut self, job: JobId) {
         let Some(record) = self.jobs.get_mut(&job) else { return };
         let past = record.past.take();
         let Some(follower) = record.follower.take() else { return };
         if let (Some(work), Some(context)) = (record.work.clone(), self.past(job)) {
-            // Whoever waited may be gone.
+            // The submitter may have disconnected.
             let _ = follower.send(Box::new(JobResult { work, context, entries: past }));
         }
     }

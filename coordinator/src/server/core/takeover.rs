@@ -1,4 +1,5 @@
-//! Builds a new leader from a copy of the committed state: plans the open jobs, and finds their outcomes on the disk.
+//! Builds a new leader from a copy of the committed state: plans the open jobs and finds their outcomes on
+//! disk.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,7 +27,7 @@ use crate::{
     server::{Behaviour, Shared, outcomes::AcceptedOutcomes},
 };
 
-/// Why a coordinator cannot continue its ledger.
+/// Why a coordinator cannot resume from its ledger.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     #[error(transparent)]
@@ -38,7 +39,7 @@ pub enum RestoreError {
 }
 
 impl Core {
-    /// `seed` is 32 secret random bytes, from which the machine draws who computes what.
+    /// `seed` is the secret seed of the RNG that assigns replicas to workers.
     pub(in crate::server) fn take_over(
         behaviour: Behaviour,
         seed: [u8; 32],
@@ -73,7 +74,7 @@ impl Core {
         core.outcomes.remove_strays();
         shared.ledger.files().retain(core.state().files());
         if core.driver.machine().open_jobs() > 0 {
-            info!(jobs = core.driver.machine().open_jobs(), "going on with the jobs that were not over");
+            info!(jobs = core.driver.machine().open_jobs(), "resuming the unfinished jobs");
         }
         core.obey();
         core.heed_agreed();
@@ -127,14 +128,15 @@ impl Core {
         self.retention.restore(&applied, rows, &self.outcomes)?;
         let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());
         Takeover::read(applied.state, &unheld, plan, |position| match rows.entry(position) {
-            // Only ended jobs are archived, and their dissenters can wait for the next leader.
+            // Only finished jobs are archived, and their dissenters can wait for the next leader.
             Err(LedgerError::ArchiveMissing { .. }) => Ok(None),
             entry => Ok(Some(entry?)),
         })
     }
 }
 
-/// A dissenter fetches the accepted outcome by its digest alone, so the rows that dissenters still need are indexed in memory.
+/// Indexes in memory the outcome rows that uncorrected dissenters still need, because a dissenter fetches the
+/// accepted outcome by digest alone.
 fn offer_to_dissenters(
     job: JobId,
     votes: &Votes,

@@ -1,4 +1,5 @@
-//! Tells the schedule who submitted a job, which shares apply, and what is paused or drained; explains why a job waits.
+//! Feeds the scheduler its inputs: the submitter of each job, the shares, and the paused jobs and drained
+//! workers. Also explains in a job's progress why the job is waiting.
 
 use record::{
     setting::{ON, Setting, account_name},
@@ -19,7 +20,8 @@ fn id_of(name: &[u8]) -> [u8; 16] {
     std::array::from_fn(|at| hash.as_bytes()[at])
 }
 
-/// All clients of one operator share an account: a token admits any number of keys, and more keys must gain nothing.
+/// Returns the account and user to charge for a job. All clients of one operator share an account, because a
+/// token admits any number of keys and extra keys must not gain a larger share.
 pub(super) fn submitter(state: &State, client: NodeId, user: u64) -> Submitter {
     let account = account_name(state.members().clients.get(&client).map_or(OWNER, |known| &known.operator));
     Submitter {
@@ -29,7 +31,7 @@ pub(super) fn submitter(state: &State, client: NodeId, user: u64) -> Submitter {
 }
 
 impl Core {
-    /// Hands the current value of a setting to the schedule.
+    /// Passes the current value of a setting to the scheduler.
     pub(super) fn apply_setting(&mut self, setting: &Setting) {
         let is_on = self.state().setting(setting) == ON;
         let input = match *setting {
@@ -49,7 +51,7 @@ impl Core {
         self.tell_or_log(input);
     }
 
-    /// Applies the settings that the ledger holds.
+    /// Applies all settings that are recorded in the ledger.
     pub(super) fn restore_settings(&mut self) {
         let settings: Vec<Setting> = self.state().agreed().settings().filter_map(Setting::of).collect();
         for setting in &settings {
@@ -57,7 +59,7 @@ impl Core {
         }
     }
 
-    /// A worker announced that it shuts down.
+    /// Drains a worker that announced its shutdown.
     pub(super) fn worker_is_leaving(&mut self, worker: NodeId) {
         if let Some(peer) = self.peers.get_mut(&worker) {
             peer.is_leaving = true;
@@ -65,7 +67,8 @@ impl Core {
         self.apply_setting(&Setting::Drained(worker));
     }
 
-    /// Abandons long questions after a restart. Their askers lost the connection, and ask again if they still care.
+    /// Abandons long-running questions after a restart. Their clients lost the connection and resubmit if
+    /// they still need the answer.
     pub(super) fn abandon_orphaned_questions(&mut self) {
         let jobs = self.driver.machine().jobs();
         let orphans =
@@ -75,7 +78,7 @@ impl Core {
         }
     }
 
-    /// The progress of a job, with the name of the job behind which it waits.
+    /// Returns the progress of a job. If its workers are busy with another job, the progress names that job.
     pub(super) fn progress(&self, id: JobId) -> Option<JobProgress> {
         let machine = self.driver.machine();
         let facts = self.state().job(id)?;

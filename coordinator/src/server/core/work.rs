@@ -1,5 +1,5 @@
-//! What a job is: its text, the expression file that it names, and the plan that follows from them. It is in memory while the job
-//! is open. Then the ledger alone has it, and whoever asks for the result reads it from there.
+//! Holds a job's definition: its text, its expression file and the plan derived from them. The definition
+//! stays in memory while the job is open. Afterwards, a request for the result reloads it from the ledger.
 
 use std::sync::Arc;
 
@@ -10,22 +10,21 @@ use wire::names::JobId;
 
 use crate::ledger::{LedgerError, Reader};
 
-/// What a job is.
 #[derive(Debug, Clone)]
 pub struct Work {
     pub submitted: Submitted,
-    /// The text of the file that the job names.
+    /// The text of the job's expression file.
     pub file: Option<Arc<str>>,
     pub plan: Arc<Plan>,
     pub(super) priority: Priority,
 }
 
 impl Work {
-    /// The job as it was planned when it was submitted; none where its expression file is gone, or the text is no job any
-    /// more. Blocks on the disk.
+    /// Plans a job as it was planned at submission. Returns `None` if its expression file is gone or its text
+    /// cannot be planned. Blocks on the disk.
     ///
     /// # Errors
-    /// When the expression file cannot be read.
+    /// Fails if the expression file cannot be read.
     pub(super) fn of(submitted: &Submitted, ledger: &Reader) -> Result<Option<Self>, LedgerError> {
         let file: Option<Arc<str>> = match &submitted.file {
             None => None,
@@ -40,10 +39,11 @@ impl Work {
         Ok(Some(Self { submitted: submitted.clone(), file, plan: Arc::new(plan), priority: spec.priority }))
     }
 
-    /// Reads a job from the ledger and plans it; none if it is unknown or its file is gone.
+    /// Reads a job from the ledger and plans it. Returns `None` if the job is unknown or its expression file
+    /// is gone.
     ///
     /// # Errors
-    /// When the ledger cannot be read.
+    /// Fails if the ledger cannot be read.
     pub fn recalled(job: JobId, ledger: &Reader) -> Result<Option<Self>, LedgerError> {
         match ledger.job_entries(job)?.next().transpose()? {
             Some((_, entry)) => match &entry.record {
@@ -55,7 +55,7 @@ impl Work {
     }
 }
 
-/// A job's plan as the machine wants it.
+/// Adapts a job's plan to the vote's `Tasks` trait.
 pub(super) struct PlannedTasks {
     plan: Arc<Plan>,
     is_question: bool,
@@ -80,7 +80,7 @@ impl Tasks for PlannedTasks {
     }
 
     fn terms(&self, index: u64) -> TaskTerms {
-        // The machine asks only for numbers below the count.
+        // The vote only asks for indices below `count`.
         self.plan.task(index).as_ref().map_or_else(TaskTerms::impossible, TaskTerms::of)
     }
 

@@ -1,4 +1,5 @@
-//! Members in one process, each with a listener of its own on loopback and a state that remembers what it took.
+//! Tests groups whose members run in one process. Each member has its own loopback listener and a state that
+//! records the proposals it applied.
 
 use std::{
     fs::{self, OpenOptions},
@@ -25,20 +26,20 @@ use wire::{
     identity::SecretKey,
 };
 
-/// Half of all members have a number from here on.
+/// The base of the member numbers. Half of all real member numbers have this bit set.
 const HIGH: u64 = 1 << 63;
-/// All members have it.
+/// The key that all members share.
 const KEY: [u8; 32] = [7; 32];
 const PATIENCE: Duration = Duration::from_mins(1);
-/// After so many changes those before are forgotten.
+/// The number of log entries that a member retains.
 const KEPT: u64 = 50;
 
-/// What a member took, which outlives it.
+/// The proposals that a member applied. The list survives a restart of the member.
 #[derive(Clone, Default)]
 struct Taken(Arc<Mutex<Vec<Bytes>>>, Arc<AtomicUsize>);
 
 impl Taken {
-    /// Which change its version cannot read, where there is one.
+    /// Makes the member treat proposal `number` as written by a newer version. 0 turns this off.
     fn cannot_read(&self, number: usize) {
         self.1.store(number, Ordering::Relaxed);
     }
@@ -48,7 +49,8 @@ impl Taken {
     }
 }
 
-/// Changes are numbered, and only the next one fits. Whoever is behind copies from the one that has most.
+/// A state that accepts only the next number in sequence. A lagging member copies from the member with the
+/// longest list.
 struct Numbers {
     taken: Taken,
     others: Vec<Taken>,
@@ -95,7 +97,7 @@ async fn open(folder: &Path, number: u64, address: &str, taken: &[Taken]) -> Res
     let own = usize::try_from(number).expect("small");
     let state = Numbers { taken: taken[own].clone(), others: taken.to_vec() };
     let file = DirectFile::open(&folder.join(format!("{number}.journal"))).expect("a file");
-    let recovered = Recovered::read(&file).expect("a sound journal");
+    let recovered = Recovered::read(&file).expect("a valid journal");
     let setup = Setup {
         journal: Journal::resume(Box::new(file), recovered).expect("a good disk"),
         folder: folder.join(number.to_string()),
@@ -120,7 +122,7 @@ impl Member {
         let address = address.parse().expect("an address");
         let listening = async {
             loop {
-                // A former life may hold the port for a moment.
+                // The previous incarnation may still hold the port for a moment.
                 match Listener::bind(&key, address, ListenerConfig::default()) {
                     Ok(listener) => break listener,
                     Err(_) => tokio::task::yield_now().await,
@@ -129,10 +131,10 @@ impl Member {
         };
         let mut listener = timeout(PATIENCE, listening).await.expect("a port");
         let address = listener.local_address().to_string();
-        let group = open(folder, number, &address, taken).await.expect("a sound folder");
+        let group = open(folder, number, &address, taken).await.expect("a valid log");
         let here = group.clone();
         let serving = tokio::spawn(async move {
-            // They end with it, and free its port.
+            // Aborting this task also aborts the connections, which frees the port.
             let mut connections = JoinSet::new();
             while let Some(connection) = listener.accept().await {
                 let here = here.clone();
@@ -144,15 +146,15 @@ impl Member {
                             let Ok(Opening::Group(GroupRequest::Log { length_bytes })) =
                                 stream.opening().await
                             else {
-                                // It said hello, and holds the stream.
+                                // This is the control stream, which must stay open.
                                 return std::future::pending().await;
                             };
-                            let said = group::read(&mut stream.reader, length_bytes).await.expect("a word");
+                            let said = group::read(&mut stream.reader, length_bytes).await.expect("a message");
                             let answer = match here.answer(&said).await {
                                 Ok(answer) => GroupResponse::Log(answer),
                                 Err(error) => GroupResponse::Refused(error.to_string()),
                             };
-                            // Whoever asked may have given up.
+                            // The requester may have timed out.
                             let _ = stream.writer.send(&answer).await;
                         });
                     }
@@ -168,7 +170,7 @@ impl Member {
     }
 }
 
-/// Has the group take so many further changes, whoever leads; returns who did last.
+/// Proposes through the current leader until `taken` has grown by `count`. Returns the last leader.
 async fn propose(members: &[Option<Member>], taken: &Taken, count: usize) -> usize {
     let until = taken.all().len() + count;
     let mut leader = 0;
@@ -190,19 +192,19 @@ async fn propose(members: &[Option<Member>], taken: &Taken, count: usize) -> usi
     leader
 }
 
-/// Starts a group of `size` members and commits ten changes.
+/// Starts a group of `size` members and commits ten proposals.
 async fn group_of(size: usize, folder: &TempDir) -> (Vec<Option<Member>>, Vec<Taken>) {
-    // Each has a list of its own.
+    // `vec![..; size]` would make all members share one list.
     let taken: Vec<Taken> = (0..size).map(|_| Taken::default()).collect();
     let listen = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).to_string();
     let mut members = Vec::new();
     for number in 0..size as u64 {
         members.push(Some(Member::start(folder.path(), number, &listen, &taken).await));
     }
-    let first = members[0].as_ref().expect("it runs");
-    first.group.found().await.expect("it belongs to none");
+    let first = members[0].as_ref().expect("the member is running");
+    first.group.found().await.expect("the group is founded");
     for (number, member) in members.iter().enumerate().skip(1) {
-        let address = member.as_ref().expect("it runs").address.clone();
+        let address = member.as_ref().expect("the member is running").address.clone();
         while first.group.admit(HIGH + number as u64, &address, true).await.is_err() {
             tokio::task::yield_now().await;
         }
@@ -217,20 +219,20 @@ async fn until_alike(taken: &[Taken]) {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, alike).await.expect("all of them take the same");
+    timeout(PATIENCE, alike).await.expect("all members converge");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_leads_may_be_gone_and_comes_back_to_what_the_others_have_taken() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let (mut members, taken) = group_of(3, &folder).await;
     until_alike(&taken).await;
     let leader = propose(&members, &taken[0], 1).await;
     let other = &taken[(leader + 1) % 3].clone();
-    let gone = members[leader].take().expect("it runs");
+    let gone = members[leader].take().expect("the member is running");
     let address = gone.address.clone();
     gone.stop().await;
-    // More than the others keep: it has to catch up at once.
+    // More entries than the others retain, so the stopped member must install a snapshot.
     propose(&members, other, 4 * usize::try_from(KEPT).expect("small")).await;
     members[leader] = Some(Member::start(folder.path(), leader as u64, &address, &taken).await);
     until_alike(&taken).await;
@@ -243,10 +245,10 @@ async fn whoever_leads_may_be_gone_and_comes_back_to_what_the_others_have_taken(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_does_not_fit_what_was_decided_before_is_skipped_by_all_and_its_proposer_hears_so() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let (members, taken) = group_of(3, &folder).await;
     let leader = propose(&members, &taken[0], 1).await;
-    let group = &members[leader].as_ref().expect("it runs").group;
+    let group = &members[leader].as_ref().expect("the member is running").group;
     let next = taken[leader].all().len();
     for (change, fits) in [(next + 1, false), (next, true), (next, false), (next + 1, true)] {
         assert_eq!(group.propose(change.to_string().into_bytes()).await, Ok(fits), "{change} after {next}");
@@ -260,25 +262,25 @@ async fn a_change_that_does_not_fit_what_was_decided_before_is_skipped_by_all_an
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_harm() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let (mut members, taken) = group_of(3, &folder).await;
     until_alike(&taken).await;
     let leader = propose(&members, &taken[0], 1).await;
     let lost = (leader + 1) % 3;
-    let gone = members[lost].take().expect("it runs");
+    let gone = members[lost].take().expect("the member is running");
     let address = gone.address.clone();
     gone.stop().await;
     let log = folder.path().join(lost.to_string());
     let file = OpenOptions::new().write(true).open(log.with_extension("journal")).expect("writable");
     for is_wiped in [false, true] {
-        file.set_len(if is_wiped { 0 } else { 4096 }).expect("it is there");
+        file.set_len(if is_wiped { 0 } else { 4096 }).expect("the file exists");
         match open(folder.path(), lost as u64, &address, &taken).await.map(drop) {
             Err(GroupError::Stopped(reason)) => assert!(reason.contains("has lost changes"), "{reason}"),
             other => panic!("{other:?}"),
         }
     }
-    // Where the mark is lost as well, nobody can tell: whoever leads gives it all again.
-    fs::remove_file(log.with_extension("mark")).expect("it is there");
+    // If the mark is lost too, the loss is undetectable, and the leader replicates everything again.
+    fs::remove_file(log.with_extension("mark")).expect("the file exists");
     members[lost] = Some(Member::start(folder.path(), lost as u64, &address, &taken).await);
     propose(&members, &taken[leader], 5).await;
     until_alike(&taken).await;
@@ -290,7 +292,7 @@ async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_h
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgraded() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let (mut members, taken) = group_of(3, &folder).await;
     until_alike(&taken).await;
     let leader = propose(&members, &taken[0], 1).await;
@@ -298,14 +300,14 @@ async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgr
     let next = taken[leader].all().len();
     taken[older].cannot_read(next);
     propose(&members, &taken[leader], 1).await;
-    // Without the third one it takes the older one to decide anything.
-    let gone = members[third].take().expect("it runs");
+    // With the third member stopped, every commit needs the older one.
+    let gone = members[third].take().expect("the member is running");
     let address = gone.address.clone();
     gone.stop().await;
     assert_eq!(propose(&members, &taken[leader], 20).await, leader);
     assert_eq!(taken[older].all().len(), next);
     members[third] = Some(Member::start(folder.path(), third as u64, &address, &taken).await);
-    let upgraded = members[older].take().expect("it runs");
+    let upgraded = members[older].take().expect("the member is running");
     let address = upgraded.address.clone();
     upgraded.stop().await;
     taken[older].cannot_read(0);
@@ -318,11 +320,11 @@ async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgr
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_successor_in_a_group_of_five_wins_its_first_election() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let (members, taken) = group_of(5, &folder).await;
-    let group = |number: usize| &members[number].as_ref().expect("it runs").group;
+    let group = |number: usize| &members[number].as_ref().expect("the member is running").group;
     let handovers = async {
-        // A busy machine can delay the successor until another member's timer fires, so the test tries again.
+        // A busy machine can delay the successor until another member's timer fires, so the test retries.
         loop {
             let leader = propose(&members, &taken[0], 1).await;
             let (successor, term) = (group((leader + 1) % 5), group(leader).views().now().term);

@@ -1,4 +1,5 @@
-//! The disk of a member: what was synced survives a crash, and of the rest perhaps a beginning.
+//! Simulates a member's disk and state machine. A crash preserves all synced entries and a random prefix of
+//! the unsynced ones.
 
 use std::{
     collections::BTreeMap,
@@ -20,10 +21,10 @@ use super::{
     runtime::{Moment, Seeded, among},
 };
 
-/// The longest sync, in microseconds.
+/// The maximum duration of a sync.
 const SYNC_US_MAX: u64 = 10_000;
 
-/// How far the state was at some time.
+/// A snapshot of the state.
 #[derive(Debug, Clone, Default)]
 struct Kept {
     applied: Option<LogId<u64>>,
@@ -47,15 +48,15 @@ struct Files {
     purged: Option<LogId<u64>>,
     committed: Option<LogId<u64>>,
     kept: Option<Kept>,
-    /// The first entry that a crash may lose.
+    /// The index of the first entry that a crash may lose.
     unsynced: u64,
-    /// When the last sync ends.
+    /// When the last queued sync completes.
     busy_until: Option<Moment>,
-    /// Counts crashes: an earlier life writes nothing any more.
+    /// Incremented at each crash, so that writes of earlier incarnations are ignored.
     life: u64,
 }
 
-/// The disk, as one life of the member has it.
+/// One incarnation's handle to the disk.
 #[derive(Debug, Clone)]
 pub(crate) struct Disk {
     files: Arc<Mutex<Files>>,
@@ -64,17 +65,15 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    /// A new disk for a member.
     pub(crate) fn of(member: u64) -> Self {
         Self { files: Arc::default(), life: 0, unsynced: Unsynced::of(member) }
     }
 
-    /// What it still writes.
     pub(crate) fn unsynced(&self) -> Unsynced {
         self.unsynced.clone()
     }
 
-    /// Nothing more is written for a while.
+    /// Delays all syncs by `time`.
     pub(crate) fn hang(&self, time: Duration) {
         if let Some(mut files) = self.files() {
             let begins = files.busy_until.map_or_else(Moment::now, |until| until.max(Moment::now()));
@@ -82,7 +81,7 @@ impl Disk {
         }
     }
 
-    /// The disk for the next life, after a crash that lost some of what was not synced.
+    /// Drops a random suffix of the unsynced entries, and returns the handle for the next incarnation.
     pub(crate) fn crash(&self, member: u64) -> Self {
         let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
         files.life += 1;
@@ -90,14 +89,14 @@ impl Disk {
         let left = among(files.unsynced.min(end)..=end);
         files.log.split_off(&left);
         files.unsynced = left;
-        // It was written after the entries that it speaks of, and is lost with them.
+        // The commit index is written after the entries that it covers, so it is lost with them.
         files.committed = files.committed.filter(|committed| committed.index < left);
         files.busy_until = None;
         Self { files: Arc::clone(&self.files), life: files.life, unsynced: Unsynced::of(member) }
     }
 
-    /// A state from another member is to be taken over: Raft forgets the log up to there before that is done, and a crash may come in
-    /// between.
+    /// Stores a snapshot before it is installed. Raft purges the log first, and a crash may come between the
+    /// two steps.
     pub(crate) async fn note_due(&self, due: &Snapshot<Types>) {
         self.sync().await;
         let Some(mut files) = self.files() else { return };
@@ -107,13 +106,13 @@ impl Disk {
         }
     }
 
-    /// Nothing where this life is over.
+    /// Returns `None` if this incarnation has crashed.
     fn files(&self) -> Option<MutexGuard<'_, Files>> {
         let files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
         (files.life == self.life).then_some(files)
     }
 
-    /// Waits for a sync; they come one after the other.
+    /// Waits for a sync. Syncs run one at a time.
     async fn sync(&self) {
         let Some(until) = self.files().map(|mut files| {
             let begins = files.busy_until.map_or_else(Moment::now, |until| until.max(Moment::now()));
@@ -212,7 +211,8 @@ impl RaftLogStorage<Types> for Disk {
     }
 }
 
-/// The state of a member: numbers in their order. It is in memory; a crash takes it back to what was kept last.
+/// A member's state machine, which holds a list of numbers in memory. A crash resets it to the last stored
+/// snapshot.
 #[derive(Debug, Clone)]
 pub(crate) struct State {
     disk: Disk,
@@ -229,12 +229,11 @@ impl State {
         self.now.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// All numbers.
     pub(crate) fn numbers(&self) -> Vec<u64> {
         self.now().state.clone()
     }
 
-    /// What was seen earlier and comes later takes nothing back.
+    /// Stores a snapshot, unless the stored one is newer.
     fn keep(&self, seen: Kept) {
         if let Some(mut files) = self.disk.files()
             && files.kept.as_ref().is_none_or(|kept| kept.applied <= seen.applied)
@@ -276,7 +275,7 @@ impl RaftStateMachine<Types> for State {
                     now.membership = StoredMembership::new(Some(log_id), membership);
                     false
                 }
-                // It builds on another state.
+                // A blank entry, or a proposal with a different base.
                 EntryPayload::Normal(_) | EntryPayload::Blank => false,
             });
             now.applied = Some(log_id);

@@ -1,6 +1,6 @@
-//! Raft itself, as it is used here, in worlds that are drawn from a seed: members crash and forget what was not synced, are lost for good
-//! and replaced by new ones, messages are late or lost, and the group falls apart and comes together again. Whatever anybody was told
-//! stays, and all become the same.
+//! Tests openraft, configured and extended as in this crate, in seeded simulations called worlds. Members
+//! crash and lose unsynced data, or are lost and replaced. Messages are delayed or dropped, and the network
+//! partitions and heals. Every acknowledged proposal must survive, and all members must converge.
 
 mod disk;
 mod network;
@@ -23,7 +23,7 @@ use network::{Links, Ways};
 use runtime::{Seeded, among, happens, run};
 
 openraft::declare_raft_types!(
-    /// With what Raft is used here.
+    /// The type configuration for openraft.
     pub(crate) Types:
         D = Change,
         R = bool,
@@ -33,26 +33,26 @@ openraft::declare_raft_types!(
         AsyncRuntime = Seeded,
 );
 
-/// A number follows so many others, as a change of the ledger follows so many entries.
+/// Appends `number` if the state has exactly `base` numbers, as a ledger proposal applies only to its base.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Change {
     base: usize,
     number: u64,
 }
 
-/// How long things go wrong, in milliseconds.
+/// How long faults are injected.
 const TROUBLE_MS: u64 = 20_000;
-/// How long the group may take to come to rest after that.
+/// How long the group may take to converge after the last fault.
 const REST_MS: u64 = 30_000;
 
-/// A member, in its present life.
+/// One incarnation of a member.
 struct Member {
     raft: Raft<Types>,
     disk: Disk,
     state: State,
 }
 
-/// A group and the network between its members.
+/// A simulated group and its network.
 #[derive(Clone)]
 struct Group {
     members: Arc<Mutex<BTreeMap<u64, Member>>>,
@@ -60,11 +60,11 @@ struct Group {
     links: Links,
 }
 
-/// Who belongs to the group, whether they run or not.
+/// The members of the group, including those that are down.
 #[derive(Default)]
 struct Roll {
     numbers: BTreeSet<u64>,
-    /// Whether one is being replaced: two that are lost at once may take with them what was told.
+    /// Whether a member is being replaced. Losing two members at once could lose acknowledged proposals.
     is_changing: bool,
 }
 
@@ -78,7 +78,7 @@ fn config() -> Arc<Config> {
         replication_lag_threshold: 60,
         ..Config::default()
     };
-    Arc::new(config.validate().expect("good times"))
+    Arc::new(config.validate().expect("valid timeouts"))
 }
 
 impl Group {
@@ -89,13 +89,14 @@ impl Group {
         for number in &members {
             group.start(*number, Disk::of(*number)).await;
         }
-        let first = group.raft(1).expect("it runs");
-        first.initialize(members).await.expect("it is new");
-        // Else it could be lost with all that is known of the group.
+        let first = group.raft(1).expect("the member is running");
+        first.initialize(members).await.expect("the group is new");
+        // Wait for the first commit. Otherwise the only copy of the membership could be lost with this
+        // member.
         let is_led = |metrics: &RaftMetrics<u64, EmptyNode>| {
             metrics.last_applied.is_some_and(|last| last.leader_id.term > 0)
         };
-        first.metrics().wait_for(is_led).await.map(drop).expect("it runs");
+        first.metrics().wait_for(is_led).await.map(drop).expect("the member is running");
         group
     }
 
@@ -117,18 +118,18 @@ impl Group {
         self.roll.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// One of those that belong to the group.
+    /// Chooses a member at random.
     fn draw(&self) -> u64 {
         let numbers = self.roll().numbers.clone();
         let drawn = usize::try_from(among(0..=numbers.len() as u64 - 1)).unwrap_or(0);
-        numbers.into_iter().nth(drawn).expect("there are some")
+        numbers.into_iter().nth(drawn).expect("the group has members")
     }
 
     fn raft(&self, number: u64) -> Option<Raft<Types>> {
         self.with(|members| members.get(&number).map(|member| member.raft.clone()))
     }
 
-    /// How each member is, for people.
+    /// Describes each member's state, for failure messages.
     fn told(&self) -> Vec<String> {
         let told = |(number, member): (&u64, &Member)| {
             let metrics = member.raft.metrics();
@@ -141,37 +142,37 @@ impl Group {
         self.with(|members| members.values().map(|member| member.state.numbers()).collect())
     }
 
-    /// A member ends without a word; returns what a crash leaves of its disk.
+    /// Kills a member and returns its disk as the crash leaves it.
     fn end(&self, number: u64) -> Option<Disk> {
         let member = self.with(|members| members.remove(&number))?;
         self.links.end_life(number);
         let disk = member.disk.crash(number);
         Seeded::spawn(async move {
-            // What is left of it may still run for a moment, and reaches nobody.
+            // The member's tasks may run a little longer, but their messages are dropped.
             let _ = member.raft.shutdown().await;
         });
         Some(disk)
     }
 
-    /// The disk of a member writes nothing for a while.
+    /// Stalls a member's disk for `time`.
     fn hang(&self, number: u64, time: Duration) {
         self.with(|members| members.get(&number).map(|member| member.disk.hang(time)));
     }
 
-    /// A member crashes, and is back after a while.
+    /// Crashes a member and restarts it after a random delay.
     fn crash(&self, number: u64) {
         let Some(disk) = self.end(number) else { return };
         let group = self.clone();
         Seeded::spawn(async move {
             Seeded::sleep(Duration::from_millis(among(1..=4000))).await;
-            // It may have been replaced meanwhile.
+            // The member may have been replaced in the meantime.
             if group.roll().numbers.contains(&number) {
                 group.start(number, disk).await;
             }
         });
     }
 
-    /// A member is lost with its disk, and another one joins in its place, under a number that nobody had.
+    /// Destroys a member with its disk, and adds a replacement under a new number.
     fn replace(&self, lost: u64) {
         let heir = {
             let mut roll = self.roll();
@@ -195,7 +196,7 @@ impl Group {
         });
     }
 
-    /// Has whoever leads take one in and another one out; false where that is not done yet.
+    /// Asks the leader to add `heir` and remove `lost`. Returns `false` if the change must be retried.
     async fn admit(&self, heir: u64, lost: u64) -> bool {
         let leads = |member: &&Member| member.raft.metrics().borrow().state.is_leader();
         let Some(raft) = self.with(|members| Some(members.values().find(leads)?.raft.clone())) else {
@@ -209,7 +210,8 @@ impl Group {
         matches!(Seeded::timeout(Duration::from_secs(5), admitted).await, Ok(Some(_)))
     }
 
-    /// Proposes the next number to whoever says that it leads; returns where it stands, if that was told.
+    /// Proposes `number` to a member that believes it is the leader. Returns the number's position if the
+    /// proposal is acknowledged as applied.
     async fn propose(&self, number: u64) -> Option<usize> {
         let leader = self.with(|members| {
             let leads = |(number, member): (&u64, &Member)| {
@@ -217,7 +219,7 @@ impl Group {
                 is_leader.then(|| (*number, member.raft.clone(), member.state.numbers().len()))
             };
             let leaders: Vec<_> = members.iter().filter_map(leads).collect();
-            // One that was replaced may not know it.
+            // A deposed leader may not know it yet, so there can be several.
             let drawn = usize::try_from(among(0..=leaders.len().max(1) as u64 - 1)).unwrap_or(0);
             leaders.into_iter().nth(drawn)
         });
@@ -228,7 +230,7 @@ impl Group {
     }
 }
 
-/// Has the group take numbers, until `is_over`; returns which of them it was told of, and where they stand.
+/// Proposes numbers until `is_over` is set. Returns the position and value of each acknowledged number.
 async fn ask(group: Group, first: u64, is_over: Arc<Mutex<bool>>) -> Vec<(usize, u64)> {
     let mut told = Vec::new();
     for number in first.. {
@@ -241,13 +243,13 @@ async fn ask(group: Group, first: u64, is_over: Arc<Mutex<bool>>) -> Vec<(usize,
     told
 }
 
-/// What goes wrong next.
+/// Waits a random time and injects a random fault.
 async fn trouble(group: &Group) {
     Seeded::sleep(Duration::from_millis(among(10..=1500))).await;
     let numbers = group.roll().numbers.clone();
     match among(0..=11) {
         0..=4 => group.crash(group.draw()),
-        // All at once, as in a power cut.
+        // All members crash at once, as in a power failure.
         5 => numbers.into_iter().for_each(|number| group.crash(number)),
         6 => group.replace(group.draw()),
         7 => group.hang(group.draw(), Duration::from_millis(among(1..=4000))),
@@ -255,8 +257,8 @@ async fn trouble(group: &Group) {
     }
 }
 
-/// A world of this seed: whoever was told that a number stands somewhere finds it there in the end, at every member. Returns how many
-/// were told.
+/// Runs one world and checks that every member ends up with each acknowledged number at its position. Returns
+/// how many numbers were acknowledged.
 async fn world(seed: u64) -> usize {
     let count = if happens(70) { 3 } else { 5 };
     let group = Group::begin(count).await;
@@ -273,7 +275,7 @@ async fn world(seed: u64) -> usize {
     group.links.calm();
     let mut told = Vec::new();
     for client in clients {
-        told.extend(client.await.expect("it ends"));
+        told.extend(client.await.expect("the client finishes"));
     }
     let rest = <runtime::Moment as openraft::Instant>::now() + Duration::from_millis(REST_MS);
     let states = loop {
@@ -286,12 +288,12 @@ async fn world(seed: u64) -> usize {
         }
         assert!(
             <runtime::Moment as openraft::Instant>::now() < rest,
-            "seed {seed}: no rest, {:#?}",
+            "seed {seed}: no convergence, {:#?}",
             group.told()
         );
     };
     for (place, number) in &told {
-        assert_eq!(states[0].get(*place), Some(number), "seed {seed}: number {place} was told");
+        assert_eq!(states[0].get(*place), Some(number), "seed {seed}: position {place} was acknowledged");
     }
     told.len()
 }
@@ -320,16 +322,16 @@ fn changes_are_not_sent_where_the_first_of_them_were_forgotten() {
 }
 
 fn worlds(seeds: std::ops::Range<u64>) {
-    let count = usize::try_from(seeds.end - seeds.start).expect("some thousands");
+    let count = usize::try_from(seeds.end - seeds.start).expect("the count fits");
     let told: usize = seeds.map(|seed| run(seed, world(seed))).sum();
-    assert!(told > 50 * count, "{told} numbers in {count} worlds: they are too bad to show anything");
+    assert!(told > 50 * count, "{told} numbers in {count} worlds: too few were acknowledged to test anything");
 }
 
-/// Two began at the same moment, and the one that led is lost.
+/// Kills the leader of two followers that started at the same moment, and checks that they elect a new one.
 async fn draw() {
     let group = Group::begin(3).await;
     group.end(1);
-    let mut metrics = group.raft(2).expect("it runs").metrics();
+    let mut metrics = group.raft(2).expect("the member is running").metrics();
     let elected = async {
         metrics.wait_for(|metrics| metrics.current_leader.is_some_and(|leader| leader != 1)).await.is_ok()
     };

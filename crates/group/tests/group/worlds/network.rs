@@ -1,4 +1,5 @@
-//! The network between the members: messages are late or lost, both ways, and for a while nothing passes between two parts of the group.
+//! Simulates the network between members. Requests and responses are delayed or dropped, and the group is
+//! sometimes split into two partitions.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,27 +23,26 @@ use super::{
     runtime::{Seeded, among, happens},
 };
 
-/// The longest way of a message, in microseconds.
+/// The maximum delay of a message.
 const DELAY_US_MAX: u64 = 15_000;
-/// So many messages of a hundred are lost.
 const LOST_PERCENT: u64 = 2;
 
-/// A member, as the others reach it.
+/// The receiving side of a member.
 type There = (Raft<Types>, Disk);
 
 #[derive(Default)]
 struct Between {
-    /// Who answers.
+    /// The running members.
     members: BTreeMap<u64, There>,
-    /// Counts the lives of each.
+    /// The current incarnation of each member.
     lives: BTreeMap<u64, u64>,
-    /// The members of one part, where the group has fallen apart, and how often it has.
+    /// The members on one side of the current partition. `falls` identifies that partition.
     part: BTreeSet<u64>,
     falls: u64,
     is_calm: bool,
 }
 
-/// What lies between the members.
+/// A shared handle to the simulated network.
 #[derive(Clone, Default)]
 pub(crate) struct Links(Arc<Mutex<Between>>);
 
@@ -51,7 +51,7 @@ impl Links {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A member begins a new life; returns which.
+    /// Starts a new incarnation of a member and returns its number.
     pub(crate) fn begin_life(&self, number: u64) -> u64 {
         let mut between = self.between();
         let life = between.lives.entry(number).or_default();
@@ -69,7 +69,7 @@ impl Links {
         self.between().members.insert(number, there);
     }
 
-    /// For a while nothing passes between two parts.
+    /// Splits the members into two random partitions for `time`.
     pub(crate) fn fall_apart(&self, members: &BTreeSet<u64>, time: Duration) {
         let part: BTreeSet<u64> = members.iter().copied().filter(|_| happens(50)).collect();
         let fall = {
@@ -88,7 +88,7 @@ impl Links {
         });
     }
 
-    /// Nothing is lost any more.
+    /// Heals the partition and stops dropping messages.
     pub(crate) fn calm(&self) {
         let mut between = self.between();
         between.part.clear();
@@ -97,7 +97,7 @@ impl Links {
     }
 }
 
-/// The ways of one life of a member.
+/// Creates the Raft clients for one incarnation of a member.
 #[derive(Clone)]
 pub(crate) struct Ways {
     from: u64,
@@ -120,13 +120,13 @@ impl RaftNetworkFactory<Types> for Ways {
     }
 }
 
-/// The way to one member.
+/// The route to one peer.
 struct Way {
     ways: Ways,
     to: u64,
 }
 
-/// What is said on it.
+/// The Raft client for one peer.
 pub(crate) struct Line {
     way: Way,
     heard: Heard<Types>,
@@ -137,7 +137,7 @@ fn unreachable(what: &str) -> Unreachable {
 }
 
 impl Way {
-    /// A message travels; returns who is at the other end.
+    /// Simulates the transit of one message, and returns the peer unless the message is lost.
     async fn travel(&self) -> Result<There, Unreachable> {
         Seeded::sleep(Duration::from_micros(among(50..=DELAY_US_MAX))).await;
         let Ways { from, life, links, .. } = &self.ways;
@@ -147,7 +147,7 @@ impl Way {
         if is_cut || (is_lost && !between.is_calm) || between.lives.get(from) != Some(life) {
             return Err(unreachable("the message is lost"));
         }
-        between.members.get(&self.to).cloned().ok_or_else(|| unreachable("nobody is there"))
+        between.members.get(&self.to).cloned().ok_or_else(|| unreachable("the member is down"))
     }
 
     fn life_there(&self) -> Option<u64> {
@@ -162,7 +162,7 @@ impl Way {
         let life = self.life_there();
         let answer = question(there).await.map_err(|_| unreachable("it has stopped"))?;
         self.travel().await?;
-        // Nobody hears what was said in a life that is over.
+        // Drop the response if the peer has crashed in the meantime.
         if life == self.life_there() { Ok(answer) } else { Err(unreachable("it has crashed")) }
     }
 }
@@ -176,7 +176,7 @@ impl RaftNetwork<Types> for Line {
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, Failed> {
         if !group::is_whole(&request) {
-            return Err(unreachable("what it lacks was forgotten").into());
+            return Err(unreachable("the entries that the member lacks were purged").into());
         }
         let Self { way, heard } = self;
         let say = async |request| {

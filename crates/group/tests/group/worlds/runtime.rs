@@ -1,7 +1,8 @@
-//! A runtime of one thread, with a clock of its own and a seed: of several tasks that are ready, and of several times that a thing may
-//! take, the seed says which. An hour of a world passes in the time that its work takes.
+//! Implements a single-threaded async runtime with a virtual clock. A seed determines the order of ready
+//! tasks and all random delays. Idle virtual time costs no real time.
 //!
-//! One thing is beyond it: where several channels of one `select!` are ready, tokio draws which comes first.
+//! One source of nondeterminism remains: if several branches of a `select!` are ready, tokio chooses one at
+//! random.
 
 use std::{
     cell::RefCell,
@@ -21,7 +22,7 @@ use std::{
 use openraft::{AsyncRuntime, TokioRuntime};
 use tokio::sync::oneshot;
 
-/// A world's time does not begin at nothing: some subtract from it.
+/// The clock's initial value. It is not zero, because some code subtracts from the current time.
 const BEGIN: Duration = Duration::from_hours(1);
 
 thread_local! {
@@ -30,7 +31,7 @@ thread_local! {
 
 struct World {
     now: Duration,
-    /// By time and sequence.
+    /// Keyed by deadline and sequence number.
     timers: BTreeMap<(Duration, u64), Waker>,
     sequence: u64,
     ready: Arc<Mutex<Vec<Arc<Task>>>>,
@@ -55,7 +56,7 @@ fn with_world<T>(look: impl FnOnce(&mut World) -> T) -> T {
     WORLD.with_borrow_mut(look)
 }
 
-/// A stream of chance: `SplitMix64`.
+/// The `SplitMix64` generator.
 #[derive(Debug, Clone)]
 pub(crate) struct Lots(u64);
 
@@ -83,13 +84,13 @@ impl rand::RngCore for Lots {
     }
 }
 
-/// A number of the range, each as likely as the others.
+/// Returns a uniformly random number in `range`.
 pub(crate) fn among(range: RangeInclusive<u64>) -> u64 {
     let count = range.end() - range.start() + 1;
     range.start() + with_world(|world| rand::RngCore::next_u64(&mut world.lots)) % count
 }
 
-/// Whether something happens that happens so many times in a hundred.
+/// Returns `true` with a probability of `percent` percent.
 pub(crate) fn happens(percent: u64) -> bool {
     among(0..=99) < percent
 }
@@ -124,10 +125,10 @@ impl Task {
     }
 }
 
-/// Lets a world of this seed go on until `future` has ended.
+/// Runs `future` to completion in a new world with this seed.
 ///
 /// # Panics
-/// When nothing will happen any more before that.
+/// Panics on a deadlock, when no task is ready and no timer is pending.
 pub(crate) fn run<F>(seed: u64, future: F) -> F::Output
 where
     F: Future + Send + 'static,
@@ -152,9 +153,9 @@ where
             world.now = world.now.max(at);
             Some(waker)
         });
-        next.expect("something happens until it has ended").wake();
+        next.expect("a timer is pending until the future completes").wake();
     };
-    // Tasks that wait for each other would stay for ever.
+    // Drop the remaining tasks explicitly, because tasks that wait for each other would leak.
     let tasks = with_world(|world| std::mem::take(&mut world.tasks));
     for task in tasks.iter().filter_map(Weak::upgrade) {
         let work = task.work.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -163,7 +164,7 @@ where
     outcome
 }
 
-/// A time of the world.
+/// An instant of the virtual clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Moment(Duration);
 
@@ -209,7 +210,6 @@ impl SubAssign<Duration> for Moment {
     }
 }
 
-/// Ends at a time.
 #[derive(Debug)]
 pub(crate) struct Sleep {
     until: Duration,
@@ -240,26 +240,25 @@ impl Future for Sleep {
 impl Drop for Sleep {
     fn drop(&mut self) {
         if let Some(timer) = self.timer {
-            // At the end of the thread there is no world.
+            // The thread-local may already be destroyed when the thread exits.
             let waker = WORLD.try_with(|world| world.borrow_mut().timers.remove(&timer));
             drop(waker);
         }
     }
 }
 
-/// A future that has so long.
+/// A future with a timeout.
 pub(crate) struct Within<F> {
     future: Pin<Box<F>>,
     sleep: Sleep,
 }
 
-/// It took longer.
 #[derive(Debug)]
 pub(crate) struct Elapsed;
 
 impl fmt::Display for Elapsed {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("it took too long")
+        formatter.write_str("timed out")
     }
 }
 
@@ -274,17 +273,16 @@ impl<F: Future> Future for Within<F> {
     }
 }
 
-/// The end of a task.
 #[derive(Debug)]
 pub(crate) struct Ended<T>(oneshot::Receiver<T>);
 
-/// It never came to its end.
+/// The task was dropped before it finished.
 #[derive(Debug)]
 pub(crate) struct BrokenOff;
 
 impl fmt::Display for BrokenOff {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("the task was broken off")
+        formatter.write_str("the task was dropped")
     }
 }
 
@@ -296,7 +294,7 @@ impl<T> Future for Ended<T> {
     }
 }
 
-/// The runtime, as Raft knows it.
+/// The runtime as openraft's `AsyncRuntime`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Seeded;
 
@@ -319,7 +317,7 @@ impl AsyncRuntime for Seeded {
     {
         let (told, ended) = oneshot::channel();
         let work = async move {
-            // Nobody may wait for it.
+            // The join handle may have been dropped.
             let _ = told.send(future.await);
         };
         let task = with_world(|world| {
