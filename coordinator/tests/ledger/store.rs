@@ -1,4 +1,4 @@
-//! The plain case: append, read, close, open again.
+//! Tests the ledger without faults: append, read, close and reopen.
 
 use std::path::Path;
 
@@ -50,7 +50,7 @@ fn what_was_appended_is_there_after_it_is_opened_again() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
     for number in 0..5 {
-        let appended = ledger.append(&batch(whole_job(number, 3))).expect("room");
+        let appended = ledger.append(&batch(whole_job(number, 3))).expect("writable");
         assert_eq!(appended.head, ledger.head());
         assert_eq!(appended.first + 7, ledger.head().head.tree.size);
     }
@@ -60,10 +60,10 @@ fn what_was_appended_is_there_after_it_is_opened_again() {
     let ledger = open(folder.path());
     assert_eq!(entries(&ledger), before);
     assert_eq!(ledger.head(), head);
-    assert_eq!(ledger.reader().entry(3).expect("sound").as_ref(), Some(&before[3]));
-    assert_eq!(ledger.reader().entry(36).expect("sound"), None);
+    assert_eq!(ledger.reader().entry(3).expect("intact").as_ref(), Some(&before[3]));
+    assert_eq!(ledger.reader().entry(36).expect("intact"), None);
     let some: Vec<u64> =
-        ledger.reader().entries(5..=9).expect("sound").map(|row| row.expect("sound").0).collect();
+        ledger.reader().entries(5..=9).expect("intact").map(|row| row.expect("intact").0).collect();
     assert_eq!(some, [5, 6, 7, 8, 9]);
 }
 
@@ -73,21 +73,21 @@ fn the_index_knows_every_entry_of_a_job_and_which_jobs_are_not_over() {
     let mut ledger = open(folder.path());
     let mut first = whole_job(1, 2);
     let end = first.pop().expect("its end");
-    ledger.append(&batch(first)).expect("room");
-    ledger.append(&batch(whole_job(2, 2))).expect("room");
+    ledger.append(&batch(first)).expect("writable");
+    ledger.append(&batch(whole_job(2, 2))).expect("writable");
     let (open_job, over) = (submitted(1).job, submitted(2).job);
-    assert_eq!(ledger.reader().unfinished_jobs().expect("sound"), [open_job]);
-    assert_eq!(ledger.reader().positions_of(open_job).expect("sound"), [1, 2, 3, 4, 5]);
-    assert_eq!(ledger.reader().positions_of(over).expect("sound"), [6, 7, 8, 9, 10, 11]);
-    ledger.append(&batch(vec![end])).expect("room");
+    assert_eq!(ledger.reader().unfinished_jobs().expect("intact"), [open_job]);
+    assert_eq!(ledger.reader().positions_of(open_job).expect("intact"), [1, 2, 3, 4, 5]);
+    assert_eq!(ledger.reader().positions_of(over).expect("intact"), [6, 7, 8, 9, 10, 11]);
+    ledger.append(&batch(vec![end])).expect("writable");
     drop(ledger);
     let reader = open(folder.path()).reader().clone();
-    assert_eq!(reader.unfinished_jobs().expect("sound"), []);
-    assert_eq!(reader.positions_of(open_job).expect("sound"), [1, 2, 3, 4, 5, 12]);
+    assert_eq!(reader.unfinished_jobs().expect("intact"), []);
+    assert_eq!(reader.positions_of(open_job).expect("intact"), [1, 2, 3, 4, 5, 12]);
     let found: Vec<Entry> =
-        reader.job_entries(open_job).expect("sound").map(|found| found.expect("sound").1).collect();
+        reader.job_entries(open_job).expect("intact").map(|found| found.expect("intact").1).collect();
     assert!(found.iter().all(|entry| entry.record.job() == Some(open_job)) && found.len() == 6);
-    assert!(reader.positions_of(submitted(9).job).expect("sound").is_empty());
+    assert!(reader.positions_of(submitted(9).job).expect("intact").is_empty());
 }
 
 #[test]
@@ -97,13 +97,13 @@ fn the_clock_of_the_log_goes_back_only_where_it_was_wrong_by_a_day_or_more() {
     let mut ledger = open(folder.path());
     let founded_ms = ledger.head().head.at_ms;
     let at = |at_ms| Entry { at_ms, record: Record::Revoked { node: key().node_id() } };
-    ledger.append(&batch(vec![at(founded_ms - 50), at(founded_ms + 50), at(founded_ms + 20)])).expect("room");
-    ledger.append(&batch(vec![at(founded_ms + 10)])).expect("room");
+    ledger.append(&batch(vec![at(founded_ms - 50), at(founded_ms + 50), at(founded_ms + 20)])).expect("writable");
+    ledger.append(&batch(vec![at(founded_ms + 10)])).expect("writable");
     let times: Vec<u64> = entries(&ledger).iter().map(|entry| entry.at_ms - founded_ms).collect();
     assert_eq!(times, [0, 0, 50, 50, 50]);
     assert_eq!(ledger.head().head.at_ms, founded_ms + 50);
-    // Years ahead, and set right.
-    ledger.append(&batch(vec![at(founded_ms + 4000 * DAY_MS), at(founded_ms + 60)])).expect("room");
+    // The clock jumps years ahead and is then corrected.
+    ledger.append(&batch(vec![at(founded_ms + 4000 * DAY_MS), at(founded_ms + 60)])).expect("writable");
     let last = entries(&ledger).pop().expect("an entry");
     assert_eq!((last.at_ms, ledger.head().head.at_ms), (founded_ms + 60, founded_ms + 60));
     let found = verify(ledger.reader(), Some(&ledger.head()), |_, _| {}).expect("it can be read");
@@ -115,19 +115,19 @@ fn every_path_leads_to_the_root_and_every_head_continues_the_earlier_ones() {
     let mut ledger = Ledger::open(Path::new("."), &key(), Durability::Memory).expect("memory");
     let mut heads = vec![ledger.head().head.tree];
     for number in 0..6 {
-        ledger.append(&batch(whole_job(number, u64::from(number) + 1))).expect("room");
+        ledger.append(&batch(whole_job(number, u64::from(number) + 1))).expect("writable");
         heads.push(ledger.head().head.tree);
     }
     let reader = ledger.reader();
     let leaves: Vec<Vec<u8>> = entries(&ledger).iter().map(Entry::to_bytes).collect();
     for (at, new) in heads.iter().enumerate() {
-        assert_eq!(reader.root(new.size).expect("sound"), *new);
+        assert_eq!(reader.root(new.size).expect("intact"), *new);
         for position in 0..new.size {
-            let path = reader.audit_path(position, new.size).expect("sound");
+            let path = reader.audit_path(position, new.size).expect("intact");
             new.check_inclusion(&leaves[usize::try_from(position).unwrap()], &path).expect("it is there");
         }
         for old in &heads[..=at] {
-            let proof = reader.consistency(old.size, new.size).expect("sound");
+            let proof = reader.consistency(old.size, new.size).expect("intact");
             new.check_consistency(old, &proof).expect("it continues");
         }
     }
@@ -140,22 +140,22 @@ fn every_path_leads_to_the_root_and_every_head_continues_the_earlier_ones() {
 #[test]
 fn the_entries_of_a_job_come_with_the_tree_below_one_head_while_the_ledger_grows() {
     let mut ledger = Ledger::open(Path::new("."), &key(), Durability::Memory).expect("memory");
-    ledger.append(&batch(whole_job(1, 3))).expect("room");
-    ledger.append(&batch(whole_job(2, 9))).expect("room");
+    ledger.append(&batch(whole_job(1, 3))).expect("writable");
+    ledger.append(&batch(whole_job(2, 9))).expect("writable");
     let head = ledger.head();
-    let proven = ledger.reader().proven_entries(submitted(2).job).expect("sound");
-    let mut positions = ledger.reader().positions_of(submitted(2).job).expect("sound").into_iter();
+    let proven = ledger.reader().proven_entries(submitted(2).job).expect("intact");
+    let mut positions = ledger.reader().positions_of(submitted(2).job).expect("intact").into_iter();
     let leaves: Vec<Vec<u8>> = entries(&ledger).iter().map(Entry::to_bytes).collect();
-    ledger.append(&batch(whole_job(3, 2))).expect("room");
+    ledger.append(&batch(whole_job(3, 2))).expect("writable");
     assert_eq!(*proven.head(), head);
     assert_eq!(proven.count_left(), positions.len() as u64);
-    let found = led_to_the_head(proven, submitted(2).job).expect("sound");
+    let found = led_to_the_head(proven, submitted(2).job).expect("intact");
     for (position, bytes) in found {
         assert_eq!(Some(position), positions.next());
         assert_eq!(bytes, leaves[usize::try_from(position).unwrap()]);
     }
     assert_eq!(positions.next(), None);
-    assert_eq!(ledger.reader().proven_entries(submitted(9).job).expect("sound").count_left(), 0);
+    assert_eq!(ledger.reader().proven_entries(submitted(9).job).expect("intact").count_left(), 0);
 }
 
 #[test]
@@ -164,9 +164,9 @@ fn heads_of_long_ago_thin_out_and_the_last_ones_stay() {
     let one = || entry(Record::Revoked { node: key().node_id() });
     let mut signed = vec![ledger.head()];
     for _ in 0..600 {
-        signed.push(ledger.append(&batch((0..7).map(|_| one()).collect())).expect("room").head);
+        signed.push(ledger.append(&batch((0..7).map(|_| one()).collect())).expect("writable").head);
     }
-    let kept = ledger.reader().heads().expect("sound");
+    let kept = ledger.reader().heads().expect("intact");
     assert_eq!(kept[kept.len() - 64..], signed[signed.len() - 64..]);
     let old: Vec<u64> = kept[..kept.len() - 64].iter().map(|head| head.head.tree.size).collect();
     assert_eq!(old, [1, 1030, 2052, 3074]);
@@ -183,18 +183,18 @@ fn short_outcomes_stay_until_their_job_forgets_them() {
     };
     let outcomes = vec![short(job, 1), short(job, 2), short(other, 1)];
     let head = ledger.head();
-    let appended = ledger.append(&Batch { outcomes, ..Batch::default() }).expect("room");
+    let appended = ledger.append(&Batch { outcomes, ..Batch::default() }).expect("writable");
     assert_eq!(appended.head, head, "outcomes are beside the log");
     drop(ledger);
     let mut ledger = open(folder.path());
     let kept_of = |ledger: &Ledger, job| {
-        let outcomes = ledger.reader().short_outcomes(job).expect("sound");
-        let mut numbers: Vec<_> = outcomes.map(|outcome| outcome.expect("sound").bytes).collect();
+        let outcomes = ledger.reader().short_outcomes(job).expect("intact");
+        let mut numbers: Vec<_> = outcomes.map(|outcome| outcome.expect("intact").bytes).collect();
         numbers.sort();
         numbers
     };
     assert_eq!(kept_of(&ledger, job), [outcome(1).1, outcome(2).1]);
-    ledger.append(&Batch { forget: vec![job], ..Batch::default() }).expect("room");
+    ledger.append(&Batch { forget: vec![job], ..Batch::default() }).expect("writable");
     assert!(kept_of(&ledger, job).is_empty());
     assert_eq!(kept_of(&ledger, other), [outcome(1).1]);
 }
@@ -215,13 +215,13 @@ fn what_may_not_be_written_is_refused_and_the_ledger_goes_on() {
         (batch(vec![entry(Record::Submitted(long))]), "an entry of 8388"),
         (batch(vec![entry(founded)]), "founded once"),
         (outcome(digest, vec![0; ROW_OUTCOME_BYTES_MAX + 1]), "a short outcome of 262145 bytes"),
-        (outcome(digest, b"something else".to_vec()), "the outcome does not have the digest"),
+        (outcome(digest, b"something else".to_vec()), "the outcome does not match its digest"),
     ] {
         let error = ledger.append(&refused).expect_err("refused").to_string();
         assert!(error.contains(says), "{error}");
     }
     assert_eq!(ledger.head(), head);
-    ledger.append(&batch(whole_job(1, 1))).expect("it goes on");
+    ledger.append(&batch(whole_job(1, 1))).expect("writable");
 }
 
 fn outcome_of(bytes: &[u8]) -> (Digest, Vec<u8>) {
@@ -229,7 +229,7 @@ fn outcome_of(bytes: &[u8]) -> (Digest, Vec<u8>) {
 }
 
 fn bytes_of(ledger: &Ledger, jobs: &[JobId]) -> Vec<u64> {
-    let found = ledger.reader().short_outcomes_bytes(jobs).expect("sound");
+    let found = ledger.reader().short_outcomes_bytes(jobs).expect("intact");
     found.into_iter().map(|(_, bytes)| bytes).collect()
 }
 
@@ -243,24 +243,24 @@ fn it_is_known_how_many_bytes_the_short_outcomes_of_a_job_have() {
         ShortOutcome { job, digest, bytes }
     };
     let mut write = |outcomes, forget| {
-        ledger.append(&Batch { outcomes, forget, ..Batch::default() }).expect("room");
+        ledger.append(&Batch { outcomes, forget, ..Batch::default() }).expect("writable");
         bytes_of(&ledger, &[first, second])
     };
     assert_eq!(write(vec![row(first, 10), row(first, 20), row(second, 10)], vec![]), [30, 10]);
-    assert_eq!(write(vec![row(first, 20), row(first, 5)], vec![]), [35, 10], "one came twice");
+    assert_eq!(write(vec![row(first, 20), row(first, 5)], vec![]), [35, 10], "a duplicate counts once");
     assert_eq!(write(vec![], vec![first]), [0, 10]);
     drop(ledger);
-    // A ledger of an earlier version has no such sums.
+    // Remove the sums, as in a ledger of an earlier version.
     let database = Database::open(folder.path().join(DATABASE_FILE)).expect("a database");
     let transaction = database.begin_write().expect("a transaction");
     let sums = TableDefinition::<&[u8; 16], u64>::new("outcome bytes");
     assert!(transaction.delete_table(sums).expect("a table"));
-    transaction.commit().expect("room");
+    transaction.commit().expect("writable");
     drop(database);
     let mut ledger = open(folder.path());
     assert_eq!(bytes_of(&ledger, &[second]), [10]);
     let outcomes = vec![row(second, 20)];
-    ledger.append(&Batch { outcomes, ..Batch::default() }).expect("room");
+    ledger.append(&Batch { outcomes, ..Batch::default() }).expect("writable");
     assert_eq!(bytes_of(&ledger, &[second]), [30]);
 }
 
@@ -273,8 +273,8 @@ fn expression_files_are_kept_under_their_digest_and_checked_when_read() {
     let files = ledger.reader().files();
     assert_eq!(files.get(&digest).expect("readable"), None);
     assert!(files.put(digest, Bytes::from_static(b"1 + 1 == 3\n")).is_err());
-    files.put(digest, bytes.clone()).expect("room");
-    assert_eq!(files.get(&digest).expect("sound"), Some(bytes));
+    files.put(digest, bytes.clone()).expect("writable");
+    assert_eq!(files.get(&digest).expect("intact"), Some(bytes));
     let path = folder.path().join("ledger.files").join(digest.to_string());
     std::fs::write(&path, b"1 + 1 == 3\n").expect("a file");
     let error = files.get(&digest).expect_err("damaged").to_string();
@@ -301,10 +301,10 @@ fn jobs_are_found_by_name_also_after_an_older_version_has_appended() {
         let mut job = submitted(number);
         "name = \"sum\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\"]\n"
             .clone_into(&mut job.text);
-        open(folder.path()).append(&batch(vec![entry(Record::Submitted(job))])).expect("room");
+        open(folder.path()).append(&batch(vec![entry(Record::Submitted(job))])).expect("writable");
     };
     let find = |text: &str| {
-        Reader::open_checked(folder.path()).and_then(|reader| reader.find_job(text)).expect("sound")
+        Reader::open_checked(folder.path()).and_then(|reader| reader.find_job(text)).expect("intact")
     };
     let named = |count: u8| JobMatch::Name { count: count.into(), newest: submitted(count).job };
     submit(1);
@@ -316,20 +316,20 @@ fn jobs_are_found_by_name_also_after_an_older_version_has_appended() {
     );
     assert_eq!(find(""), JobMatch::IdPrefix { count: 0, first: None });
 
-    // The index as it was after the first job.
+    // Reset the index to its state after the first job.
     let database = Database::open(folder.path().join(DATABASE_FILE)).expect("a database");
     let transaction = database.begin_write().expect("a transaction");
     transaction
         .open_table(TableDefinition::<&str, (u64, u64)>::new("job names"))
         .expect("a table")
         .insert("sum", (1, 1))
-        .expect("room");
+        .expect("writable");
     transaction
         .open_table(TableDefinition::<(), u64>::new("job names size"))
         .expect("a table")
         .insert((), 2)
-        .expect("room");
-    transaction.commit().expect("room");
+        .expect("writable");
+    transaction.commit().expect("writable");
     drop(database);
     assert_eq!(find("sum"), named(2));
     submit(3);

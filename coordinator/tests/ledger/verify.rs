@@ -1,4 +1,4 @@
-//! Verification: a sound ledger is sound, and each kind of lie is told, where it stands.
+//! Tests `ledger verify`: a valid ledger passes, and each kind of forgery is reported at its position.
 
 use std::path::Path;
 
@@ -24,15 +24,15 @@ use crate::log::{
     EVERYBODY, ballot, decided, enrolment, entry, everybody, key, outcome, submitted, task, whole_job, worker,
 };
 
-/// How many entries stand between the founding and what a test writes.
+/// The number of enrolment entries between the founding entry and a test's own entries.
 const ENROLLED: u64 = EVERYBODY as u64;
 
 fn written(folder: &Path, entries: &[Entry]) {
     let mut ledger = Ledger::open(folder, &key(), Durability::Synced).expect("a ledger");
-    // Three commits, so that there are several heads.
+    // Use three commits, so that there are several heads.
     let (first, second) = entries.split_at(entries.len() / 2);
     for entries in [&everybody(), first, second] {
-        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("room");
+        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("writable");
     }
 }
 
@@ -41,7 +41,7 @@ fn verified(folder: &Path) -> Verified {
     verify(&reader, acknowledged.as_ref(), |_, _| {}).expect("readable")
 }
 
-/// What is wrong, with the positions as if nobody had been enrolled.
+/// Formats the faults, with positions that do not count the enrolment entries.
 fn faults(found: &Verified) -> Vec<String> {
     let place = |position: Option<u64>| {
         position.map_or_else(String::new, |position| format!("{}: ", position.saturating_sub(ENROLLED)))
@@ -49,20 +49,20 @@ fn faults(found: &Verified) -> Vec<String> {
     found.faults.iter().map(|fault| place(fault.position) + &fault.what).collect()
 }
 
-/// What verification says of these entries after the founding.
+/// Writes these entries to a new ledger and returns the faults that verification finds.
 pub(crate) fn faults_of(entries: &[Entry]) -> Vec<String> {
     let folder = tempfile::tempdir().expect("a folder");
     written(folder.path(), entries);
     faults(&verified(folder.path()))
 }
 
-/// The one fault that these entries have, which says this.
+/// Asserts that these entries have exactly one fault, and that its message contains `says`.
 pub(crate) fn only_fault(entries: impl AsRef<[Entry]>, says: &str) {
     let found = faults_of(entries.as_ref());
     assert!(found.len() == 1 && found[0].contains(says), "`{says}` is not all of {found:?}");
 }
 
-/// A job of one task, and that task's end as `change` leaves it.
+/// Returns a submission and the verdict of its one task, modified by `change`.
 fn with_verdict(change: impl FnOnce(&mut Decided)) -> Vec<Entry> {
     let submitted = submitted(1);
     let mut decided = decided(submitted.job, 0, &[1, 2], &[3]);
@@ -80,7 +80,8 @@ fn a_sound_ledger_is_sound_and_everything_in_it_is_counted() {
     assert!(found.is_sound());
     assert_eq!((found.entries, found.jobs, found.verdicts, found.corrections), (36, 4, [12, 0, 0], 4));
     assert_eq!((found.ballots, found.signatures, found.heads), (4 * (7 + 1), 4 * (7 + 1), 4));
-    // A tree of n leaves has 2 n - 1 nodes where n is a power of two, and one less for each further subtree.
+    // A tree of n leaves has 2n - 1 nodes if n is a power of two, and one node fewer for each additional full
+    // subtree.
     assert_eq!(found.nodes, 2 * 36 - u64::from(36_u32.count_ones()));
     assert_eq!(found.coordinator, Some(key().node_id()));
 }
@@ -114,7 +115,7 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
     let found = verified(folder.path());
     assert!(found.is_sound(), "{:?}", faults(&found));
     assert_eq!((found.ballots, found.signatures), (40, 2));
-    // The first ballot of a bundle that is looked at may be the one that was never in it.
+    // The forged ballot may be the first one checked for its bundle.
     let sound = bundles.clone();
     bundles[0][0].ballot.domain.build = "other".into();
     only_fault(log(&bundles), "2: a ballot in it does not carry its worker's signature");
@@ -122,7 +123,7 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
     // A ballot that was never in the bundle has no path to its root.
     bundles[0][7].ballot.domain.build = "other".into();
     only_fault(log(&bundles), "9: a ballot in it does not carry its worker's signature");
-    // Nor does a bundle hold that nobody signed: each of its ballots is told, the first and those that only stand with it.
+    // If the bundle's signature is invalid, every one of its ballots is reported, not only the first.
     for signed in &mut bundles[0] {
         signed.signature.0[40] ^= 1;
     }
@@ -171,7 +172,7 @@ fn winners_that_do_not_differ_as_the_policy_asks_are_told() {
     only_fault(log, "the ballots that agree show 1 of the 2 values of device");
 }
 
-/// A range of whole numbers has a kernel for GPUs, and a single expression has none: there two processors are all there can be.
+/// A range of integers has a GPU kernel. A single expression has none, so two CPU ballots are enough for it.
 #[test]
 fn winners_differ_in_engine_where_the_task_has_several() {
     let text = "name = \"mixed\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [\"1 + 1 == 2\", \"for n in \
@@ -261,7 +262,7 @@ fn a_ballot_of_a_worker_that_was_not_let_in_as_what_it_claims_is_told() {
     only_fault(with(|ballot| ballot.domain.operator = "other".into()), never);
     only_fault(with(|ballot| ballot.domain.device = "other".into()), never);
     only_fault(with(|ballot| ballot.domain.engine = Engine::Gpu), never);
-    // What it came as later does not make up for it, and what it came as before still stands.
+    // A later enrolment does not validate an earlier ballot, and an earlier enrolment stays valid.
     let again = || {
         let mut again = enrolment(1);
         again.operator = "somebody else".to_owned();
@@ -284,7 +285,7 @@ fn an_enrolment_that_cannot_be_is_told() {
         entry(Record::Enrolled(changed))
     };
     only_fault([with(|enrolment| enrolment.engines.clear())], "1: worker");
-    // A point of small order: whoever likes can sign for it.
+    // This key is a point of small order, so anyone can sign for it.
     only_fault(
         [with(|enrolment| enrolment.worker = NodeId([0; 32]))],
         "none that only its owner can sign with",
@@ -334,7 +335,7 @@ fn a_job_whose_id_or_expression_file_is_not_its_own_is_told() {
     only_fault(log.clone(), "1: its expression file");
     let folder = tempfile::tempdir().expect("a folder");
     let ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
-    ledger.reader().files().put(digest, bytes.into()).expect("room");
+    ledger.reader().files().put(digest, bytes.into()).expect("writable");
     drop(ledger);
     written(folder.path(), &log);
     assert!(verified(folder.path()).is_sound());
@@ -361,14 +362,14 @@ fn a_value_is_removed_once_of_a_job_that_is_over_and_its_expression_file_may_go_
     assert_eq!(faults_of(&log.map(entry)), Vec::<String>::new());
 }
 
-/// Changes a ledger's database behind its back, and says what verification finds.
+/// Modifies a ledger's database directly and returns the faults that verification finds.
 fn tampered(change: impl FnOnce(&redb::WriteTransaction)) -> Vec<String> {
     let folder = tempfile::tempdir().expect("a folder");
     written(folder.path(), &whole_job(1, 6));
     let database = Database::open(folder.path().join(DATABASE_FILE)).expect("a database");
     let transaction = database.begin_write().expect("a transaction");
     change(&transaction);
-    transaction.commit().expect("room");
+    transaction.commit().expect("writable");
     drop(database);
     faults(&verified(folder.path()))
 }
@@ -394,10 +395,10 @@ fn whatever_is_changed_behind_the_ledgers_back_is_told() {
             .open_table(ENTRIES)
             .expect("a table")
             .insert(4 + ENROLLED, bytes.as_slice())
-            .expect("room");
+            .expect("writable");
     });
     assert!(one_bit[0].starts_with("4: it does not have its digest"), "{one_bit:?}");
-    // An entry that was replaced, digest and all, fits neither the nodes above it nor any head.
+    // An entry that is replaced together with its digest matches neither the nodes above it nor any head.
     let replaced = tampered(|transaction| {
         let mut other = row(transaction, 5 + ENROLLED);
         other[..8].copy_from_slice(&(4 + ENROLLED).to_le_bytes());
@@ -405,7 +406,7 @@ fn whatever_is_changed_behind_the_ledgers_back_is_told() {
             .open_table(ENTRIES)
             .expect("a table")
             .insert(4 + ENROLLED, other.as_slice())
-            .expect("room");
+            .expect("writable");
     });
     assert!(replaced.iter().any(|fault| fault.contains("node 21 of the tree is not what")), "{replaced:?}");
     assert!(replaced.iter().any(|fault| fault.contains("head of 18 entries is not that")), "{replaced:?}");
@@ -418,11 +419,11 @@ fn whatever_is_changed_behind_the_ledgers_back_is_told() {
     });
     assert!(hole.iter().any(|fault| fault.starts_with("3: it is missing")), "{hole:?}");
     let node = tampered(|transaction| {
-        transaction.open_table(NODES).expect("a table").insert(3, &[7; 32]).expect("room");
+        transaction.open_table(NODES).expect("a table").insert(3, &[7; 32]).expect("writable");
     });
     assert_eq!(node, ["node 3 of the tree is not what its entries make it"]);
     let more = tampered(|transaction| {
-        transaction.open_table(NODES).expect("a table").insert(1001, &[7; 32]).expect("room");
+        transaction.open_table(NODES).expect("a table").insert(1001, &[7; 32]).expect("writable");
     });
     assert!(more[0].contains("nodes, and"), "{more:?}");
     let no_head = tampered(|transaction| {
@@ -435,7 +436,7 @@ fn whatever_is_changed_behind_the_ledgers_back_is_told() {
     assert_eq!(hidden, ["the index of jobs is not that of the entries"]);
     let led_astray = tampered(|transaction| {
         let mut table = transaction.open_table(JOB_ENTRIES).expect("a table");
-        table.insert((&submitted(1).job.0, 2), 7).expect("room");
+        table.insert((&submitted(1).job.0, 2), 7).expect("writable");
     });
     assert!(led_astray[0].starts_with("3: the index of job"), "{led_astray:?}");
 }
@@ -445,8 +446,8 @@ fn looking_at_a_ledger_that_crashed_does_not_change_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
     let entries = [everybody(), whole_job(1, 6)].concat();
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("room");
-    // What a crash leaves: the files as they are while the ledger is open.
+    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
+    // Simulate a crash by copying the files while the ledger is open.
     let crashed = tempfile::tempdir().expect("a folder");
     for name in ["ledger.redb", "ledger.head", "ledger.journal"] {
         std::fs::copy(folder.path().join(name), crashed.path().join(name)).expect("a copy");

@@ -1,4 +1,4 @@
-//! The thread that writes: order, gathering, and what a failure leaves.
+//! Tests the writer thread: ordering, closing, and the state after a failure.
 
 use coordinator::ledger::{Batch, Durability, Ledger, Refused, Writer};
 use record::ledger::{LEDGER_VERSION, Record};
@@ -15,7 +15,7 @@ async fn batches_become_durable_in_the_order_in_which_they_were_taken() {
     let ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a new ledger");
     let mut writer = Writer::start(ledger).expect("a thread");
     for number in 0..50 {
-        let taken = writer.try_submit(batch(number)).expect("room");
+        let taken = writer.try_submit(batch(number)).expect("the queue has space");
         assert_eq!(taken, u64::from(number) + 1);
     }
     let mut progress = writer.progress();
@@ -35,7 +35,7 @@ async fn closing_writes_what_was_taken() {
     let ledger = Ledger::open(std::path::Path::new("."), &key(), Durability::Memory).expect("memory");
     let mut writer = Writer::start(ledger).expect("a thread");
     for number in 0..20 {
-        writer.try_submit(batch(number)).expect("room");
+        writer.try_submit(batch(number)).expect("the queue has space");
     }
     let ledger = writer.close().expect("the thread ends");
     assert_eq!(ledger.head().head.tree.size, 1 + 20 * 5);
@@ -46,17 +46,17 @@ async fn after_a_failure_nothing_more_is_taken_and_the_watch_says_why() {
     let ledger = Ledger::open(std::path::Path::new("."), &key(), Durability::Memory).expect("memory");
     let mut writer = Writer::start(ledger).expect("a thread");
     let founded = Record::Founded { coordinator: key().node_id(), version: LEDGER_VERSION };
-    writer.try_submit(batch(1)).expect("room");
+    writer.try_submit(batch(1)).expect("the queue has space");
     let mut progress = writer.progress();
     progress.wait_for(|progress| progress.batches == 1).await.expect("the thread runs");
-    writer.try_submit(Batch { entries: vec![entry(founded)], ..Batch::default() }).expect("room");
-    let failed = progress.wait_for(|progress| progress.failed.is_some()).await.expect("it says so").clone();
+    writer.try_submit(Batch { entries: vec![entry(founded)], ..Batch::default() }).expect("the queue has space");
+    let failed = progress.wait_for(|progress| progress.failed.is_some()).await.expect("the failure is reported").clone();
     assert!(failed.failed.expect("a failure").to_string().contains("founded once"));
     assert_eq!(failed.batches, 1);
     assert!(matches!(writer.try_submit(batch(2)), Err(Refused::Stopped(_))));
-    // What was acknowledged and not yet in the database stays in the journal; nobody waits for it now.
+    // Acknowledged batches that missed the database stay in the journal. Readers must not wait for them.
     let reader = writer.reader().clone();
     let reading = tokio::task::spawn_blocking(move || reader.entries(1..).expect("sound").count());
     let read = tokio::time::timeout(std::time::Duration::from_mins(1), reading);
-    assert!(read.await.expect("nobody waits").expect("no panic") <= 5);
+    assert!(read.await.expect("the reader does not block").expect("no panic") <= 5);
 }

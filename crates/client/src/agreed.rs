@@ -1,4 +1,4 @@
-//! Agreed values: proposed, asked for with their proof, and followed.
+//! Proposes agreed values, reads them with their proofs, and follows their changes.
 
 use std::{
     collections::BTreeMap,
@@ -21,7 +21,7 @@ use wire::{
 use super::{Client, accepted, unexpected};
 use crate::exit::CommandError;
 
-/// A connection that held so long was a good one.
+/// The backoff is reset after a connection has lasted this long.
 const LASTING: Duration = Duration::from_mins(1);
 
 impl Client {
@@ -35,7 +35,8 @@ impl Client {
             .map(drop)
     }
 
-    /// Proposes a value; with `if_version` only where the key has that version now, 0 being none. Returns what was agreed.
+    /// Proposes a value and returns the agreed result. With `if_version`, the key must currently have that
+    /// version, where 0 means that it has no value.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -51,10 +52,10 @@ impl Client {
         }
     }
 
-    /// What stands under a key, and the proof that the coordinator's ledger has it, which holds.
+    /// Returns the value of a key and its verified inclusion proof.
     ///
     /// # Errors
-    /// As [`Client::ask`], and when the proof does not hold.
+    /// As [`Client::ask`], or if the proof is invalid.
     pub async fn agreed(&self, key: String) -> Result<(AgreedValue, ProvenEntry), CommandError> {
         match self.ask(Request::Agreed(key.clone())).await? {
             Response::Agreed { value, proof: Some(proof) } => {
@@ -69,9 +70,9 @@ impl Client {
         }
     }
 
-    /// Gives what stands under the keys that begin so to `take`, and then whatever changes there, until `take` says that it is
-    /// enough; a connection that breaks is made anew. Where a key changes again before the last change was told, only the newest
-    /// value is.
+    /// Passes the current values under `prefix` to the callback, then every change, until the callback
+    /// returns `false`. Reconnects if the connection breaks. If a key changes again before its last change
+    /// was sent, only the newest value is delivered.
     ///
     /// # Errors
     /// As [`Client::ask`] and [`Client::reconnect`].
@@ -87,7 +88,7 @@ impl Client {
                 Err(error) if error.is_broken() => error,
                 ended => return ended,
             };
-            // One that breaks each time will do so again.
+            // Keep backing off if connections break soon after they are made.
             if began.elapsed() > LASTING {
                 backoff.reset();
             }
@@ -106,7 +107,7 @@ impl Client {
         loop {
             match accepted(stream.reader.require().await?)? {
                 Response::Agreed { value, .. } => {
-                    // Over a new connection it begins with what is known.
+                    // A new connection starts with the current values, so skip the ones already delivered.
                     let is_known = told.insert(value.key.clone(), value.clone()).as_ref() == Some(&value);
                     if !is_known && !take(value) {
                         return Ok(());
@@ -118,7 +119,8 @@ impl Client {
     }
 }
 
-/// Whether the ledger of this coordinator has the value where it says. (A later one may have taken its place since.)
+/// Returns whether `proof` shows the value at its stated position in this coordinator's ledger. A later entry
+/// may have replaced the value.
 fn is_proven(value: &AgreedValue, proof: &ProvenEntry, coordinator: NodeId) -> bool {
     let AgreedValue { key, value, version, by, at_ms, position } = value.clone();
     let agreed = Entry { at_ms, record: Record::Agreed(Agreed { key, value, version, by }) };

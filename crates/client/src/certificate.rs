@@ -1,4 +1,4 @@
-//! A job's certificate as it arrives at a client, piece by piece.
+//! Receives a job's certificate from the coordinator in chunks.
 
 use std::io::{Read, Seek};
 
@@ -10,16 +10,17 @@ use wire::message::Response;
 use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, unexpected};
 use crate::exit::CommandError;
 
-/// Up to so many bytes of entries that come before the rest wait in memory, and more in a nameless file.
+/// Entries that arrive early are buffered in memory up to this size, and in an anonymous temporary file
+/// beyond it.
 pub(super) const SPOOLED_BYTES: usize = 1024 * 1024;
 
-/// The bytes of a certificate as they arrive.
+/// A certificate that is being received.
 pub struct CertificateStream {
     left_bytes: u64,
-    /// None if the rest has `arrived`.
+    /// `None` if the remaining bytes are already in `arrived`.
     stream: Option<Stream>,
     arrived: Vec<u8>,
-    /// What came before the rest.
+    /// The entries that arrived before the rest of the certificate.
     entries: SpooledTempFile,
 }
 
@@ -40,15 +41,15 @@ impl CertificateStream {
         }
     }
 
-    /// The entries that came before the rest; their place is behind the expression file.
+    /// Returns the entries that arrived early. In the certificate they belong after the expression file.
     pub fn entries(&mut self) -> &mut (impl Read + Seek) {
         &mut self.entries
     }
 
-    /// The next piece before the signature; none after the last.
+    /// Returns the next chunk, or `None` when only the signature remains.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks.
+    /// If the connection breaks.
     pub async fn next_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
         match self.left_bytes.saturating_sub(SIGNATURE_BYTES).min(PIECE_BYTES_MAX) {
             0 => Ok(None),
@@ -56,10 +57,10 @@ impl CertificateStream {
         }
     }
 
-    /// The next so many bytes: some hundred at most, but for pieces.
+    /// Reads exactly `bytes` bytes, which must not exceed `PIECE_BYTES_MAX`.
     ///
     /// # Errors
-    /// [`CommandError`] when there are fewer, or the connection breaks.
+    /// If fewer bytes remain, or the connection breaks.
     pub async fn take(&mut self, bytes: u64) -> Result<Vec<u8>, CommandError> {
         let left = self.left_bytes.checked_sub(bytes);
         self.left_bytes =

@@ -1,4 +1,5 @@
-//! Receives the entries of a job once, for its certificate, and writes the report from them as they arrive.
+//! Receives a job's entries once and uses them twice: it stores them for the certificate, and builds the
+//! report from them as they arrive.
 
 use std::{
     io::{self, Read, Seek, Write},
@@ -31,7 +32,8 @@ async fn value<T: DeserializeOwned>(stream: &mut Stream, length_bytes: u64) -> R
     Ok(codec::decode("part of a result", &bytes, bytes.len())?)
 }
 
-/// Reads what follows a [`Response::Job`] with these lengths, up to the outcomes. `plan` is the job's, if the caller has it.
+/// Reads everything between a [`Response::Job`] with these lengths and the outcomes. `plan` is the job's
+/// plan, if the caller has it.
 pub(super) async fn receive(
     connection: Connection,
     mut stream: Stream,

@@ -1,4 +1,5 @@
-//! What a person sees while a job runs: a bar on a terminal, a line now and then elsewhere, nothing with `--json`.
+//! Shows the progress of a running job: a bar on a terminal, periodic lines elsewhere, and nothing with
+//! `--json`.
 
 use std::{
     io::IsTerminal,
@@ -8,7 +9,7 @@ use std::{
 use indicatif::{ProgressBar, ProgressStyle};
 use wire::status::{JobProgress, JobState, roughly};
 
-/// Where nobody looks at a bar: how often a line is printed.
+/// The interval between progress lines if standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(5);
 
 /// Shows progress on standard error.
@@ -16,17 +17,16 @@ pub struct Display(Kind);
 
 enum Kind {
     Quiet,
-    /// There is none before there is progress.
+    /// `None` until the first update.
     Bar(Option<ProgressBar>),
     Lines {
         last: Option<(Instant, JobProgress)>,
-        /// Since when the job has run without waiting, and how far it was then.
+        /// The time at which the job last stopped waiting, and its progress in permille at that time.
         running: Option<(Instant, u16)>,
     },
 }
 
 impl Display {
-    /// A display for one job.
     pub fn new(quiet: bool) -> Self {
         if quiet {
             return Self(Kind::Quiet);
@@ -37,7 +37,6 @@ impl Display {
         Self(Kind::Bar(None))
     }
 
-    /// Shows where the job stands now.
     pub fn show(&mut self, progress: &JobProgress) {
         match &mut self.0 {
             Kind::Quiet => {}
@@ -65,7 +64,7 @@ impl Display {
         }
     }
 
-    /// Says something above the bar.
+    /// Prints a line above the bar, on standard error.
     pub fn say(&self, text: &str) {
         match &self.0 {
             Kind::Quiet => {}
@@ -74,7 +73,7 @@ impl Display {
         }
     }
 
-    /// Prints what came out, on standard output.
+    /// Prints a result above the bar, on standard output.
     pub fn tell(&self, text: &str) {
         match &self.0 {
             Kind::Quiet => {}
@@ -97,7 +96,7 @@ impl Drop for Display {
     }
 }
 
-/// Progress and time left for a log line, by the pace since a moment.
+/// Formats the progress and the time left, extrapolated from the rate since `since`.
 fn time_left((since, permille_then): (Instant, u16), permille: u16) -> Option<String> {
     let (done, rest) =
         (permille.checked_sub(permille_then)?, 1000_u16.checked_sub(permille).filter(|rest| *rest > 0)?);
@@ -112,7 +111,7 @@ fn new_bar(progress: &JobProgress) -> ProgressBar {
     if let Ok(style) = style {
         bar.set_style(style.progress_chars("=> "));
     }
-    // What was done before anybody watched says nothing about the pace.
+    // Exclude earlier progress from the estimate of the time left.
     bar.set_position(u64::from(progress.permille));
     bar.reset_eta();
     bar.enable_steady_tick(Duration::from_millis(200));
@@ -131,7 +130,7 @@ fn describe(progress: &JobProgress) -> String {
     let text = parts.join(", ");
     match &progress.waiting {
         Some(waiting) => format!("{text}; waiting: {waiting}"),
-        None if progress.state == JobState::Correcting => format!("{text}; the last votes come in"),
+        None if progress.state == JobState::Correcting => format!("{text}; waiting for the last votes"),
         None => text,
     }
 }

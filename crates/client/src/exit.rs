@@ -1,4 +1,4 @@
-//! The exit codes, and the errors behind them: those of the table in [`program::exit`].
+//! Defines the errors of commands and maps them to the exit codes in [`program::exit`].
 
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
@@ -9,63 +9,59 @@ use transport::{ConnectError, FrameError, StreamError, identity::IdentityError};
 /// Why a command failed, in one sentence for its user.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
-    /// What the user gave is wrong.
+    /// The user's input is invalid.
     #[error("{0}")]
     Input(String),
-    /// Not all of the certificates' files.
+    /// Only some of the TLS certificate files were given.
     #[error(transparent)]
     Certificates(#[from] IncompleteCertificates),
-    /// The coordinator said no.
+    /// The coordinator refused the request.
     #[error("{0}")]
     Refused(String),
-    /// No connection.
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    /// The connection broke.
     #[error("the connection to the coordinator broke: {0}; is it still running?")]
     Broken(String),
-    /// The coordinators at these addresses share a ledger, and none of them can lead.
+    /// The group at these addresses has no leader.
     #[error(
         "none of the coordinators at {0} leads: more than half of them must be there and reach each other"
     )]
     Leaderless(String),
-    /// A file.
+    /// A file operation failed.
     #[error("cannot {action} {}: {source}", path.display())]
     File {
-        /// `read`, `write` and the like.
+        /// A verb such as `read` or `write`.
         action: &'static str,
         path: PathBuf,
-        /// What the system said.
         source: std::io::Error,
     },
     #[error("cannot start: {0}")]
     Runtime(std::io::Error),
-    /// A token that is kept elsewhere.
+    /// A token could not be read from its file or from standard input.
     #[error(transparent)]
     Secret(#[from] SecretError),
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// A coordinator on this machine cannot start or go on, or its ledger cannot be read.
+    /// A local coordinator cannot start or continue, or its ledger cannot be read.
     #[error(transparent)]
     Coordinator(Box<dyn Error + Send + Sync>),
     /// A worker of the embedded cluster did not start.
     #[error("the embedded cluster did not start: {0}")]
     Embedded(String),
-    /// A certificate, a value or a task does not hold.
+    /// A certificate, value or task failed verification.
     #[error("{0}")]
     Unproven(String),
-    /// Ctrl-C.
+    /// The user pressed Ctrl-C.
     #[error("interrupted; nothing was written")]
     Interrupted,
 }
 
 impl CommandError {
-    /// Whether a connection was lost that may be made anew.
+    /// Returns whether reconnecting may fix the error.
     pub fn is_broken(&self) -> bool {
         matches!(self, Self::Broken(_) | Self::Leaderless(_))
     }
 
-    /// The code that a program ends with.
     pub fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::Unproven(_) => FALSE,

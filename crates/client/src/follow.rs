@@ -1,4 +1,5 @@
-//! A job on its way: its results are written as soon as every task is decided, and made final when the last votes are in.
+//! Follows a job to completion. Writes its results as soon as every task is decided, and finalises them when
+//! the last ballots have arrived.
 
 use std::{
     path::{Path, PathBuf},
@@ -23,33 +24,35 @@ use super::{
 };
 use crate::exit::{CommandError, DONE, INCOMPLETE};
 
-/// A coordinator that has decided every task may still fetch an outcome: after so long it is asked again for the results.
+/// The delay before requesting the results again. A coordinator that has decided every task may still be
+/// fetching an outcome.
 const RESULT_PAUSE: Duration = Duration::from_millis(250);
 
-/// The results of a job with more tasks are asked for while it runs, so that most of them are written by its end.
+/// For a job with more tasks than this, the results are requested while it runs, so that most of them are
+/// written by its end.
 const FEW_TASKS_MAX: u64 = 10_000;
 
-/// A job that a command follows.
+/// Follows one job and writes its results.
 pub struct Follower {
     id: JobId,
-    /// What it is; where the command did not submit it, that comes with its results.
+    /// `None` until the results arrive, unless this command submitted the job.
     job: Option<CheckedJob>,
     out: Option<PathBuf>,
     quiet: bool,
     display: Display,
-    /// When the command submitted it.
+    /// When this command submitted the job.
     started: Option<Instant>,
-    /// What was written when every task was decided, and how long that took.
+    /// The results written when every task was decided, and the time until then.
     written: Option<(Written, Duration)>,
-    /// The folder that holds results by now.
+    /// The results directory, once it has been written.
     folder: Option<PathBuf>,
-    /// Whether results may be had before the job is over.
+    /// Whether to try to fetch the results before the job is finished.
     is_early_possible: bool,
 }
 
 impl Follower {
-    /// `submitted` is the job where the command submitted it, and when. Results go to `out`, or to the usual folder. With
-    /// `quiet` nothing is said but the JSON object at the end.
+    /// `submitted` holds the job and its submission time, if this command submitted it. Results go to `out`
+    /// or to the default directory. With `quiet`, only the final JSON object is printed.
     pub fn new(
         id: JobId,
         submitted: Option<(CheckedJob, Instant)>,
@@ -61,19 +64,19 @@ impl Follower {
         Self { id, job, out, quiet, display, started, written, folder, is_early_possible: true }
     }
 
-    /// Says something beside the progress.
+    /// Prints a line above the progress bar.
     pub fn say(&self, text: &str) {
         self.display.say(text);
     }
 
-    /// Stops showing progress. Gives the folder with the results, where some are written.
+    /// Stops showing progress. Returns the results directory, if it has been written.
     pub fn leave(&self) -> Option<&Path> {
         self.display.finish();
         self.folder.as_deref()
     }
 
-    /// Follows the job until it is over, and writes what came out; a connection that breaks is made anew. May be dropped at any
-    /// moment: then whole results are in the folder, or none.
+    /// Follows the job until it is finished and writes its results. Reconnects if the connection breaks.
+    /// Cancel-safe: the directory holds either complete results or none.
     ///
     /// # Errors
     /// As [`Follower::finish`].
@@ -83,7 +86,7 @@ impl Follower {
         self.finish(watched?).await
     }
 
-    /// Writes the results of a job that is over, and says what they are worth; a connection that breaks is made anew.
+    /// Writes the results of a finished job and prints a summary. Reconnects if the connection breaks.
     ///
     /// # Errors
     /// If no coordinator answers, or the results cannot be written.
@@ -94,7 +97,7 @@ impl Follower {
         summary::print(&written, after, self.quiet);
         let is_removed = matches!(written.value, Value::Removed(_));
         let JobReport { accepted, tasks, status, .. } = &written.report;
-        // While dissenters are still corrected, the value stands.
+        // The value is already final while dissenters are being corrected.
         let is_accepted = match status {
             JobState::Reconciled => !is_removed,
             JobState::Correcting => accepted == tasks,
@@ -152,7 +155,8 @@ impl Follower {
         }
     }
 
-    /// Follows a job of many tasks until it has results, and writes them. Where that fails, they are asked for again later.
+    /// Follows a job with many tasks until its results arrive, and writes them. After a failure they are
+    /// requested again later.
     async fn await_results(
         &mut self,
         client: &Client,
@@ -173,7 +177,8 @@ impl Follower {
         Ok(progress)
     }
 
-    /// Writes the results if the coordinator gives them already.
+    /// Tries to write the results early. Returns `false` if the coordinator is not ready and the caller
+    /// should retry.
     async fn collect_early(&mut self, client: &Client) -> Result<bool, CommandError> {
         match self.collect(client, Moment::Decided).await {
             Ok(written) => {
@@ -181,7 +186,7 @@ impl Follower {
                 Ok(true)
             }
             Err(CommandError::Refused(_)) => Ok(false),
-            // What broke is seen by whoever waits for progress, or told when the job is over.
+            // A broken connection shows up in the progress stream, or is reported when the job is finished.
             Err(error) if error.is_broken() => {
                 self.is_early_possible = false;
                 Ok(true)
@@ -190,7 +195,7 @@ impl Follower {
         }
     }
 
-    /// Writes the results, and says what the value is.
+    /// Writes the results and prints the value.
     async fn collect(
         &mut self,
         client: &Client,
@@ -218,12 +223,12 @@ impl Follower {
                 .await?;
         self.display.tell(&summary::value_text(&written));
         self.folder = Some(written.folder.clone());
-        // Whoever did not wait from the beginning is told how long the job took.
+        // If this command did not submit the job, use the duration from the report.
         let took = Duration::try_from_secs_f64(written.report.elapsed_s).unwrap_or_default();
         Ok((written, self.started.map_or(took, |started| started.elapsed())))
     }
 
-    /// Makes final what was written when every task was decided; none where all of it is to be written.
+    /// Finalises the results that were written early. Returns `None` if they must be written from scratch.
     async fn renew(&mut self, client: &Client) -> Result<Option<(Written, Duration)>, CommandError> {
         let (Some((written, after)), Some(job)) = (self.written.take(), &self.job) else { return Ok(None) };
         if written.report.status.is_over() {
@@ -233,19 +238,19 @@ impl Follower {
         let planned = (&job.plan, job.file.as_deref());
         match results_folder::renew(written, (client, self.id), arriving, planned).await {
             Ok(renewed) => Ok(renewed.map(|written| (written, after))),
-            // Without a certificate: that is said where all of it is written.
+            // There is no certificate. Writing from scratch reports that.
             Err(CommandError::Refused(_)) => Ok(None),
             Err(error) => Err(error),
         }
     }
 }
 
-/// Whether a job that goes on waits for nothing but votes that change no verdict.
+/// Returns whether a job waits only for ballots that cannot change a verdict.
 fn is_decided(progress: &JobProgress) -> bool {
     progress.state == JobState::Correcting && progress.accepted + progress.unaccepted == progress.tasks
 }
 
-/// Where results go if the user does not say.
+/// Returns the default results directory of a job.
 pub fn default_folder(name: &str) -> PathBuf {
     Path::new("results").join(name)
 }

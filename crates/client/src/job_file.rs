@@ -1,4 +1,4 @@
-//! A job as the user names it: a file, standard input, or a ready-made one; and the job whose results come back.
+//! Loads a job from a file, standard input, the ready-made jobs, or a result stream.
 
 use std::{io, path::Path};
 
@@ -22,10 +22,10 @@ impl From<UnusableJob> for CommandError {
     }
 }
 
-/// Reads, parses and plans a job. A file goes before a ready-made job of the same name.
+/// Reads, parses and plans a job. A file takes precedence over a ready-made job of the same name.
 ///
 /// # Errors
-/// If the file cannot be read, or is no valid job.
+/// If the file cannot be read or is not a valid job.
 pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
     if given == Path::new("-") {
         let input = Path::new("standard input");
@@ -43,10 +43,10 @@ pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
     CheckedJob::read(given).map_err(|error| with_hint(given, error.into()))
 }
 
-/// The job whose results these are, which come with its file.
+/// Reconstructs the job from a result stream that includes its expression file.
 ///
 /// # Errors
-/// If the text of the job gives no plan.
+/// If the job cannot be parsed or planned.
 pub fn of_result(stream: &mut ResultStream) -> Result<CheckedJob, CommandError> {
     let broken = |errors: JobFileErrors| CommandError::Broken(errors.to_string());
     let text = stream.text.clone();
@@ -56,7 +56,7 @@ pub fn of_result(stream: &mut ResultStream) -> Result<CheckedJob, CommandError> 
     Ok(CheckedJob { text, spec, file, plan })
 }
 
-/// The error about a job file. A bare name that is no file may have been meant for a ready-made job.
+/// Adds a hint about ready-made jobs if `given` is a bare name and no such file exists.
 fn with_hint(given: &Path, error: CommandError) -> CommandError {
     let is_name = given.extension().is_none() && given.components().count() == 1;
     match error {

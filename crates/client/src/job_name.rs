@@ -1,27 +1,27 @@
-//! Which job the user means, and what jobs are called before the user.
+//! Resolves a job name or id prefix from the command line to a job id, and abbreviates ids for display.
 
 use wire::{message::JobMatch, names::JobId, status::JobStatus};
 
 use super::Client;
 use crate::exit::CommandError;
 
-/// What a job is wanted for, where several have the name that the user gave.
+/// The action on a job, which decides the choice if several jobs have the given name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
-    /// To follow it: the newest that runs.
+    /// Follow the job. Prefers the newest running job.
     Watch,
-    /// Its results: the newest that is over.
+    /// Fetch the results. Prefers the newest finished job.
     Result,
-    /// To stop, pause or resume it: the only one that runs.
+    /// Stop, pause or resume the job. Requires exactly one running job.
     Abandon,
-    /// To remove its value: the only one that is over.
+    /// Remove the value. Requires exactly one finished job.
     Forget,
 }
 
-/// The job that the user means by its name, its id, or the first digits of that.
+/// Finds a job by its name, id or id prefix.
 ///
 /// # Errors
-/// If the coordinator does not answer, or the text does not name one job.
+/// If the coordinator does not answer, or `text` does not identify a job.
 pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId, CommandError> {
     if let Some(job) = JobId::from_hex(text) {
         return Ok(job);
@@ -46,7 +46,7 @@ pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId
         (Purpose::Forget, []) => Err(CommandError::Input(format!(
             "the job `{text}` is still running; `coordinator abandon {text}` stops it"
         ))),
-        // What cannot be taken back is not done to a job that was guessed.
+        // Never guess the job for an irreversible action.
         (Purpose::Abandon | Purpose::Forget, [_, _, ..]) => {
             let ids: Vec<String> = fit.iter().map(|status| short(status.job)).collect();
             let (count, ids) = (ids.len(), ids.join(", "));
@@ -81,7 +81,7 @@ pub fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
     }
 }
 
-/// As much of a job's id as people need, and as commands take.
+/// Returns the first 12 digits of a job's id, which commands accept in place of the full id.
 #[must_use]
 pub fn short(job: JobId) -> String {
     job.to_string()[..12].to_owned()

@@ -6,7 +6,7 @@ use wire::status::{JobProgress, JobState, JobStatus};
 
 use crate::job_name::short;
 
-/// The jobs as a table, the newest last, where it is read first.
+/// Formats the jobs as a table. The newest comes last, closest to the prompt.
 pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
     let count = jobs.len();
     jobs.retain(|job| all || is_listed(job));
@@ -33,17 +33,17 @@ pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
     text
 }
 
-/// Whether tables list a job. A question, which is named `ask`, is listed while it runs for longer than a second.
+/// Returns whether tables list a job by default. A question, named `ask`, is listed only while it is running
+/// and older than a second.
 #[must_use]
 pub fn is_listed(job: &JobStatus) -> bool {
     job.name != "ask" || !job.progress.state.is_over() && job.age_ms > 1000
 }
 
-/// What is told of each job in a table.
 pub const JOB_COLUMNS: [&str; 8] =
     ["id", "name", "state", "done", "time left", "accepted", "disputes", "age"];
 
-/// A job under [`JOB_COLUMNS`].
+/// Returns a job's cells in the order of [`JOB_COLUMNS`].
 #[must_use]
 pub fn job_cells(job: &JobStatus) -> [String; 8] {
     let progress = &job.progress;
@@ -64,14 +64,14 @@ fn job_line([id, name, state, done, left, accepted, disputes, age]: [impl std::f
     format!("{id:<14}{name:<24}{state:<12}{done:>5}{left:>12}{accepted:>15}{disputes:>10}{age:>12}\n")
 }
 
-/// How long a job will take yet if it goes on as it went; none where that would be a guess.
+/// Estimates the time left at the job's average rate. Returns `None` if there is no basis for an estimate.
 #[must_use]
 pub fn left_ms(job: &JobStatus) -> Option<u64> {
     let JobProgress { state, permille, waiting, .. } = &job.progress;
     wire::status::left_ms(job.age_ms, *permille).filter(|_| *state == JobState::Running && waiting.is_none())
 }
 
-/// A time in its two largest units.
+/// Formats a duration in its two largest units.
 #[must_use]
 pub fn readable(ms: u64) -> String {
     const MINUTE_S: u64 = 60;

@@ -1,7 +1,7 @@
 //! Connects to a cluster, submits jobs, follows them and writes their results. The coordinator's commands and the gateway use it.
 #![forbid(unsafe_code)]
 
-// Replaces `println!` and the like, which panic on a closed pipe.
+// Replaces `println!` and related macros, because the standard ones panic on a closed pipe.
 #[macro_use]
 extern crate program as _;
 
@@ -56,51 +56,52 @@ use link::{LEADER_TIMEOUT, Link, Unwelcome};
 use memory::Memory;
 use result::next_piece;
 
-/// How often a broken connection to a coordinator is made anew before a command gives up.
+/// The maximum number of attempts to reconnect before a command gives up.
 const RECONNECTS_MAX: u32 = 12;
-/// How long the coordinator may take for the next piece of an answer.
+/// How long to wait for the next part of a response.
 const ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
-/// How long the coordinator may take to put a result or a certificate together: some 100 us a task. A coordinator that is gone is
-/// noticed by its silence on the connection, long before.
+/// How long to wait while the coordinator assembles a result or certificate, which takes about 100 us per
+/// task. The connection's idle timeout detects a dead coordinator much sooner.
 const PREPARATION_TIMEOUT: Duration = Duration::from_hours(1);
 
-/// How many bytes of a result or a certificate a client holds at a time.
+/// The maximum number of bytes of a result or certificate that the client buffers at a time.
 const PIECE_BYTES_MAX: u64 = 256 * 1024;
 
-/// What a stream means that ends without an answer.
+/// The error message for a stream that ends without a response.
 const OLDER: &str =
-    "the coordinator does not know this request: its version is older; install this one there";
+    "the coordinator does not know this request: its version is older; upgrade it to this version";
 
-/// The most items of a list that a client takes.
+/// The maximum number of items that the client accepts in a list.
 const LIST_ITEMS_MAX: usize = 64 * 1024;
 
-/// The state directory of a client that comes with a token.
+/// Returns the state directory of a client that authenticates with a token.
 pub fn state_dir() -> PathBuf {
     folders::state("client")
 }
 
-/// Where a coordinator is, and how this client proves that it may come in.
+/// A coordinator's address and key, and the credentials that this client presents to it.
 #[derive(Debug, Clone)]
 pub struct Target {
-    /// `host:port`, or several with commas between them, of coordinators that share a ledger.
+    /// `host:port`, or a comma-separated list of the members of a group.
     pub address: String,
-    /// The key that it must show.
+    /// The key that the coordinator must present.
     pub coordinator: NodeId,
-    /// The key that this client shows.
+    /// The client's key.
     pub key: SecretKey,
-    /// The proof, where the client's key is not the coordinator's own.
+    /// The credential from a token. Not needed if the client uses the coordinator's own key.
     pub credential: Option<Credential>,
-    /// Where the client remembers the coordinator once it was let in; none where it needs no token anyway.
+    /// Where to record the coordinator after it admits the client. `None` if the client needs no token.
     pub known: Option<KnownCoordinators>,
-    /// What both sides show beside their keys, where their organisation has an authority.
+    /// The TLS certificates, if the organisation uses its own CA.
     pub certificates: Option<CertificateFiles>,
 }
 
 impl Target {
-    /// Understands `--coordinator`: a client token, where one is kept (`@FILE`, or `-` for standard input), or the address of a coordinator whose state directory is here.
+    /// Parses the value of `--coordinator`: a client token, the source of one (`@FILE`, or `-` for standard
+    /// input), or the address of a coordinator whose state directory is on this machine.
     ///
     /// # Errors
-    /// [`CommandError`] when it is neither.
+    /// If `text` is none of these.
     pub fn resolve(text: &str, coordinator_dir: &Path, client_dir: &Path) -> Result<Self, CommandError> {
         let text = &secret::read(text)?;
         if text.starts_with("quorate1.") {
@@ -131,32 +132,33 @@ impl Target {
         Ok(Self::of_owner(text.to_owned(), &key, None))
     }
 
-    /// The coordinators at an address, for whoever has their key.
+    /// Returns a target for a client that holds the coordinator's own key.
     #[must_use]
     pub fn of_owner(address: String, key: &SecretKey, certificates: Option<CertificateFiles>) -> Self {
         let (coordinator, key) = (key.node_id(), key.clone());
         Self { address, coordinator, key, credential: None, known: None, certificates }
     }
 
-    /// What connections to it show.
+    /// Returns the connection settings, including the certificates.
     #[must_use]
     pub fn connection(&self) -> ConnectionConfig {
         ConnectionConfig::showing(self.certificates.clone())
     }
 
-    /// The coordinator that let this client in last, which knows its key.
+    /// Returns the coordinator that most recently admitted this client. That coordinator knows the client's
+    /// key, so no token is needed.
     ///
     /// # Errors
-    /// [`CommandError`] when the client's key cannot be used.
+    /// If the client's key cannot be loaded or created.
     pub fn last_used(client_dir: &Path) -> Result<Option<Self>, CommandError> {
         let last = KnownCoordinators::in_folder(client_dir).last();
         last.map(|last| Self::elsewhere(last.address, last.key, None, client_dir)).transpose()
     }
 
-    /// The same, with these certificates where there are some.
+    /// Sets the TLS certificates, if any are configured.
     ///
     /// # Errors
-    /// [`CommandError`] where only some of the files are given.
+    /// If only some of the certificate files are given.
     pub fn showing(self, certificates: &Certificates) -> Result<Self, CommandError> {
         Ok(Self { certificates: certificates.files()?.map(CertificateFiles::from), ..self })
     }
@@ -173,12 +175,13 @@ impl Target {
     }
 }
 
-/// When a result is wanted.
+/// When the coordinator should send a result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wanted {
-    /// Now: a job that runs has none.
+    /// Immediately. The request fails if the job is still running.
     Now,
-    /// As soon as the job has one. Whoever waits for a long job asks while it runs, as most of the answer can be written meanwhile.
+    /// As soon as the job has a result. Requesting it while a long job runs lets most of the response be
+    /// prepared in the meantime.
     AtItsEnd,
 }
 
@@ -191,32 +194,32 @@ impl Wanted {
     }
 }
 
-/// A client that was let in.
+/// A connection to a coordinator, which follows the leader of a group.
 pub struct Client {
-    /// Replaced where another coordinator leads than the one that was asked.
+    /// Replaced when the coordinator redirects the client to the leader.
     link: RwLock<Arc<Link>>,
-    /// One request at a time finds out which.
+    /// Lets only one request at a time look for the new leader.
     moving: Mutex<()>,
     target: RwLock<Target>,
-    /// Whether it changes nothing, so that any coordinator may answer where none leads.
+    /// Whether the client only reads, so that a follower may answer if there is no leader.
     only_asks: bool,
 }
 
 impl Client {
-    /// Connects and says hello. Whether the client is let in shows with the answer to its first request, which travels
-    /// with the hello and saves a round trip.
+    /// Connects and sends the hello. The first request is sent without waiting for the welcome, which saves a
+    /// round trip, so a refusal appears as that request's error.
     ///
     /// # Errors
-    /// [`CommandError`] when nobody answers.
+    /// If no coordinator answers.
     pub async fn connect(target: &Target) -> Result<Self, CommandError> {
         Self::connect_for(target, false).await
     }
 
-    /// As [`Client::connect`], for one that changes nothing and need not hear the newest. Where several coordinators share a ledger and
-    /// none leads, one that is there tells what it has; [`Client::told_by`] says which.
+    /// Like [`Client::connect`], for a read-only client that accepts stale data. If a group has no leader, a
+    /// follower answers, and [`Client::told_by`] returns its address.
     ///
     /// # Errors
-    /// When nobody answers at all.
+    /// If no coordinator answers.
     pub async fn connect_to_ask(target: &Target) -> Result<Self, CommandError> {
         Self::connect_for(target, true).await
     }
@@ -235,18 +238,20 @@ impl Client {
         Self { link, moving: Mutex::new(()), target, only_asks }
     }
 
-    /// Connects with the coordinator at one address, whether it leads or not, as another one of its group: to copy its ledger.
+    /// Connects as a peer to the group member at one address, whether or not it is the leader. Used to copy
+    /// that member's ledger.
     ///
     /// # Errors
-    /// [`CommandError`] when it does not answer.
+    /// If the member does not answer.
     pub async fn connect_as_member(target: &Target) -> Result<Self, CommandError> {
         Ok(Self::new(Link::open_as_member(target).await?, target, false))
     }
 
-    /// Connects again after `broken`, with growing pauses and until `backoff` counts a dozen of them.
+    /// Reconnects after the error `broken`, with backoff, until `backoff` has counted `RECONNECTS_MAX`
+    /// failures.
     ///
     /// # Errors
-    /// `broken` when nobody answers in all that time; another [`CommandError`] as soon as trying again is of no use.
+    /// Returns `broken` if all attempts fail, or the first error that a retry cannot fix.
     pub async fn reconnect(self, backoff: &mut Backoff, broken: CommandError) -> Result<Self, CommandError> {
         let mut target = self.target();
         if let Some(coordinators) = self.link().coordinators().await {
@@ -263,7 +268,7 @@ impl Client {
         Err(broken)
     }
 
-    /// Whether the connection has broken in a way that [`Client::reconnect`] can mend.
+    /// Returns whether the connection has broken in a way that [`Client::reconnect`] can repair.
     pub fn has_broken(&self) -> bool {
         self.link().has_broken()
     }
@@ -280,15 +285,16 @@ impl Client {
         self.target.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The coordinators are at these addresses.
+    /// Updates the addresses of the group's members.
     fn note_address(&self, address: String) {
         self.target.write().unwrap_or_else(PoisonError::into_inner).address = address;
     }
 
-    /// Sends a request and what belongs to it, and waits until the client is let in.
+    /// Sends a request followed by its payload `parts`, and waits until the client is admitted. Follows
+    /// redirects to the leader.
     async fn send(&self, request: Request, parts: Vec<Bytes>) -> Result<Stream, CommandError> {
         let (began, mut backoff) = (Instant::now(), Backoff::between_ms(25, 100));
-        // A link to a follower has been welcomed already, however long it took to find one.
+        // A link to a follower is already admitted, so use it even after the timeout.
         while began.elapsed() < LEADER_TIMEOUT || self.link().any().is_some() {
             let link = self.link();
             match link.send(&self.target(), request.clone(), parts.clone()).await {
@@ -317,16 +323,16 @@ impl Client {
         self.send(request, Vec::new()).await
     }
 
-    /// Asks for one answer.
+    /// Sends a request and returns its single response.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks, or the coordinator says no.
+    /// If the connection breaks or the coordinator refuses the request.
     pub async fn ask(&self, request: Request) -> Result<Response, CommandError> {
         let mut stream = self.open(request).await?;
         accepted(stream.reader.require_within(ANSWER_TIMEOUT).await?)
     }
 
-    /// Every job that the coordinator knows.
+    /// Lists the coordinator's jobs.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -338,10 +344,10 @@ impl Client {
         .await
     }
 
-    /// How much room the results take there.
+    /// Returns the disk space that results use on the coordinator.
     ///
     /// # Errors
-    /// As [`Client::ask`]; a coordinator of an earlier version does not answer.
+    /// As [`Client::ask`]. Older coordinators do not answer this request.
     pub async fn room(&self) -> Result<ResultsRoom, CommandError> {
         match self.ask(Request::Room).await? {
             Response::Room(room) => Ok(room),
@@ -349,10 +355,10 @@ impl Client {
         }
     }
 
-    /// The health of the coordinator that answers.
+    /// Returns the health of the connected coordinator.
     ///
     /// # Errors
-    /// As [`Client::ask`]; a coordinator of an earlier version does not answer.
+    /// As [`Client::ask`]. Older coordinators do not answer this request.
     pub async fn health(&self) -> Result<Health, CommandError> {
         match self.ask(Request::Health).await? {
             Response::Health(health) => Ok(health),
@@ -360,12 +366,12 @@ impl Client {
         }
     }
 
-    /// The time of the coordinator's newest entry, in milliseconds since 1970.
+    /// Returns the timestamp of the coordinator's newest entry, in Unix milliseconds.
     pub async fn newest_entry_ms(&self) -> Option<u64> {
         Some(transport::blob::fetch_head(&self.connection()).await?.head.at_ms)
     }
 
-    /// Every worker that the coordinator knows.
+    /// Lists the coordinator's workers.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -377,10 +383,10 @@ impl Client {
         .await
     }
 
-    /// The coordinators that share the ledger; none where the one that is asked is alone.
+    /// Lists the coordinators that share the ledger. The list is empty for a standalone coordinator.
     ///
     /// # Errors
-    /// As [`Client::ask`]; a coordinator of an earlier version does not answer.
+    /// As [`Client::ask`]. Older coordinators do not answer this request.
     pub async fn members(&self) -> Result<Vec<MemberStatus>, CommandError> {
         match self.ask(Request::Members).await? {
             Response::Members(members) => Ok(members),
@@ -388,11 +394,11 @@ impl Client {
         }
     }
 
-    /// The entry at a position of the coordinator's ledger, counted from 0, or the last one; with the proof that it stands there,
-    /// which holds.
+    /// Returns the ledger entry at a zero-based `position`, or the last entry for `None`, with its verified
+    /// inclusion proof.
     ///
     /// # Errors
-    /// As [`Client::ask`], and when the proof does not hold.
+    /// As [`Client::ask`], or if the proof is invalid.
     pub async fn ledger_entry(&self, position: Option<u64>) -> Result<(Entry, ProvenEntry), CommandError> {
         match self.ask(Request::Entry(position)).await? {
             Response::Entry(proven) => match Entry::from_bytes(&proven.entry) {
@@ -410,7 +416,7 @@ impl Client {
         }
     }
 
-    /// Every client that the coordinator lets in.
+    /// Lists the clients that the coordinator admits.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -422,7 +428,7 @@ impl Client {
         .await
     }
 
-    /// Asks for a list, which comes in parts.
+    /// Requests a list and collects its parts.
     async fn list<T>(
         &self,
         request: Request,
@@ -457,7 +463,8 @@ impl Client {
         self.submit_for(0, text, file, nonce).await
     }
 
-    /// As [`Client::submit`], for one of several users of this client. They take turns within its share.
+    /// Like [`Client::submit`], for one of several users of this client. The users take turns within the
+    /// client's share.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -472,11 +479,11 @@ impl Client {
         Ok(job)
     }
 
-    /// Asks something over this connection, and where it breaks before the answer is whole, anew over another one. Returns the
-    /// connection that holds. `broke` is told each time.
+    /// Runs `ask`, and runs it again on a new connection whenever the connection breaks. Calls `broke` before
+    /// each reconnect. Returns the working client and the result.
     ///
     /// # Errors
-    /// What `ask` says, and as [`Client::reconnect`].
+    /// The error of `ask`, or of [`Client::reconnect`].
     pub async fn surely<T>(
         self,
         mut ask: impl AsyncFnMut(&Self) -> Result<T, CommandError>,
@@ -494,7 +501,8 @@ impl Client {
         }
     }
 
-    /// Submits a job; where the connection breaks before the answer has come, over another one. Returns the one that holds.
+    /// Submits a job, and retries with the same nonce if the connection breaks. Returns the working client
+    /// and the job's id.
     ///
     /// # Errors
     /// As [`Client::ask`] and [`Client::reconnect`].
@@ -503,7 +511,7 @@ impl Client {
         self.surely(async |client| client.submit(text, file.clone(), nonce).await, || {}).await
     }
 
-    /// Submits a job, follows its progress to its end, and starts to collect its results: one request for all of it.
+    /// Submits a job, follows it to completion and starts to receive its results, all in one request.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -554,7 +562,7 @@ impl Client {
         }
     }
 
-    /// Follows a job's progress to its end.
+    /// Follows a job's progress until the job is finished.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -566,7 +574,7 @@ impl Client {
         self.progress(job).await?.until_over(show).await
     }
 
-    /// Starts to follow a job's progress.
+    /// Subscribes to a job's progress.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -574,7 +582,7 @@ impl Client {
         Ok(ProgressStream { stream: self.open(Request::Watch(job)).await? })
     }
 
-    /// Starts to collect the results of a job, with its expression file where `file`.
+    /// Starts to receive a job's results, including its expression file if `file` is set.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -584,11 +592,12 @@ impl Client {
         ResultStream::begin(&self.connection(), stream, PREPARATION_TIMEOUT).await
     }
 
-    /// Collects the certificate of a job without its file and outcomes, and writes the report from it. A caller without the job's
-    /// `plan` gets its file too.
+    /// Receives a job's abridged certificate and builds the report from it. If `plan` is `None`, the job's
+    /// expression file is fetched too.
     ///
     /// # Errors
-    /// As [`Client::ask`]. That there is no certificate is no error of the results.
+    /// As [`Client::ask`]. A missing certificate is reported in the inner `Result` and does not fail the
+    /// call.
     pub async fn result_and_certificate(
         &self,
         job: JobId,
@@ -609,7 +618,8 @@ impl Client {
                 )
                 .await
                 {
-                    // A ledger with a damaged tree proves nothing, and may still have the value.
+                    // A ledger with a damaged tree cannot produce a certificate, but may still have the
+                    // value.
                     Err(CommandError::Refused(_)) => self.result(job, file).await?,
                     received => return received.map(|(result, certificate)| (result, Ok(certificate))),
                 }
@@ -620,10 +630,10 @@ impl Client {
         Ok((result, self.certificate(job, true).await))
     }
 
-    /// Writes the results of a job that is over to a folder, as `coordinator result` does.
+    /// Writes the results of a finished job to a directory, as `coordinator result` does.
     ///
     /// # Errors
-    /// As [`Client::ask`], and when the disk refuses; then the folder is as it was.
+    /// As [`Client::ask`], or if writing fails. The directory is then unchanged.
     pub async fn results_into(
         &self,
         job: JobId,
@@ -636,7 +646,8 @@ impl Client {
         results_folder::collect((self, job), (stream, certificate), planned, (folder, moment)).await
     }
 
-    /// Starts to collect the certificate of a job, without expression file and outcomes where `abridged`.
+    /// Starts to receive a job's certificate. An `abridged` certificate omits the expression file and the
+    /// outcomes.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -645,10 +656,10 @@ impl Client {
         CertificateStream::begin(stream).await
     }
 
-    /// Collects a copy of the coordinator's ledger as it is now, the file of a database, piece by piece.
+    /// Downloads a current copy of the coordinator's ledger database, and passes each chunk to the callback.
     ///
     /// # Errors
-    /// As [`Client::ask`], and what `take` says.
+    /// As [`Client::ask`], or the callback's error.
     pub async fn ledger(
         &self,
         mut take: impl FnMut(&[u8]) -> Result<(), CommandError>,
@@ -664,20 +675,20 @@ impl Client {
         Ok(())
     }
 
-    /// Whose answers these are.
+    /// Returns the key of the connected coordinator.
     #[must_use]
     pub fn coordinator(&self) -> NodeId {
         self.connection().peer()
     }
 
-    /// Where the coordinator is that answered, if it does not lead its group: it may not know the newest.
+    /// Returns the coordinator's address if it answered as a follower, whose data may be stale.
     #[must_use]
     pub fn told_by(&self) -> Option<String> {
         self.link().any().map(str::to_owned)
     }
 
-    /// Says goodbye. A client that came with a token remembers the coordinator first, which takes a round trip: whoever is in a
-    /// hurry shows its answer before.
+    /// Closes the connection. A client with a token first records the coordinator, which takes a round trip,
+    /// so print results before calling this if latency matters.
     pub async fn close(self) {
         let (link, Target { known, address, .. }) = (self.link(), self.target());
         if let Some(known) = known
@@ -689,13 +700,13 @@ impl Client {
     }
 }
 
-/// What a coordinator says of a job's progress, until it is over.
+/// A stream of progress updates for one job.
 pub struct ProgressStream {
     stream: Stream,
 }
 
 impl ProgressStream {
-    /// The next news. Cancel-safe.
+    /// Returns the next update. Cancel-safe.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -729,7 +740,7 @@ fn accepted(response: Response) -> Result<Response, CommandError> {
     }
 }
 
-/// The error for an answer to another question.
+/// Returns the error for a response that does not match the request.
 pub fn unexpected(response: &Response) -> CommandError {
     let kind = match response {
         Response::Submitted(_) => "submitted",

@@ -1,4 +1,5 @@
-//! The connection to the coordinator that answers. Where several share a ledger, that is the one that leads.
+//! Manages a client's connection to a coordinator. In a group, it finds the leader and disconnects when the
+//! leader changes.
 
 use std::time::Duration;
 
@@ -21,26 +22,26 @@ use crate::exit::CommandError;
 
 /// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a group may take to agree on who leads.
+/// How long a client waits for a group to elect a leader.
 pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
-/// After so long whoever only asks is content with one that does not lead.
+/// How long a read-only client waits for a leader before it falls back to a follower.
 const ASKED_WITHIN: Duration = Duration::from_secs(4);
 
-/// A connection, and whether the client was let in.
+/// A connection to a coordinator, and its admission state.
 pub(super) struct Link {
     pub(super) connection: Connection,
-    /// Whether it is another coordinator's, and stays where it is.
+    /// Whether the client connected as a peer. Such a link does not follow the leader.
     is_member: bool,
-    /// Where it is, if it does not lead and only tells what it has.
+    /// The coordinator's address, if the link was opened to any member instead of the leader.
     any: Option<String>,
-    /// The stream of the hello. It stays open as long as the client is there.
+    /// The stream that carried the hello. It stays open for the life of the connection.
     control: Mutex<Control>,
 }
 
 struct Control {
     stream: Stream,
     welcomed: bool,
-    /// Leaves the coordinator when another one leads.
+    /// Closes the connection when the leader changes.
     departure: Option<Departure>,
 }
 
@@ -55,9 +56,9 @@ impl Drop for Departure {
     }
 }
 
-/// Why a coordinator did not let the client in.
+/// Why a coordinator did not admit the client.
 pub(super) enum Unwelcome {
-    /// Another one leads, of those at these addresses.
+    /// The coordinator is not the leader. Holds the addresses of the group.
     Elsewhere(String),
     Failed(CommandError),
 }
@@ -69,7 +70,7 @@ impl From<CommandError> for Unwelcome {
 }
 
 impl Link {
-    /// Connects with the coordinator at one address as another one of its group, whoever leads.
+    /// Connects as a peer to the member at one address, whether or not it is the leader.
     pub(super) async fn open_as_member(target: &Target) -> Result<Self, CommandError> {
         let Target { key, coordinator, address, .. } = target;
         let config = target.connection();
@@ -77,7 +78,8 @@ impl Link {
         Self::greet(connection, target, Introduction::Coordinator, None).await
     }
 
-    /// Connects with the coordinator that answers, and says hello. `only_asks` says that any of them will do where none leads.
+    /// Connects to the leader and sends the hello. If `only_asks` is set and there is no leader, connects to
+    /// any member.
     pub(super) async fn open(target: &Target, only_asks: bool) -> Result<Self, CommandError> {
         let patience = if only_asks { ASKED_WITHIN } else { LEADER_TIMEOUT };
         match Self::open_to_leader(target, patience).await {
@@ -88,7 +90,7 @@ impl Link {
         }
     }
 
-    /// Connects with the first coordinator that answers, to hear what it has.
+    /// Connects read-only to the first member that answers.
     pub(super) async fn open_to_any(target: &Target) -> Option<Self> {
         let mut tries = JoinSet::new();
         for address in lookout::addresses(&target.address) {
@@ -145,8 +147,8 @@ impl Link {
         Ok(Self { connection, is_member, any: None, control })
     }
 
-    /// Sends a request and what belongs to it, and waits until the client is let in. Returns where else the coordinators are, once that
-    /// is told.
+    /// Sends a request followed by its payload `parts`, and waits until the client is admitted. The call that
+    /// receives the welcome also returns the group's addresses.
     pub(super) async fn send(
         &self,
         target: &Target,
@@ -156,7 +158,7 @@ impl Link {
         let opening = Opening::Request(request);
         let sent = self.connection.ask(&opening, parts);
         let (sent, welcomed) = tokio::join!(sent, self.welcomed(target));
-        // A refusal explains best why nothing could be sent.
+        // If both failed, the refusal is the more useful error.
         let coordinators = welcomed?;
         Ok((sent.map_err(CommandError::from)?, coordinators))
     }
@@ -188,32 +190,31 @@ impl Link {
         }
     }
 
-    /// Whether the connection has broken, and another one may hold.
+    /// Returns whether the connection has broken in a way that reconnecting may fix.
     pub(super) fn has_broken(&self) -> bool {
-        // Only a departure closes it before its client is done.
+        // While the client is in use, only the failover task closes the connection locally.
         let is_mendable =
             |lost: &ConnectionLost| lost.is_temporary() || matches!(lost, ConnectionLost::ClosedHere);
         self.connection.close_reason().as_ref().is_some_and(is_mendable)
     }
 
-    /// Where the coordinators are by now; none where that is known since the connection was made.
+    /// Returns the group's current addresses, or `None` if none were learned after connecting.
     pub(super) async fn coordinators(&self) -> Option<String> {
         self.control.lock().await.departure.as_ref()?.coordinators.now()
     }
 
-    /// Where the coordinator is that answers, if it does not lead.
+    /// Returns the coordinator's address if the link was opened to any member instead of the leader.
     pub(super) fn any(&self) -> Option<&str> {
         self.any.as_deref()
     }
 
-    /// Whether the coordinator let the client in.
     pub(super) async fn was_welcome(&self) -> bool {
         self.control.lock().await.welcomed
     }
 }
 
-/// Closes the connection to the coordinator that leads by this election when another one does: whoever waits for an answer need not
-/// wait until the old one has been silent for too long.
+/// Spawns a task that closes the connection when a leader newer than `term` appears. Pending requests then
+/// fail at once instead of waiting for the old leader to time out.
 fn leave_in_time(mut lookout: Lookout, term: Option<u64>, connection: &Connection) -> Departure {
     let (connection, coordinators) = (connection.clone(), lookout.coordinators());
     let task = tokio::spawn(async move {

@@ -9,7 +9,7 @@ use wire::{
 
 use crate::{ANSWER_TIMEOUT, Client, exit::CommandError, next_in_time, unexpected};
 
-/// A page is short, but for its last entry.
+/// A page is small, except that its last entry may have the maximum size.
 const PAGE_BYTES_MAX: u64 = 2 * LEDGER_ENTRY_BYTES_MAX as u64;
 
 fn failure(response: Response) -> CommandError {
@@ -20,7 +20,7 @@ fn failure(response: Response) -> CommandError {
 }
 
 impl Client {
-    /// Has the coordinator move old entries to a folder of its machine, however long that takes.
+    /// Asks the coordinator to move old entries to a directory on its machine. Has no timeout.
     ///
     /// # Errors
     /// If the connection breaks, or the coordinator cannot write there.
@@ -36,7 +36,8 @@ impl Client {
         }
     }
 
-    /// Looks up a name or the start of an id. Returns none if the coordinator is too old for this and for [`Client::list_ledger`].
+    /// Looks up a job by name or id prefix. Returns `None` if the coordinator is too old for this request and
+    /// for [`Client::list_ledger`].
     ///
     /// # Errors
     /// If the connection breaks, or the coordinator cannot read its ledger.
@@ -48,7 +49,7 @@ impl Client {
         }
     }
 
-    /// Hands pages of entries and their positions to `take`, until it returns false.
+    /// Passes pages of entries with their positions to `take`, until it returns `false`.
     ///
     /// # Errors
     /// As [`Client::find_in_ledger`].

@@ -1,5 +1,5 @@
-//! What a client that came with a token keeps of its coordinator, so that it needs no token next time and notices when an old
-//! copy of that coordinator's state was started.
+//! Records the coordinator that admitted a client with a token. The client then needs no token next time, and
+//! can detect a coordinator that was restarted from an old copy of its state.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use program::known::{KnownCoordinator, KnownCoordinators};
 use tracing::{debug, warn};
 use transport::{Connection, blob::fetch_head};
 
-/// How long a client that has its answer waits for the head of the ledger.
+/// How long a closing client waits for the ledger's head.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Where a coordinator that is being used will be remembered.
+/// The current coordinator's address, and the store to record it in.
 pub(super) struct Memory {
     pub(super) known: KnownCoordinators,
     /// `host:port`.
@@ -18,17 +18,18 @@ pub(super) struct Memory {
 }
 
 impl Memory {
-    /// The coordinator let the client in, and has answered: its ledger holds by now what it told.
+    /// Records the coordinator and its ledger head. Call this after the last response, so that the head
+    /// covers everything that the client received.
     pub(super) async fn keep(self, connection: &Connection) {
         let key = connection.peer();
         if let Err(error) = self.known.note(KnownCoordinator { address: self.address, key }) {
-            warn!(%error, "the coordinator cannot be remembered: a token is needed next time, too");
+            warn!(%error, "cannot record the coordinator, so a token is needed next time too");
         }
-        // An older coordinator has none to give.
+        // Older coordinators do not serve their head.
         let head = tokio::time::timeout(HEAD_TIMEOUT, fetch_head(connection)).await.ok().flatten();
         match head.map(|head| self.known.compare(key, &head)) {
             Some(Ok(Some(older))) => warn!("{older}"),
-            Some(Err(error)) => debug!(%error, "how far the ledger is cannot be remembered"),
+            Some(Err(error)) => debug!(%error, "cannot record the ledger's head"),
             _ => {}
         }
     }

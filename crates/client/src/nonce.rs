@@ -1,11 +1,11 @@
-//! Random bytes, by which a submission is a job of its own.
+//! Generates the random nonce that makes each submission a distinct job.
 
 use std::io;
 
-/// Bytes that nobody has drawn before.
+/// Returns 16 random bytes from the operating system.
 ///
 /// # Errors
-/// When the system gives none.
+/// If the system's random source fails.
 pub fn nonce() -> io::Result<[u8; 16]> {
     let mut nonce = [0; 16];
     getrandom::fill(&mut nonce).map_err(io::Error::other)?;

@@ -1,4 +1,4 @@
-//! One expression, its verdict, and who voted what.
+//! Submits a single expression as a question, and returns its answer and ballots.
 
 use expression::{ErrorKind, spelling::Respeller, typed};
 use job::{
@@ -13,27 +13,25 @@ use wire::status::JobProgress;
 use super::Client;
 use crate::exit::CommandError;
 
-/// The longest report on one expression that is taken: a ballot takes about a kilobyte.
+/// The maximum size of the report on one expression. A ballot takes about a kilobyte.
 const REPORT_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// What a cluster said of an expression.
+/// The cluster's answer to a question.
 #[derive(Debug)]
 pub struct Answered {
-    /// The answer, as it is printed.
+    /// The answer, formatted for printing.
     pub answer: String,
-    /// The same, counted: whether it is true, false or neither.
+    /// Classifies the answer as true, false or neither.
     pub counts: AnswerCounts,
-    /// The report on it.
     pub report: JobReport,
 }
 
 impl Answered {
-    /// Who voted what.
     pub fn ballots(&self) -> impl Iterator<Item = &BallotReport> {
         self.report.verdicts.iter().flat_map(|verdict| &verdict.ballots)
     }
 
-    /// What `coordinator ask --json` prints.
+    /// Returns the object that `coordinator ask --json` prints.
     #[must_use]
     pub fn to_json(&self, expression: &str, elapsed_ms: f64) -> Value {
         json!({
@@ -47,10 +45,11 @@ impl Answered {
     }
 }
 
-/// Reads an expression as a person typed it. Returns its plain spelling, and notes on how it is understood.
+/// Parses an expression as the user typed it. Returns its normalised spelling and notes on how it was
+/// interpreted.
 ///
 /// # Errors
-/// [`CommandError::Input`] with what is wrong, or what it leaves open.
+/// [`CommandError::Input`] if the expression is invalid or ambiguous.
 pub fn read(written: &str) -> Result<(String, Vec<String>), CommandError> {
     let mut respeller = Respeller::default();
     let expression = respeller.respell(&typed::plain(written)).into_owned();
@@ -60,16 +59,17 @@ pub fn read(written: &str) -> Result<(String, Vec<String>), CommandError> {
     Ok((expression, notes))
 }
 
-/// Whether a text is an expression, and only one.
+/// Checks that the text is exactly one expression.
 fn check(expression: &str) -> Result<(), CommandError> {
     let mistake = expression::parse(expression).err().filter(|error| error.kind == ErrorKind::Syntax);
     let Some(error) = typed::question(expression).or(mistake) else { return Ok(()) };
-    // Whoever prints the error says that it is one.
+    // The caller adds its own "error: " prefix.
     let shown = error.render(expression);
     Err(CommandError::Input(shown.trim_start_matches("error: ").trim_end().to_owned()))
 }
 
-/// Asks a cluster what an expression is, for one `user` of the client. Dropping the future abandons the question.
+/// Asks the cluster to evaluate an expression, for one `user` of the client. Dropping the future abandons the
+/// question.
 ///
 /// # Errors
 /// As [`Client::run`].

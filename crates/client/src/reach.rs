@@ -1,4 +1,5 @@
-//! Finds the coordinator that a command talks to: the one in the flags, on this machine, or used last.
+//! Finds the coordinator for a command: the one named in the flags, else the one on this machine, else the
+//! one used last.
 
 use std::{
     fs, io,
@@ -10,58 +11,58 @@ use program::{Certificates, folders};
 
 use crate::{Target, exit::CommandError, state_dir};
 
-/// The heading of these flags in help texts.
+/// The heading of these flags in `--help`.
 pub const WHICH: &str = "Which coordinator";
 
 /// Where a coordinator keeps its state.
 #[derive(Debug, Clone, Args)]
 pub struct StateDir {
-    /// Where the coordinator keeps its key and its state [default: quorate/coordinator in the user's state folder]
+    /// The directory of the coordinator's key and state [default: quorate/coordinator in the user's state
+    /// directory]
     #[arg(long, env = "QUORATE_COORDINATOR_STATE_DIR", value_name = "DIR", help_heading = WHICH)]
     pub state_dir: Option<PathBuf>,
-    /// What it shows beside its key, and what a client of it does.
+    /// The TLS certificates of the coordinator or client.
     #[command(flatten)]
     pub certificates: Certificates,
 }
 
-/// Which coordinator a client talks to.
+/// Selects the coordinator that a client connects to.
 #[derive(Debug, Clone, Args)]
 pub struct Reach {
-    /// The coordinator: HOST:PORT where its state directory is on this machine, else a client token. @FILE reads it from a
-    /// file, and - from standard input, which keeps a token out of the list of processes
+    /// The coordinator: HOST:PORT if its state directory is on this machine, otherwise a client token. @FILE
+    /// reads the value from a file and - from standard input, which keeps a token out of the process list
     #[arg(long, env = "QUORATE_COORDINATOR", value_name = "HOST:PORT|@FILE|-|TOKEN", hide_env_values = true, help_heading = WHICH)]
     pub coordinator: Option<String>,
-    /// Where it keeps its state.
     #[command(flatten)]
     pub state: StateDir,
 }
 
-/// Name of the file with the address under which a coordinator is reached.
+/// Name of the file that holds a coordinator's advertised address.
 const ADDRESS_FILE: &str = "address";
-/// Name of the file in which a gateway writes its address, with the key.
+/// Name of the file that holds a gateway's URL, including its access key.
 pub const GATEWAY_ADDRESS_FILE: &str = "address";
 
-/// The default state directory of the coordinator.
+/// Returns `given`, or else the coordinator's default state directory.
 pub fn coordinator_dir(given: Option<&Path>) -> PathBuf {
     given.map_or_else(|| folders::state("coordinator"), Path::to_owned)
 }
 
-/// Writes down under which address a coordinator is reached.
+/// Records a coordinator's advertised address.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// If the file cannot be written.
 pub fn write_address(state_dir: &Path, address: &str) -> io::Result<()> {
     fs::write(state_dir.join(ADDRESS_FILE), format!("{address}\n"))
 }
 
-/// Under which address the coordinator said that it is reached, when it last started.
+/// Returns the address that the coordinator advertised at its last start.
 pub fn read_address(state_dir: &Path) -> Option<String> {
     let text = fs::read_to_string(state_dir.join(ADDRESS_FILE)).ok()?;
     let address = text.trim();
     (!address.is_empty()).then(|| address.to_owned())
 }
 
-/// The coordinator that the user named, if any.
+/// Returns the coordinator that the user named, if any.
 ///
 /// # Errors
 /// [`CommandError`] if its address, token or key cannot be used.
@@ -75,7 +76,8 @@ pub fn named(reach: &Reach) -> Result<Option<Target>, CommandError> {
         .transpose()
 }
 
-/// The coordinator whose state is here, if any has run, else the one that let this client in last.
+/// Returns the coordinator that has run with the local state directory, or else the one that last admitted
+/// this client.
 ///
 /// # Errors
 /// [`CommandError`] if its address, token or key cannot be used.
@@ -88,7 +90,7 @@ pub fn usual(reach: &Reach) -> Result<Option<Target>, CommandError> {
     target?.map(|target| target.showing(&reach.state.certificates)).transpose()
 }
 
-/// The coordinator that the user named, or the usual one.
+/// Returns the coordinator that the user named, or else the default one.
 ///
 /// # Errors
 /// [`CommandError`] if its address, token or key cannot be used.

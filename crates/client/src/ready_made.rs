@@ -1,18 +1,18 @@
-//! The ready-made jobs, which are part of the program, so that they run from any folder.
+//! Embeds the ready-made jobs in the executable, so that they run from any directory.
 
 use job::{Beside, Contents};
 use program::job_file::{CheckedJob, UnusableJob};
 
 use crate::exit::CommandError;
 
-/// Name and text of these files of the folder `jobs`.
+/// Expands to the name and content of each listed file in `jobs/`.
 macro_rules! files {
     ($($name:literal)*) => {
         &[$(($name, include_str!(concat!("../../../jobs/", $name)))),*]
     };
 }
 
-/// What stands in `jobs`: a test compares the two.
+/// The files in `jobs/`. A test checks that this list is complete.
 pub const FILES: &[(&str, &str)] = files! {
     "arithmetic.toml" "catalan-digits.toml" "collatz.toml" "e-digits.toml" "euler-gamma-digits.toml"
     "expressions-from-file.toml" "expressions.txt" "gamma-quarter-digits.toml" "gamma-third-digits.toml"
@@ -21,17 +21,17 @@ pub const FILES: &[(&str, &str)] = files! {
     "prime-count.toml" "programs.wat" "range-conjectures.toml" "sqrt2-digits.toml" "zeta3-digits.toml"
 };
 
-/// A file that a ready-made job names.
+/// Returns the content of an embedded file.
 pub fn file(name: &str) -> Option<&'static str> {
     FILES.iter().find(|(file, _)| *file == name).map(|(_, text)| *text)
 }
 
-/// The names of all of them.
+/// Returns the names of all ready-made jobs.
 pub fn names() -> impl Iterator<Item = &'static str> {
     FILES.iter().filter_map(|(file, _)| file.strip_suffix(".toml"))
 }
 
-/// The ready-made job of this name, read and planned; none where there is none.
+/// Parses and plans the ready-made job with this name. Returns `None` if there is no such job.
 pub fn checked(name: &str) -> Option<Result<CheckedJob, CommandError>> {
     let checked = CheckedJob::check(job(name)?, name, |wanted| {
         let (Beside::Text(needed) | Beside::Bytes(needed) | Beside::Folder(needed)) = wanted;
@@ -41,7 +41,7 @@ pub fn checked(name: &str) -> Option<Result<CheckedJob, CommandError>> {
     Some(checked.map_err(CommandError::from))
 }
 
-/// The ready-made job of this name.
+/// Returns the text of the ready-made job with this name.
 pub fn job(name: &str) -> Option<&'static str> {
     file(&format!("{name}.toml"))
 }

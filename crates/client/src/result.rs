@@ -1,5 +1,5 @@
-//! The results of a job as they arrive at a client, piece by piece: a report and ballots of a million tasks are gigabytes. Only
-//! the job's own text is held whole.
+//! Receives a job's results in chunks, because the report and ballots of a million tasks take gigabytes. Only
+//! the job's text is held in memory in full.
 
 use std::{
     io::{self, Read},
@@ -22,32 +22,33 @@ use crate::{
     report::{Part, WrittenReport},
 };
 
-/// The results of a job as they arrive: its text, the report, the signed ballots, and the outcomes of its tasks.
+/// The results of a job, in order of arrival: its text, the report, the signed ballots and the outcomes of
+/// its tasks.
 pub struct ResultStream {
     /// The job file's text.
     pub text: String,
-    /// The expression file's text, where the job names one and it was asked for.
+    /// The expression file's text, if the job names one and it was requested.
     pub file: Option<Arc<str>>,
     /// The job's plan, if it was needed for the report.
     pub plan: Option<Plan>,
-    /// What people are told of a long report: the same with the first few verdicts. None where the report is short.
+    /// A copy of a long report with only the first few verdicts, for display. `None` if the report is short.
     pub brief: Option<Vec<u8>>,
-    /// How many tasks' outcomes follow.
+    /// The number of tasks whose outcomes follow.
     pub tasks: u64,
-    /// Over which long outcomes are fetched.
+    /// Used to fetch long outcomes as blobs.
     connection: Connection,
     stream: Stream,
     report: Json,
     ballots: Json,
-    /// How many tasks without an outcome are next.
+    /// The number of upcoming tasks that are known to have no outcome.
     absent: u64,
 }
 
-/// What is left of the report or of the ballots.
+/// The unread part of the report or of the ballots.
 enum Json {
-    /// The coordinator sends this many bytes.
+    /// The coordinator has this number of bytes still to send.
     Arriving(u64),
-    /// This client wrote it.
+    /// This client generated the JSON itself.
     Local(Vec<Part>),
 }
 
@@ -79,7 +80,7 @@ pub(super) fn temporary(source: io::Error) -> CommandError {
 }
 
 impl ResultStream {
-    /// A result of which only the outcomes are still to come.
+    /// Creates a stream whose report was built locally, so that only the outcomes are still to be received.
     pub(super) fn with_report(
         (connection, stream): (Connection, Stream),
         (text, file, plan): (String, Option<Arc<str>>, Plan),
@@ -100,7 +101,7 @@ impl ResultStream {
         }
     }
 
-    /// The coordinator may take so long until it begins to answer.
+    /// Waits up to `patience` for the response header, then reads the job's text.
     pub(super) async fn begin(
         connection: &Connection,
         mut stream: Stream,
@@ -148,27 +149,29 @@ impl ResultStream {
         })
     }
 
-    /// The next piece of the report, as JSON; none after the last.
+    /// Returns the next chunk of the report's JSON, or `None` at its end.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks.
+    /// If the connection breaks.
     pub async fn next_report_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
         self.report.next_piece(&mut self.stream).await
     }
 
-    /// The next piece of the signed ballots, as JSON; none after the last. What is left of the report is passed over.
+    /// Returns the next chunk of the signed ballots' JSON, or `None` at its end. Skips any unread part of the
+    /// report.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks.
+    /// If the connection breaks.
     pub async fn next_ballots_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
         while self.next_report_piece().await?.is_some() {}
         self.ballots.next_piece(&mut self.stream).await
     }
 
-    /// The next task's accepted outcome, if it has one. What is left of the report and the ballots is passed over.
+    /// Returns the next task's accepted outcome, if it has one. Skips any unread part of the report and the
+    /// ballots.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks.
+    /// If the connection breaks.
     pub async fn next_outcome(&mut self, limit_bytes: u64) -> Result<Option<Bytes>, CommandError> {
         while self.next_ballots_piece().await?.is_some() {}
         if self.absent == 0 {
@@ -186,7 +189,7 @@ impl ResultStream {
         Ok(None)
     }
 
-    /// A long outcome, of which the digest is next.
+    /// Reads a digest from the stream and fetches that outcome as a blob.
     async fn named_outcome(&mut self, limit_bytes: u64) -> Result<Bytes, CommandError> {
         let mut digest = Digest([0; 32]);
         let bytes = self.stream.reader.exact_bytes(32, 32, ANSWER_TIMEOUT).await?;
@@ -195,7 +198,7 @@ impl ResultStream {
         fetched.map_err(|error| CommandError::Broken(error.to_string()))
     }
 
-    /// How many of the next tasks are known to have no outcome; they are passed over.
+    /// Skips the upcoming tasks that are known to have no outcome, and returns their number.
     pub fn pass_absent(&mut self) -> u64 {
         std::mem::take(&mut self.absent)
     }
@@ -206,7 +209,7 @@ impl ResultStream {
     }
 }
 
-/// The next piece of something of which so much is still to come.
+/// Reads the next chunk of a payload with `left_bytes` remaining. Returns `None` at its end.
 pub(super) async fn next_piece(
     stream: &mut Stream,
     left_bytes: &mut u64,

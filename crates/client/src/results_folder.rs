@@ -1,8 +1,9 @@
-//! The results folder: value, report, ballots and certificate of one job, written whole or not at all.
+//! Writes a job's results directory atomically: the value, the report, the ballots and the certificate.
 //!
-//! Everything goes to a folder beside the final one, which is renamed when it is complete. An earlier result is moved
-//! aside and said so; a folder that is no result is never touched. The value is written as soon as it is decided; whatever
-//! votes come in after that change the report, the ballots and the certificate, which are then replaced.
+//! The files are written to a sibling directory, which is renamed when it is complete. An earlier result is
+//! moved aside, and the user is informed. A directory that holds anything else is never touched. The value is
+//! written as soon as it is decided. Later ballots change only the report, the ballots and the certificate,
+//! which are then replaced.
 
 pub mod certificate;
 
@@ -23,68 +24,64 @@ use super::{Client, ResultStream, certificate::CertificateStream};
 use crate::exit::CommandError;
 use certificate::CertificateFile;
 
-/// The report in a results folder; a folder without one is not ours.
+/// A directory counts as a results directory only if it contains this file.
 pub const REPORT_FILE: &str = "report.json";
-/// The signed ballots in a results folder.
 pub const BALLOTS_FILE: &str = "ballots.json";
-/// The value in a results folder.
 pub const VALUE_FILE: &str = "value.txt";
 
-/// The longest value that is shown itself: some lines of a terminal.
+/// The maximum size of a value that is printed in full: a few terminal lines.
 const VALUE_SHOWN_BYTES_MAX: u64 = 240;
-/// Within so many bytes a report has named its job.
+/// A report contains its job's id within this number of bytes from the start.
 const REPORT_HEAD_BYTES: u64 = 256;
 
-/// How many bytes of a long file are written at once.
+/// The buffer size for writing long files.
 const FILE_BUFFER_BYTES: usize = 256 * 1024;
 
-/// What was written.
+/// Describes a results directory that has been written.
 #[derive(Debug)]
 pub struct Written {
-    /// The folder.
     pub folder: PathBuf,
-    /// Where an earlier result went.
+    /// The new location of an earlier result that was in the way.
     pub moved_aside: Option<PathBuf>,
-    /// The report, with as many of its verdicts as are told.
+    /// The report. A long report has only its first few verdicts here.
     pub report: JobReport,
-    /// The answers, counted; all zero for digits.
+    /// The number of answers of each kind. All zero for digits.
     pub counts: AnswerCounts,
     /// Whether a run of the job's program failed.
     pub has_refused_runs: bool,
-    /// The first expressions that are false or refused: their numbers, and their lines of the value.
+    /// The first expressions that are false or refused, each with its number and its line in the value.
     pub first_failing: Vec<(u64, String)>,
-    /// What came out.
     pub value: Value,
-    /// Where in the certificate the outcomes begin, where there is a certificate.
+    /// The offset of the outcomes in the certificate, if there is a certificate.
     outcomes_at: Option<u64>,
 }
 
-/// What came out of a job.
+/// What the summary can say about a job's value.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Value {
-    /// Nothing: no task was accepted.
+    /// No task was accepted.
     Nothing,
-    /// Tasks were accepted, and their value is kept no more, for this reason.
+    /// Tasks were accepted, but their value has been removed for this reason.
     Removed(String),
-    /// One line, short enough to be shown.
+    /// A single line that is short enough to print.
     Line(String),
-    /// More than that.
+    /// A value that is too long to print.
     Long,
 }
 
-/// Whether votes may still come in.
+/// Whether more ballots may still arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Moment {
-    /// Every task is decided, and the job is not over. What is refused now may be had a little later.
+    /// Every task is decided, but the job is not finished. A request that is refused now may succeed shortly.
     Decided,
-    /// Nothing more will happen.
+    /// The job is finished.
     Over,
 }
 
-/// Checks, before anything is computed, that results can be written to `folder`.
+/// Checks that results can be written to `folder`, so that a job fails before it is computed.
 ///
 /// # Errors
-/// [`CommandError`] when the folder holds something else.
+/// If the directory holds something other than results, or a file is in the way.
 pub fn check(folder: &Path) -> Result<(), CommandError> {
     let occupied = folder.exists()
         && !folder.join(REPORT_FILE).exists()
@@ -106,14 +103,13 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// The certificate of a job as it begins to arrive, or why there is none.
+/// The stream of a job's certificate, or the error from requesting it.
 pub type Asked = Result<CertificateStream, CommandError>;
 
-/// Collects the results of a job whose plan and expression file these are, and its certificate where there is one, into
-/// `folder`.
+/// Writes a job's results to `folder`, with its certificate if there is one.
 ///
 /// # Errors
-/// [`CommandError`] when the connection breaks or the disk refuses; then `folder` is as it was.
+/// If the connection breaks or writing fails. `folder` is then unchanged.
 pub async fn collect(
     (client, job): (&Client, JobId),
     (mut stream, certificate): (ResultStream, Asked),
@@ -128,7 +124,7 @@ pub async fn collect(
     let file = file.map(str::as_bytes);
     let report = write_report(&mut stream, partial.path()).await?;
     let mut certificate = match certificate {
-        // The results are worth having without.
+        // The results are useful even without a certificate.
         Err(CommandError::Refused(reason)) if moment == Moment::Over => {
             eprintln!("no certificate is written: {reason}");
             None
@@ -154,7 +150,7 @@ pub async fn collect(
         }
         let pushed = match bytes.as_deref().map(|bytes| (bytes, Outcome::digits_in(bytes))) {
             None => assembler.push(None, &mut value),
-            // As long as all the rest together, and written from where they lie.
+            // Digits can be as large as everything else together, so write them without a copy.
             Some((_, Some(digits))) => assembler.push_text(digits, &mut value),
             Some((bytes, None)) => {
                 let outcome = Outcome::to_show(bytes, bytes.len());
@@ -198,7 +194,8 @@ pub async fn collect(
     })
 }
 
-/// Finds the first of the `count` lines of a value whose answer is false or a refusal.
+/// Returns the first few lines of a value whose answer is false or a refusal. `count` is the total number of
+/// such lines.
 fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>> {
     const NAMED_MAX: u64 = 10;
     let (mut lines, mut found) = ((1..).zip(BufReader::new(File::open(value)?).lines()), Vec::new());
@@ -213,12 +210,12 @@ fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>
     Ok(found)
 }
 
-/// Replaces the report, the ballots and the certificate of results that were written when they were decided by the final ones.
-/// The outcomes are not fetched again. None where that cannot be: the folder holds another job's results by now, or other
-/// outcomes are accepted.
+/// Replaces the report, ballots and certificate of early results with the final ones, without fetching the
+/// outcomes again. Returns `None` if the directory now holds another job's results, or if the accepted
+/// outcomes have changed.
 ///
 /// # Errors
-/// As [`collect`]; then the folder holds what it held.
+/// As [`collect`]. The directory is then unchanged.
 pub async fn renew(
     written: Written,
     (client, job): (&Client, JobId),
@@ -232,7 +229,7 @@ pub async fn renew(
     };
     let partial = make_partial(folder).map_err(failed)?;
     let report = write_report(&mut stream, partial.path()).await?;
-    // What follows are the outcomes, which are here.
+    // The rest of the stream is the outcomes, which are already on disk.
     drop(stream);
     let (path, file) = (partial.path().join(CERTIFICATE_FILE), file.map(str::as_bytes));
     let holds_outcomes = !plan.value_is_outcome();
@@ -242,7 +239,7 @@ pub async fn renew(
     if report.accepted != written.report.accepted || !certificate.finish_with_these()? {
         return Ok(None);
     }
-    // Each of them is whole at any moment, and proves the value that stands beside them.
+    // Each rename is atomic, and both the old and the new files are valid for the value.
     let names = [CERTIFICATE_FILE, BALLOTS_FILE, REPORT_FILE];
     for name in names.into_iter().filter(|name| partial.path().join(name).exists()) {
         fs::rename(partial.path().join(name), folder.join(name)).map_err(failed)?;
@@ -250,7 +247,7 @@ pub async fn renew(
     Ok(Some(Written { report, ..written }))
 }
 
-/// Whether a folder still holds this report, and not that of another job that was written there since.
+/// Returns whether the directory still holds this job's report. Another job may have replaced it.
 fn is_report_of(folder: &Path, report: &JobReport) -> bool {
     let mut head = Vec::new();
     let read = File::open(folder.join(REPORT_FILE))
@@ -277,7 +274,7 @@ fn create(folder: &Path, name: &str) -> Result<BufWriter<File>, CommandError> {
     }
 }
 
-/// Writes the report and the ballots, which come first.
+/// Writes the report and the ballots, which come first in the stream.
 async fn write_report(stream: &mut ResultStream, folder: &Path) -> Result<JobReport, CommandError> {
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
     let mut out = create(folder, REPORT_FILE)?;
@@ -285,7 +282,7 @@ async fn write_report(stream: &mut ResultStream, folder: &Path) -> Result<JobRep
         out.write_all(&piece).map_err(failed)?;
     }
     out.flush().map_err(failed)?;
-    // Of very many tasks there are none.
+    // A job with very many tasks has no ballots file.
     if let Some(first) = stream.next_ballots_piece().await? {
         let mut out = create(folder, BALLOTS_FILE)?;
         let mut next = Some(first);
@@ -302,7 +299,7 @@ async fn write_report(stream: &mut ResultStream, folder: &Path) -> Result<JobRep
     serde_json::from_slice(&brief).map_err(|_| CommandError::Broken("the report is damaged".to_owned()))
 }
 
-/// A folder beside the final one that others may read, as they may read the final one.
+/// Creates a temporary sibling of `folder`. It is world-readable, because it becomes the final directory.
 fn make_partial(folder: &Path) -> std::io::Result<tempfile::TempDir> {
     let parent = folder.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(parent)?;
@@ -316,7 +313,7 @@ fn make_partial(folder: &Path) -> std::io::Result<tempfile::TempDir> {
     builder.tempdir_in(parent)
 }
 
-/// Moves an earlier result to the first free name beside it.
+/// Renames an earlier result to the first free name `NAME.1`, `NAME.2` and so on.
 fn move_aside(folder: &Path) -> std::io::Result<Option<PathBuf>> {
     if !folder.exists() {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! A coordinator's ledger as it grows, and what belongs to it, for a standing backup.
+//! Streams a coordinator's ledger and fetches its blobs, to keep a standby's copy up to date.
 
 use bytes::Bytes;
 use record::stretch::{STRETCH_BYTES_MAX, Stretch};
@@ -18,14 +18,15 @@ use wire::{
 use super::{ANSWER_TIMEOUT, Client, OLDER, accepted, unexpected};
 use crate::exit::CommandError;
 
-/// What comes, stretch by stretch.
+/// A stream of ledger segments.
 pub struct LedgerStream {
     stream: Stream,
     is_answered: bool,
 }
 
 impl Client {
-    /// Starts to follow the coordinator's ledger from where a copy ends, which awaits these outcomes.
+    /// Subscribes to the coordinator's ledger from the end of a local `copy`. `awaited` lists the outcomes
+    /// that the copy still lacks.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -40,28 +41,29 @@ impl Client {
         Ok(LedgerStream { stream, is_answered: false })
     }
 
-    /// Fetches what is missing of a blob; none where the coordinator does not have it, or not as it was.
+    /// Fetches the missing part of a blob. Returns `None` if the coordinator lacks the blob or its copy is
+    /// damaged.
     ///
     /// # Errors
-    /// When the connection breaks: what has come is kept for the next one.
+    /// If the connection breaks. `blob` keeps the bytes received so far, for the next attempt.
     pub async fn blob(&self, blob: &mut PartialBlob) -> Result<Option<Bytes>, CommandError> {
         match blob.resume(&self.connection()).await {
             Ok(bytes) => Ok(Some(bytes.into())),
             Err(BlobError::Absent { .. }) => Ok(None),
             Err(error @ BlobError::WrongBytes { .. }) => {
-                warn!(%error, "the coordinator has something that is damaged");
+                warn!(%error, "the coordinator sent a damaged blob");
                 Ok(None)
             }
             Err(error) => Err(CommandError::Broken(error.to_string())),
         }
     }
 
-    /// Whether the coordinator has a blob.
+    /// Returns whether the coordinator has a blob.
     ///
     /// # Errors
-    /// When the connection breaks.
+    /// If the connection breaks.
     pub async fn has_blob(&self, name: BlobName) -> Result<bool, CommandError> {
-        // Behind its end there is nothing to be sent.
+        // Request an offset past the end, so that no data is sent.
         let request = BlobRequest { blob: name, offset: u64::MAX };
         let mut stream = self.connection().open_stream(&Opening::Blob(request)).await?;
         let reply = stream.reader.require_within(ANSWER_TIMEOUT).await?;
@@ -70,15 +72,15 @@ impl Client {
 }
 
 impl LedgerStream {
-    /// The next stretch, however long it takes until there is one. The first comes at once.
+    /// Waits for the next segment, without a timeout. The first segment is sent immediately.
     ///
     /// # Errors
-    /// When the connection breaks, or the coordinator's ledger does not continue the copy.
+    /// If the connection breaks, or the coordinator's ledger does not extend the copy.
     pub async fn next(&mut self) -> Result<Stretch, CommandError> {
         let Self { stream, is_answered } = self;
         let response = match stream.reader.next().await? {
             Some(response) => response,
-            None if *is_answered => return Err(CommandError::Broken("it says no more".to_owned())),
+            None if *is_answered => return Err(CommandError::Broken("the stream ended".to_owned())),
             None => return Err(CommandError::Refused(OLDER.to_owned())),
         };
         *is_answered = true;

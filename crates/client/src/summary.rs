@@ -1,4 +1,5 @@
-//! The last words of `submit` and `result`: what was accepted, by whom, who dissented, and where it is written.
+//! Prints the final summary of `submit` and `result`: what was accepted, who voted and who dissented, and
+//! where the results are.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -117,7 +118,7 @@ fn to_text(written: &Written, elapsed: Duration) -> String {
     text
 }
 
-/// Names the first expressions that are false or refused, and the first runs that were refused.
+/// Lists the first expressions that are false or refused, and the first runs that were refused.
 fn write_failures(text: &mut String, written: &Written) {
     const STDERR_LINES: usize = 5;
     let Written { report, counts, first_failing, .. } = written;
@@ -138,7 +139,7 @@ fn write_failures(text: &mut String, written: &Written) {
     }
 }
 
-/// What came out, and where it is: said as soon as it is written.
+/// Formats the value and its location. This is printed as soon as the value is written.
 pub fn value_text(written: &Written) -> String {
     let folder = &written.folder;
     let path = folder.join(VALUE_FILE);
@@ -152,11 +153,11 @@ pub fn value_text(written: &Written) -> String {
     }
 }
 
-/// What the audits came to, and what they spared.
+/// Formats the results of the audits, and their cost relative to recomputing.
 fn audits_text(audits: &AuditsReport) -> String {
     let AuditsReport { passes, rejections, audit_s, recomputing_s } = audits;
     let mut text = format!("audits: {passes} passed, {rejections} failed, {audit_s:.2} s of computing");
-    // Of less than that the clock says nothing.
+    // Shorter times are too imprecise for a ratio.
     if *recomputing_s >= 0.01 {
         let percent = 100.0 * audit_s / recomputing_s;
         let _ = write!(
@@ -167,7 +168,7 @@ fn audits_text(audits: &AuditsReport) -> String {
     text
 }
 
-/// Who was outvoted, on how much, with what, and where first.
+/// Appends a line about one dissenter: its counts, its engine and its first wrong place.
 fn write_dissenter(text: &mut String, dissenter: &DissenterReport) {
     let _ = write!(
         text,

@@ -1,7 +1,8 @@
 //! Writes `report.json` and `ballots.json` from the entries of a job. Long lists go to temporary files, so a job of any length
 //! takes little memory.
 //!
-//! A client does this with the entries of the certificate. A coordinator does it only for questions, and for older clients.
+//! A client builds these files from the entries of the certificate. A coordinator builds them only for
+//! questions and for older clients.
 
 mod sums;
 mod tasks;
@@ -27,14 +28,15 @@ use self::{
     tasks::{PastTask, Strays, Window},
 };
 
-/// Most tasks of a job whose report is for reading by eye.
+/// Up to this number of tasks, the report is indented for reading.
 pub const SHORT_TASKS_MAX: u64 = 16;
-/// How many accepted verdicts a brief holds, and how many others.
+/// The maximum number of accepted verdicts in a brief report, and also of other verdicts.
 const BRIEF_VERDICTS_MAX: usize = 16;
-/// Of more tasks the ballots are told by the certificate and the ledger only, and the report has those of tasks where not all agree:
-/// as JSON they would take more than all the rest.
+/// Above this number of tasks, `ballots.json` is omitted and the report lists ballots only for tasks without
+/// unanimous agreement. As JSON, the ballots would be larger than everything else. They remain in the
+/// certificate and the ledger.
 const BALLOTS_TASKS_MAX: u64 = 10_000;
-/// Room for the report of a job of one task, so that it is not moved again and again while it is written.
+/// The initial buffer size, which fits the report of a one-task job without reallocation.
 const SHORT_JSON_BYTES: usize = 4 * 1024;
 
 /// Writes the report of one job.
@@ -45,17 +47,15 @@ pub struct Reporter {
     pub context: ReportContext,
 }
 
-/// A part of what is sent, with its length known.
+/// A piece of JSON output with a known length.
 #[derive(Debug)]
 pub enum Part {
-    /// Bytes.
     Bytes(Vec<u8>),
-    /// A file from its beginning, and how long it is.
+    /// A rewound file and its length.
     File(File, u64),
 }
 
 impl Part {
-    /// Its length in bytes.
     #[must_use]
     pub fn length_bytes(&self) -> u64 {
         match self {
@@ -67,20 +67,19 @@ impl Part {
 
 #[derive(Debug)]
 pub struct WrittenReport {
-    /// What people are told of a long report, as JSON: the same with the first few verdicts; none where the report is short.
+    /// A copy of a long report with only the first few verdicts, as JSON. `None` if the report is short.
     pub brief: Option<Vec<u8>>,
     /// The report, as JSON.
     pub report: Vec<Part>,
-    /// The signed ballots, as JSON; nothing where the tasks are too many.
+    /// The signed ballots, as JSON. Empty if the job has too many tasks.
     pub ballots: Vec<Part>,
 }
 
-/// The signed ballots of one task, as they stand in `ballots.json`.
+/// The signed ballots of one task, in the format of `ballots.json`.
 #[derive(Debug, Serialize)]
 pub struct TaskBallots {
-    /// Number of the task in the job.
     pub index: u64,
-    /// The ballots that decided it.
+    /// The ballots that decided the task.
     pub certificate: Option<Certificate>,
     /// The late ballots of an accepted task, or all ballots of any other task.
     pub others: Vec<SignedBallot>,
@@ -102,7 +101,7 @@ impl TaskBallots {
     }
 }
 
-/// A report that has some of its entries.
+/// A partly built report.
 #[derive(Debug)]
 pub struct ReportDraft {
     /// Whether the job was still running when the draft began.
@@ -116,7 +115,7 @@ pub struct ReportDraft {
 
 impl Reporter {
     /// # Errors
-    /// If there is no room for a temporary file.
+    /// If a temporary file cannot be created or written.
     pub fn begin(&self) -> io::Result<ReportDraft> {
         let tasks = self.plan.tasks();
         Ok(ReportDraft {
@@ -137,11 +136,12 @@ impl Reporter {
         draft.window.take(entry).map_or(Ok(()), |task| self.add_task(draft, task))
     }
 
-    /// Completes a draft that has all entries. `add_all` adds them to a new draft, which is needed if there is none, if the end of
-    /// the job changed what an early one says, or if an entry came too late for its task.
+    /// Completes a draft that has all entries. `add_all` must add all entries to a new draft. It is called if
+    /// there is no draft, if the end of the job invalidated an early draft, or if an entry arrived after its
+    /// task had left the window.
     ///
     /// # Errors
-    /// As [`Reporter::begin`], and those of `add_all`.
+    /// As [`Reporter::begin`], or any error of `add_all`.
     pub fn finish(
         &self,
         draft: Option<ReportDraft>,
@@ -195,7 +195,7 @@ impl Reporter {
     }
 }
 
-/// The first few verdicts of each sort.
+/// The first few accepted verdicts and the first few others.
 #[derive(Debug, Default)]
 struct FirstVerdicts {
     held: Vec<TaskReport>,
@@ -213,7 +213,7 @@ impl FirstVerdicts {
     }
 }
 
-/// A list in JSON: short ones are indented, long ones go to a file item by item.
+/// A JSON array. A short one is kept in memory and indented, and a long one is streamed to a file.
 #[derive(Debug)]
 enum JsonList<T> {
     Short(Vec<T>),
@@ -252,7 +252,7 @@ impl<T: Serialize> JsonList<T> {
 }
 
 impl JsonList<TaskReport> {
-    /// The report whose last field this list is.
+    /// Serialises `report` with this list as its last field.
     fn finish_report(self, mut report: JobReport) -> io::Result<Vec<Part>> {
         let items = match self {
             Self::Short(verdicts) => {
@@ -267,7 +267,6 @@ impl JsonList<TaskReport> {
     }
 }
 
-/// Indented JSON of what is short.
 fn pretty(value: &impl Serialize) -> serde_json::Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(SHORT_JSON_BYTES);
     serde_json::to_writer_pretty(&mut bytes, value)?;

@@ -1,4 +1,4 @@
-//! The report of a job, from what the ledger says of its tasks.
+//! Aggregates a job's decided tasks into the totals and the per-task entries of its report.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,7 +14,7 @@ use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId};
 
 use super::{Reporter, tasks::PastTask};
 
-/// What the audits of all tasks come to.
+/// The totals of all audits.
 #[derive(Debug, Default)]
 struct AuditSums {
     passes: u64,
@@ -23,7 +23,7 @@ struct AuditSums {
     recomputing_us: u64,
 }
 
-/// What a report says of all tasks together.
+/// The totals over all tasks.
 #[derive(Debug, Default)]
 pub(super) struct ReportSums {
     accepted: u64,
@@ -31,9 +31,9 @@ pub(super) struct ReportSums {
     corrections: u64,
     compute_us: u64,
     audits: AuditSums,
-    /// How many voters agreed at least, where a task is accepted.
+    /// The smallest number of agreeing workers on any accepted task.
     fewest: Option<usize>,
-    /// The axes on which the winners of some task were all alike.
+    /// The axes on which all winners of some task had the same value.
     alike: BTreeSet<Axis>,
     dissenters: BTreeMap<NodeId, DissenterReport>,
 }
@@ -65,7 +65,6 @@ impl AuditSums {
 }
 
 impl ReportSums {
-    /// Takes in a task.
     pub(super) fn add(&mut self, job: &Reporter, task: &PastTask) {
         self.disputes += u64::from(task.decided.disputed);
         self.corrections += task.corrected.len() as u64;
@@ -127,7 +126,7 @@ impl ReportSums {
         })
     }
 
-    /// The report without its verdicts.
+    /// Returns the report with an empty list of verdicts.
     pub(super) fn into_report(mut self, job: &Reporter, tasks: u64) -> JobReport {
         for (worker, report) in &mut self.dissenters {
             for dissent in &mut report.where_first {
@@ -163,7 +162,8 @@ impl ReportSums {
 }
 
 impl Reporter {
-    /// `reason` says why it has no value. Ballots of a task on which all agree are told only `with_all_ballots`.
+    /// Builds one task's entry. `reason` explains a missing value. The ballots of a unanimous task are listed
+    /// only if `with_all_ballots` is set.
     pub(super) fn task_report(
         &self,
         task: &PastTask,
@@ -217,7 +217,7 @@ impl Reporter {
     }
 }
 
-/// What a ballot says to the verdict on its task.
+/// Classifies a ballot relative to its task's verdict.
 fn standing(cast: &CountedBallot, task: &PastTask) -> &'static str {
     let ballot = &cast.ballot.ballot;
     match task.accepted() {
@@ -230,8 +230,8 @@ fn standing(cast: &CountedBallot, task: &PastTask) -> &'static str {
     }
 }
 
-/// Who stands behind the accepted values, and which fault all of them could share: `fewest` agreed at least, and those who
-/// agreed on some task were all `alike` in these respects.
+/// Describes how many workers back the accepted values, and which fault they could share. At least `fewest`
+/// workers agreed on every value, and the winners of some task were identical on the `alike` axes.
 fn describe_worth(fewest: Option<usize>, accepted: u64, alike: &BTreeSet<Axis>, is_audited: bool) -> String {
     let agreed = match (fewest, accepted) {
         (None, _) => return "No value was accepted.".to_owned(),
@@ -257,7 +257,7 @@ fn describe_worth(fewest: Option<usize>, accepted: u64, alike: &BTreeSet<Axis>, 
     text
 }
 
-/// The axes that count, listed: engine and device together are the hardware.
+/// Lists the axes for which `counts` is true. Engine and device together are called hardware.
 fn in_words(counts: impl Fn(Axis) -> bool, names: [&'static str; 5]) -> Option<String> {
     let [owner, hardware, engine, device, formula] = names;
     let mut words = Vec::new();
@@ -273,12 +273,12 @@ fn in_words(counts: impl Fn(Axis) -> bool, names: [&'static str; 5]) -> Option<S
     Some(if words.is_empty() { last.to_owned() } else { format!("{} and {last}", words.join(", ")) })
 }
 
-#[expect(clippy::cast_precision_loss, reason = "durations for people; 2^53 ms is 285,000 years")]
+#[expect(clippy::cast_precision_loss, reason = "durations for display; 2^53 ms is 285,000 years")]
 fn seconds(ms: u64) -> f64 {
     ms as f64 / 1e3
 }
 
-#[expect(clippy::cast_precision_loss, reason = "durations for people; 2^53 us is 285 years")]
+#[expect(clippy::cast_precision_loss, reason = "durations for display; 2^53 us is 285 years")]
 fn micro_to_seconds(us: u64) -> f64 {
     us as f64 / 1e6
 }

@@ -1,7 +1,7 @@
 //! Joins each verdict with the late ballots and corrections that follow it, in bounded memory.
 //!
-//! Tasks wait in a window, and leave it in the order of their numbers. An entry that comes after its task has left is rare, and
-//! costs a second pass.
+//! Decided tasks wait in a window and leave it in index order. An entry that arrives after its task has left
+//! is rare, and costs a second pass.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,10 @@ use wire::{
     identity::NodeId,
 };
 
-/// How many tasks are held at a time.
+/// The maximum number of tasks in the window.
 const WINDOW_TASKS: usize = 8 * 1024;
 
-/// A task whose vote is over.
+/// A decided task with its later ballots and corrections.
 #[derive(Debug)]
 pub(super) struct PastTask {
     pub(super) decided: Decided,
@@ -26,38 +26,37 @@ pub(super) struct PastTask {
     pub(super) equivocations: BTreeMap<NodeId, [SignedBallot; 2]>,
     /// The audits, and whether each came after the verdict.
     pub(super) audits: Vec<(CountedBallot, bool)>,
-    /// When dissenters acknowledged what was accepted.
+    /// The time at which each dissenter acknowledged its correction.
     pub(super) corrected: BTreeMap<NodeId, u64>,
 }
 
-/// Something that came after the verdict.
+/// An event that follows a task's verdict.
 #[derive(Debug, Clone)]
 pub(super) enum Sequel {
     Late(Box<CountedBallot>),
     Corrected(NodeId, u64),
 }
 
-/// What came after its task had left the window.
+/// The events that arrived after their task had left the window, by task index.
 pub(super) type Strays = BTreeMap<u64, Vec<Sequel>>;
 
-/// The tasks of a job between their verdict and the moment when hardly anything can follow it. The memory is that of some
-/// thousand tasks.
+/// Holds the most recently decided tasks, so that late events can be attached to them.
 #[derive(Debug, Default)]
 pub(super) struct Window {
     tasks: BTreeMap<u64, PastTask>,
-    /// What came too late for its task in an earlier walk.
+    /// The unmatched events from the previous pass.
     known: Strays,
-    /// What else did: where there is something, not all was heard of its task, and another walk is to know it.
+    /// The new unmatched events. If there are any, their tasks are incomplete and a second pass is needed.
     strays: Strays,
 }
 
 impl Window {
-    /// For another walk, which knows what came too late in the one before.
+    /// Creates the window for a second pass, given the unmatched events of the first.
     pub(super) fn knowing(known: Strays) -> Self {
         Self { known, ..Self::default() }
     }
 
-    /// Takes in an entry about the job. Gives the task that leaves for it.
+    /// Adds one of the job's entries. Returns the task that is evicted, if the window is full.
     pub(super) fn take(&mut self, entry: Entry) -> Option<PastTask> {
         let (index, sequel) = match entry.record {
             Record::Decided(decided) => {
@@ -76,14 +75,14 @@ impl Window {
         None
     }
 
-    /// The first of the tasks that are still here, after the last entry.
+    /// Removes the task with the lowest index, and applies its events from the previous pass.
     pub(super) fn pop(&mut self) -> Option<PastTask> {
         let (index, mut task) = self.tasks.pop_first()?;
         self.known.get(&index).into_iter().flatten().for_each(|sequel| task.follow(sequel.clone()));
         Some(task)
     }
 
-    /// What came too late for its task, and was not known.
+    /// Returns the unmatched events that were new in this pass.
     pub(super) fn into_strays(self) -> Strays {
         self.strays
     }
@@ -103,7 +102,7 @@ impl PastTask {
         }
     }
 
-    /// A worker's first ballot counts; another one shows that it contradicts itself.
+    /// A worker's first ballot counts. A second one is an equivocation.
     fn follow(&mut self, sequel: Sequel) {
         match sequel {
             Sequel::Corrected(worker, at_ms) => drop(self.corrected.insert(worker, at_ms)),
@@ -127,7 +126,7 @@ impl PastTask {
         self.decided.verdict.accepted()
     }
 
-    /// Who voted against what was accepted.
+    /// Returns the workers that voted against the accepted digest, with their ballots.
     pub(super) fn dissenters(&self) -> impl Iterator<Item = (NodeId, &CountedBallot)> {
         let accepted = self.accepted();
         let dissents = move |cast: &CountedBallot| accepted.is_some_and(|it| it != cast.ballot.ballot.digest);

@@ -1,8 +1,8 @@
-//! Why a task ended undecided, in words that name the cause.
+//! Explains why a task ended undecided.
 //!
-//! The ballots tell most of it. Where they part by what the policy wants to be different, such as two formulas, the workers are
-//! not to blame: the ways to compute the task do not yield the same. Then people look for the place, and the workers still have
-//! both answers.
+//! The ballots usually show the cause. If they split along an axis that the policy requires to be distinct,
+//! such as two formulas, the workers are not at fault: the two methods give different results. The user then
+//! wants the position of the first difference, and the workers still have both answers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,14 +12,14 @@ use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, statu
 
 use super::{Reporter, tasks::PastTask};
 
-/// An answer, and the workers that gave it.
+/// An answer and the workers that gave it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Side {
     pub digest: Digest,
     pub workers: Vec<NodeId>,
 }
 
-/// Two answers of workers that were to differ in something, and to agree.
+/// Two different answers from workers that differ on an axis that the policy requires to be distinct.
 pub struct Parted {
     axis: Axis,
     values: [String; 2],
@@ -38,7 +38,7 @@ impl Reporter {
                     .get(&index)
                     .map(|place| format!(", first at {place}"))
                     .unwrap_or_default();
-                // Formulas are for numbers.
+                // Only numerical tasks have formulas.
                 let what = if axis == Axis::Formula { "numbers" } else { "answers" };
                 format!("the {axis}s {one} and {other} give different {what}{place}")
             }
@@ -56,8 +56,8 @@ impl Reporter {
 }
 
 impl Parted {
-    /// The two strongest answers that part by an axis on which the policy wants winners to differ: no two values of it came to
-    /// the same answer.
+    /// Finds a `distinct` axis on which all voters of each answer have the same value. Returns the answer
+    /// with the most ballots, and the next strongest one with a different value on that axis.
     pub fn of(decided: &Decided, policy: &Policy) -> Option<Self> {
         let mut answers: BTreeMap<Digest, Vec<&Ballot>> = BTreeMap::new();
         for ballot in decided.ballots.iter().map(|counted| &counted.ballot.ballot) {
@@ -82,7 +82,7 @@ impl Parted {
 }
 
 impl Reporter {
-    /// What the strongest answer lacks.
+    /// Explains why the answer with the most ballots did not win.
     fn shortfall(&self, task: &PastTask) -> String {
         let ways = self.plan.task(task.decided.index).map_or(Ways::ONE, |task| task.ways());
         let bar = task.decided.bar(&self.policy, ways);
@@ -94,7 +94,6 @@ impl Reporter {
     }
 }
 
-/// The ballots that came before the verdict.
 fn timely(task: &PastTask) -> impl Iterator<Item = &Ballot> + Clone {
     task.ballots.values().filter(|(_, late)| !late).map(|(cast, _)| &cast.ballot.ballot)
 }

@@ -1,5 +1,5 @@
-//! The certificate in a results folder: it comes without the expression file and the outcomes, which are here, and is put
-//! together while the outcomes come in.
+//! Assembles the certificate in a results directory. The coordinator sends it without the expression file and
+//! the outcomes, and the client inserts them as they arrive.
 
 use std::{
     fs::File,
@@ -15,24 +15,25 @@ use wire::{identity::Signature, names::JobId};
 use super::FILE_BUFFER_BYTES;
 use crate::{Client, certificate::CertificateStream, exit::CommandError};
 
-/// A certificate of which the outcomes are missing.
+/// A certificate file whose outcomes are still to be written.
 pub struct CertificateFile<'c> {
     client: &'c Client,
     job: JobId,
     path: PathBuf,
     completion: Completion<BufWriter<File>>,
     signature: Signature,
-    /// Whether the outcomes belong into it; a value that is an outcome stands beside it.
+    /// Whether the outcomes go into the certificate. If the value is the outcome itself, it is stored only in
+    /// the value file.
     holds_outcomes: bool,
-    /// How much was written before the outcomes.
+    /// The number of bytes before the outcomes.
     length_bytes: u64,
 }
 
 impl<'c> CertificateFile<'c> {
-    /// Writes everything up to the outcomes, as it comes; `file` is the expression file.
+    /// Writes the certificate up to its outcomes. `file` is the expression file.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks or the disk refuses.
+    /// If the connection breaks or writing fails.
     pub async fn begin(
         (client, job): (&'c Client, JobId),
         mut stream: CertificateStream,
@@ -71,15 +72,15 @@ impl<'c> CertificateFile<'c> {
         Ok(Self { client, job, path, completion, signature, holds_outcomes, length_bytes })
     }
 
-    /// How much comes before the outcomes.
+    /// Returns the offset at which the outcomes begin.
     pub fn length_bytes(&self) -> u64 {
         self.length_bytes
     }
 
-    /// The outcomes of all tasks, from where they begin in an earlier certificate of the job.
+    /// Copies all outcomes from an `earlier` certificate of the job, in which they begin at offset `from`.
     ///
     /// # Errors
-    /// [`CommandError`] when that cannot be read, or the disk refuses.
+    /// If reading or writing fails.
     pub fn outcomes_of(&mut self, earlier: &Path, from: u64) -> Result<(), CommandError> {
         let unread = |source| CommandError::File { action: "read", path: earlier.to_owned(), source };
         let mut file = File::open(earlier).map_err(unread)?;
@@ -96,10 +97,10 @@ impl<'c> CertificateFile<'c> {
         }
     }
 
-    /// The outcome of the next task; none where it has none.
+    /// Appends the next task's outcome. `None` means that the task has none.
     ///
     /// # Errors
-    /// [`CommandError`] when the disk refuses.
+    /// If writing fails.
     pub fn outcome(&mut self, bytes: Option<&[u8]>) -> Result<(), CommandError> {
         match bytes {
             Some(bytes) if self.holds_outcomes => {
@@ -113,17 +114,17 @@ impl<'c> CertificateFile<'c> {
         }
     }
 
-    /// So many of the next tasks have no outcome.
+    /// Records that the next `tasks` tasks have no outcome.
     pub fn absent(&mut self, tasks: u64) {
         if self.holds_outcomes {
             self.completion.absent(tasks);
         }
     }
 
-    /// Ends it; false where the coordinator signed something else.
+    /// Completes the file. Returns `false` if the coordinator's signature does not match its content.
     ///
     /// # Errors
-    /// [`CommandError`] when the disk refuses.
+    /// If writing fails.
     pub fn finish_with_these(self) -> Result<bool, CommandError> {
         match self.completion.finish(self.client.coordinator(), self.signature) {
             Ok(_) => Ok(true),
@@ -132,10 +133,11 @@ impl<'c> CertificateFile<'c> {
         }
     }
 
-    /// Ends it. Where the coordinator signed something else, because an outcome was lost in between, all of it is asked for.
+    /// Completes the file. If the signature does not match because an outcome was lost in the meantime,
+    /// downloads the whole certificate instead.
     ///
     /// # Errors
-    /// [`CommandError`] when the connection breaks or the disk refuses.
+    /// If the connection breaks or writing fails.
     pub async fn finish(self) -> Result<(), CommandError> {
         let (client, job, path) = (self.client, self.job, self.path.clone());
         if self.finish_with_these()? {
