@@ -1,44 +1,45 @@
-// Sums of the fractions 2^e / m modulo 1 over a stretch of one component of a BBP-type series, in fixed point.
+// Sums the fractions 2^e / m modulo 1, in fixed point, over a segment of one component of a BBP-type series.
 //
-// Term i of a dispatch has the modulus m = (base + step i)^power and the power of two 2^e with R 2^(exponent -
-// bits_per_term i) = 2^(e + F), where F = 64 LIMBS. It is negative where `alternates` is set and i + parity is odd. It
-// adds floor(2^F frac(2^e / m)) modulo 2^F, so the sum does not depend on the order in which invocations come.
+// Term i of a dispatch has the modulus m = (base + step * i)^power. Its exponent e is given by R *
+// 2^(exponent - bits_per_term * i) = 2^(e + F), where R is the Montgomery radix and F = 64 * LIMBS. The term
+// is negative if `alternates` is set and i + parity is odd. It adds floor(2^F * frac(2^e / m)) modulo 2^F, so
+// the sum does not depend on the order of invocations.
 //
-// The CPU twin is the module `digit_extraction` of crates/compute, which also has the mathematics.
+// The module `digit_extraction` of crates/compute has the CPU reference and the derivation.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/montgomery32.wgsl
 
-// Fixed when the pipeline is made, so that unused limbs cost no registers.
+// A pipeline constant, so that unused limbs cost no registers.
 override LIMBS: u32 = 2u;
-// Whether every modulus is below 2^32; R is then 2^32, else 2^64.
+// Whether every modulus is below 2^32. If so, R is 2^32, and otherwise 2^64.
 override NARROW: bool = false;
 
 const WORKGROUP: u32 = 64u;
 
 struct Stretch {
     base: vec2<u32>,
-    // Large enough for e to be at least 63 in every term of the dispatch.
+    // Large enough that e is at least 63 in every term of the dispatch.
     exponent: vec2<u32>,
     step: u32,
     bits_per_term: u32,
-    // 1 or 2; every modulus is below 2^63.
+    // 1 or 2. Every modulus is below 2^63.
     power: u32,
     alternates: u32,
     parity: u32,
     terms: u32,
     terms_per_invocation: u32,
-    // The length of `exponent` in bits.
+    // The bit length of `exponent`.
     exponent_bits: u32,
 }
 
-// Limb 0 is the least significant; those from LIMBS on are zero.
+// Limb 0 is the least significant. Limbs at index LIMBS and above are zero.
 struct Sum {
     limbs: array<vec2<u32>, 4>,
 }
 
 @group(0) @binding(0) var<storage, read> stretch: Stretch;
-// One for each workgroup.
+// One sum per workgroup.
 @group(0) @binding(1) var<storage, read_write> sums: array<Sum>;
 
 var<workgroup> partial: array<Sum, WORKGROUP>;
@@ -58,7 +59,7 @@ fn carry_of(sum: Word, addend: Word) -> Word {
     return word(select(0u, 1u, word_less(sum, addend)), 0u);
 }
 
-// Wraps at 64 LIMBS bits.
+// Adds modulo 2^(64 * LIMBS).
 fn fraction_add(a: Fraction, b: Fraction) -> Fraction {
     var sum: Fraction;
     sum.limb0 = word_add(a.limb0, b.limb0);
@@ -79,7 +80,7 @@ fn fraction_add(a: Fraction, b: Fraction) -> Fraction {
     return sum;
 }
 
-// -a modulo 2^(64 LIMBS): every bit turned, and one more.
+// Returns the two's complement of a, modulo 2^(64 * LIMBS).
 fn fraction_negate(a: Fraction) -> Fraction {
     let ones = word(0xffffffffu, 0xffffffffu);
     let turned = Fraction(
@@ -97,7 +98,7 @@ fn bit_of(exponent: Word, place: u32) -> bool {
     return ((limb >> (place & 31u)) & 1u) == 1u;
 }
 
-// 2^(exponent + 32) mod m, as `power_in_montgomery_form` gives it with R = 2^64.
+// Returns 2^(exponent + 32) mod m. The 32-bit counterpart of `power_in_montgomery_form`.
 fn narrow_power(exponent: Word, bits: u32, m: u32, inverse: u32) -> u32 {
     let head = bits - min(bits, 3u);
     var power = narrow_power_of_two(32u + word_low(word_shift_right(exponent, head)), m);
@@ -108,7 +109,7 @@ fn narrow_power(exponent: Word, bits: u32, m: u32, inverse: u32) -> u32 {
     return power;
 }
 
-// The same as `fraction_of`, in limbs of 32 bits.
+// The counterpart of `fraction_of` for a 32-bit modulus, computed in 32-bit limbs.
 fn narrow_fraction_of(exponent: Word, bits: u32, m: u32) -> Fraction {
     let inverse = narrow_inverse_of_odd(m);
     let negated = 0u - inverse;
@@ -134,7 +135,8 @@ fn narrow_fraction_of(exponent: Word, bits: u32, m: u32) -> Fraction {
     return fraction;
 }
 
-// 2^(exponent + 64) mod m: the power in Montgomery's form. All exponents of a dispatch are read with one length.
+// Returns 2^(exponent + 64) mod m, the Montgomery form of the power. All exponents of a dispatch are scanned
+// with the same bit length.
 fn power_in_montgomery_form(exponent: Word, bits: u32, m: Word, inverse: Word) -> Word {
     let head = bits - min(bits, 3u);
     var power = power_of_two_modulo(64u + word_low(word_shift_right(exponent, head)), m);
@@ -146,9 +148,10 @@ fn power_in_montgomery_form(exponent: Word, bits: u32, m: Word, inverse: Word) -
     return power;
 }
 
-// floor(2^F frac(2^(exponent + 64 - F) / m)) for odd m. With r = 2^(exponent + 64) mod m, that is (2^F r' - r) / m for
-// the r' that makes it whole: modulo 2^F just r (-1/m). So its lowest limb is r (-1/m) mod R, and what is left of r for
-// the next one is r / R mod m: exact divisions from the lowest limb up, one reduction each.
+// Returns floor(2^F * frac(2^(exponent + 64 - F) / m)) for odd m. With r = 2^(exponent + 64) mod m, the
+// result is (2^F * r' - r) / m for the r' that makes the division exact, which is r * (-1/m) modulo 2^F. The
+// lowest limb is therefore r * (-1/m) mod R, and the next limb continues with r / R mod m. This is an exact
+// division from the lowest limb up, with one Montgomery reduction per limb.
 fn fraction_of(exponent: Word, bits: u32, m: Word) -> Fraction {
     let zero = word(0u, 0u);
     let inverse = inverse_of_odd(m);
@@ -171,7 +174,7 @@ fn fraction_of(exponent: Word, bits: u32, m: Word) -> Fraction {
     return fraction;
 }
 
-// An even modulus 2^z m' divides as 2^(e - z) / m'.
+// For an even modulus m = 2^z * m', computes 2^(e - z) / m' instead.
 fn term(index: u32) -> Fraction {
     let advanced = word_multiply_low(word(stretch.step, 0u), word(index, 0u));
     let root = word_add(word(stretch.base.x, stretch.base.y), advanced);
@@ -193,7 +196,7 @@ fn term(index: u32) -> Fraction {
 fn sum_of_invocation(invocation: u32) -> Fraction {
     let zero = word(0u, 0u);
     var sum = Fraction(zero, zero, zero, zero);
-    // Invocations past the end have nothing to add; the host sees to it that the product stays within 32 bits.
+    // Invocations past the end add nothing. The host guarantees that the product fits in 32 bits.
     let first = min(invocation * stretch.terms_per_invocation, stretch.terms);
     let end = min(first + stretch.terms_per_invocation, stretch.terms);
     for (var index = first; index < end; index += 1u) {

@@ -1,5 +1,5 @@
-// Every routine of the shared integers on operands from a buffer: what shows, before the first lease, that this adapter
-// carries, divides and detects what has no room as it should. The CPU twin is `integer_arithmetic` in the GPU engine.
+// Runs every wide integer routine on operands from a buffer, to test an adapter's carries, division and
+// overflow detection before its first lease. The CPU reference is `integer_arithmetic` in crates/gpu.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/integer.wgsl
@@ -8,11 +8,11 @@
 struct Operands {
     a: array<vec2<u32>, 4>,
     b: array<vec2<u32>, 4>,
-    // Not zero.
+    // Must be nonzero.
     divisor: vec2<u32>,
     word: vec2<u32>,
     exponent: u32,
-    // 1 where the divisor counts as negative.
+    // 1 if the divisor is negative.
     negative: u32,
     // Below 64.
     shift: u32,
@@ -32,8 +32,8 @@ struct Results {
     remainder: vec2<u32>,
     power_residue: vec2<u32>,
     reciprocal: vec2<u32>,
-    // Bit by bit: sum, difference, product, opposite, power and quotient have room; a < b; a = b; a is negative; the
-    // word is prime.
+    // From bit 0: whether sum, difference, product, opposite, power and quotient fit, then a < b, a == b, a <
+    // 0, and whether the word is prime.
     flags: u32,
     unused: u32,
 }
@@ -65,7 +65,7 @@ fn stored(a: Integer) -> array<vec2<u32>, 4> {
     return words;
 }
 
-// What has no room is not defined: zero stands for it.
+// The value is undefined after an overflow, so zero is stored instead.
 fn stored_if_exact(a: Checked) -> array<vec2<u32>, 4> {
     return stored(integer_select(integer_zero(), a.value, a.exact));
 }

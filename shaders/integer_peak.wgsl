@@ -1,14 +1,15 @@
-// Nothing but 32-bit integer multiplications with additions, as many chains side by side as hide the latency of one:
-// what an adapter issues at most, against which the other kernels are measured. Its CPU twin is `integer_peak`.
+// Measures an adapter's peak rate of 32-bit multiply-adds, which is the baseline for the other kernels.
+// Enough chains run side by side to hide the latency of each. The CPU reference is `integer_peak` in
+// crates/gpu.
 
 struct Work {
-    // Rounds of 32 operations (16 multiplications, 16 additions) for each invocation.
+    // Rounds per invocation. A round has 32 operations: 16 multiplications and 16 additions.
     rounds: u32,
     multiplier: u32,
 }
 
 @group(0) @binding(0) var<storage, read> work: Work;
-// One for each invocation.
+// One result per invocation.
 @group(0) @binding(1) var<storage, read_write> results: array<u32>;
 
 @compute @workgroup_size(64)

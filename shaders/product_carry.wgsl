@@ -1,7 +1,9 @@
-// The words of a number whose coefficients are known modulo three primes.
+// Reconstructs the words of a long product from its coefficients modulo three primes, and propagates the
+// carries.
 //
-// With residues x, y, z modulo p < q < r, `u = (y - x) / p` modulo q and `v = ((z - x) / p - u) / q` modulo r, a coefficient is
-// `x + p (u + q v)`, of three words at most. A workgroup carries within its own words; what it has over is the host's to add.
+// Given the residues x, y, z modulo p < q < r, let `u = (y - x) / p` modulo q and `v = ((z - x) / p - u) / q`
+// modulo r. The coefficient is `x + p (u + q v)`, which has at most three words. A workgroup propagates
+// carries within its own tile, and the host adds the carry out of each workgroup.
 //!include shared/word64.wgsl
 //!include shared/montgomery32.wgsl
 
@@ -9,12 +11,13 @@ const INVOCATIONS: u32 = 256u;
 const EACH: u32 = 4u;
 const TILE: u32 = 1024u;
 
-// A prime with what its residues are multiplied by. All factors are kept times 2^32.
+// A prime and the factors that its residues are multiplied by. All factors are in Montgomery form (times
+// 2^32).
 struct Prime {
     modulus: u32,
-    // Of the modulus, modulo 2^32.
+    // The inverse of the modulus, modulo 2^32.
     inverse: u32,
-    // Takes off what the transforms have multiplied by.
+    // Cancels the factor that the transforms introduced.
     scale: u32,
     // 1 / p, modulo q or r.
     by_first: u32,
@@ -27,7 +30,7 @@ struct Prime {
 
 struct Carry {
     primes: array<Prime, 3>,
-    // Workgroups in a row of the dispatch.
+    // The number of workgroups in the x dimension of the dispatch.
     row: u32,
     unused_0: u32,
     unused_1: u32,
@@ -41,11 +44,12 @@ struct Carry {
 @group(0) @binding(4) var<storage, read_write> words: array<u32>;
 @group(0) @binding(5) var<storage, read_write> over: array<u32>;
 
-// The words of the coefficients, after those of the two before them.
+// The three words of each coefficient of the tile, preceded by the last two coefficients of the previous
+// tile.
 var<workgroup> low: array<u32, 1026>;
 var<workgroup> middle: array<u32, 1026>;
 var<workgroup> high: array<u32, 1026>;
-// What each invocation has over where 0, 1, 2 or 3 come in, a byte each.
+// The carry out of each invocation for a carry in of 0, 1, 2 and 3, one byte each.
 var<workgroup> carries: array<u32, INVOCATIONS>;
 
 fn scaled(a: u32, b: u32, prime: Prime) -> u32 {
@@ -68,7 +72,7 @@ fn put_coefficient(place: u32, at: u32) {
     let inner_high = limb_multiply_high(q.modulus, v) + select(0u, 1u, inner_low < u);
     let p = carry.primes[0].modulus;
     let word_0 = x + p * inner_low;
-    // The high half of a product has room for two carries.
+    // The high half of a product cannot overflow when two carries are added.
     let over_0 = limb_multiply_high(p, inner_low) + select(0u, 1u, word_0 < x);
     let word_1 = over_0 + p * inner_high;
     low[place] = word_0;
@@ -107,7 +111,7 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
         has_over = select(0u, 1u, one < has_over) + select(0u, 1u, two < one) + select(0u, 1u, three < two);
         own[each] = three;
     }
-    // Something that comes in goes through only where all words above the first are full.
+    // A carry in reaches the top only if all words above the first are all ones.
     let is_full = own[1] == 0xffffffffu && own[2] == 0xffffffffu && own[3] == 0xffffffffu;
     var with_any = has_over;
     for (var comes_in = 1u; comes_in < 4u; comes_in += 1u) {
@@ -116,7 +120,7 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     }
     carries[invocation] = with_any;
     workgroupBarrier();
-    // Each learns what all up to it have over, from twice as many with every round.
+    // A parallel prefix scan that composes the carry functions. Its reach doubles in every round.
     for (var reach = 1u; reach < INVOCATIONS; reach *= 2u) {
         let mine = carries[invocation];
         var joined = mine;

@@ -1,10 +1,11 @@
-// Some levels of a transform whose coefficients lie far apart: those of neighbouring polynomials are taken together, so that memory is
-// read in rows. The first work forth reads the words of a number.
+// Runs several levels of a number-theoretic transform whose butterflies have large strides. A workgroup
+// processes adjacent columns together, so that memory is read contiguously. The first forward dispatch reads
+// its input from the words of a factor.
 //!include shared/word64.wgsl
 //!include shared/montgomery32.wgsl
 //!include shared/transform.wgsl
 
-// Whether polynomials are split, or put together.
+// True for the forward transform, false for the inverse.
 override FORTH: bool = true;
 
 @group(0) @binding(2) var<storage, read> words: array<u32>;

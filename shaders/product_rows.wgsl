@@ -1,4 +1,5 @@
-// The last levels of two transforms, the products of their values, and the first levels of the way back.
+// Runs the last levels of the forward transforms of both factors, the pointwise products, and the first
+// levels of the inverse transform.
 //!include shared/word64.wgsl
 //!include shared/montgomery32.wgsl
 //!include shared/transform.wgsl

@@ -1,19 +1,19 @@
-// The body of `for n in A..=B: …`, compiled to a small program for an accumulator and a stack, at every n of a
-// dispatch.
+// Evaluates the body of `for n in A..=B: …` at every n of a dispatch. The body is compiled to a small program
+// for an accumulator and a stack.
 //
-// Values are integers of 64 WORDS bits. Where a value has no room, or an operation is out of this kernel's bounds, its
-// n is left to the CPU: it adds nothing here, is counted, and the first few of a workgroup are listed. What a
-// workgroup's other values add is summed modulo 2^128, so the sum does not depend on the order in which invocations
-// come.
+// Values are integers of 64 * WORDS bits. If a value overflows or an operand is out of this kernel's bounds,
+// that n is deferred to the CPU. A deferred n adds nothing to the sum. Each workgroup counts its deferred
+// values and lists the first few. The contributions of the other values are summed modulo 2^128, so the sum
+// does not depend on the order of invocations.
 //
-// The CPU twin is the module `range_check` of crates/compute, which also has the definitions.
+// The module `range_check` of crates/compute has the CPU reference and the definitions.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/integer.wgsl
 //!include shared/integer_division.wgsl
 
-// Whether the program divides by what is no constant, or has gcd, powmod or is_prime: what costs registers and time
-// to compile.
+// Whether the program divides by a non-constant or uses gcd, powmod or is_prime. These cost registers and
+// compile time.
 override NUMBER_THEORY: bool = true;
 
 const WORKGROUP: u32 = 64u;
@@ -52,10 +52,10 @@ const FROM_VARIABLE: u32 = 2u;
 struct Work {
     // The first n, 128 bits in two's complement.
     first: vec4<u32>,
-    // Of this dispatch.
+    // The number of values in this dispatch.
     values: u32,
     values_per_invocation: u32,
-    // How many instructions `code` begins with; constants of 8 words each follow.
+    // The number of instructions at the start of `code`. Constants and divisors of 8 words each follow.
     instructions: u32,
     unused: u32,
     // An instruction is (operation | source << 8 | keep << 16, argument).
@@ -64,29 +64,29 @@ struct Work {
 
 struct Found {
     sum: vec4<u32>,
-    // The place in the dispatch of the first false n; all ones for none.
+    // The offset in the dispatch of the first false n, or all ones if there is none.
     first_false: u32,
-    // How many n are left to the CPU.
+    // The number of values deferred to the CPU.
     left: u32,
-    // The places of the first few of them that came.
+    // The offsets of the first few deferred values, in arrival order.
     listed: array<u32, LISTED>,
 }
 
 @group(0) @binding(0) var<storage, read> work: Work;
-// One for each workgroup.
+// One result per workgroup.
 @group(0) @binding(1) var<storage, read_write> found: array<Found>;
 
 var<workgroup> sums: array<vec4<u32>, WORKGROUP>;
-// All ones minus the place, so that zero means none.
+// All ones minus the offset of the first false n, so that zero means none.
 var<workgroup> false_from_top: atomic<u32>;
 var<workgroup> left_count: atomic<u32>;
 var<workgroup> left_places: array<u32, LISTED>;
 
 var<private> stack: array<Integer, STACK>;
 
-// What one n came to.
+// The result for one n.
 struct Answer {
-    // Of the checksum.
+    // The checksum state.
     hash: Word,
     is_true: bool,
     is_settled: bool,
@@ -109,13 +109,13 @@ fn mixed(a: Word) -> Word {
     return state ^ word_shift_right(state, 31u);
 }
 
-// The state after a value of 128 bits.
+// Returns the checksum state after absorbing a 128-bit value.
 fn taken_in(hash: Word, low: Word, high: Word) -> Word {
     let golden = word(0x7f4a7c15u, 0x9e3779b9u);
     return word_add(mixed(hash ^ low ^ rotated_by_32(word_multiply_low(high, golden))), golden);
 }
 
-// A value modulo 2^128.
+// Absorbs a side modulo 2^128.
 fn side_taken_in(hash: Word, a: Integer) -> Word {
     var high = select(word(0u, 0u), word(0xffffffffu, 0xffffffffu), integer_is_negative(a));
     if WORDS > 1u {
@@ -141,13 +141,13 @@ fn constant_at(index: u32) -> Integer {
     return constant;
 }
 
-// Normal divisor, reciprocal, shift.
+// A divisor is stored as its normalized value, its reciprocal and its shift.
 fn divisor_at(index: u32) -> Divisor {
     let place = 2u * work.instructions + 8u * index;
     return Divisor(code_word(place), code_word(place + 2u), work.code[place + 4u]);
 }
 
-// n, sign-extended.
+// Returns n, sign-extended.
 fn variable_at(place: u32) -> Integer {
     let low = word_add_carry(word(work.first.x, work.first.y), word(place, 0u), false);
     let high = word_add_carry(word(work.first.z, work.first.w), word(0u, 0u), low.carry).value;
@@ -163,7 +163,7 @@ fn variable_at(place: u32) -> Integer {
     return variable;
 }
 
-// A quotient that must be whole, one rounded down, or a remainder with the sign of the divisor.
+// Computes an exact quotient, a quotient rounded down, or a remainder with the sign of the divisor.
 fn divided(operation: u32, a: Integer, divisor: Divisor, divisor_is_negative: bool) -> Checked {
     let parts = integer_floor_divide(a, divisor, divisor_is_negative);
     if operation == MODULO {
@@ -220,13 +220,13 @@ fn residue_of_power(base: Integer, exponent: Integer, modulus: Integer) -> Check
     return Checked(integer_of_word(power_modulo(residue, exponent.w0, divisor)), true);
 }
 
-// Bit 0, 1 or 2 of `accepted` for less, equal and greater.
+// Bits 0, 1 and 2 of `accepted` accept less, equal and greater.
 fn compared(left: Integer, right: Integer, accepted: u32) -> u32 {
     let order = select(select(2u, 0u, integer_less(left, right)), 1u, integer_equal(left, right));
     return (accepted >> order) & 1u;
 }
 
-// The host sees to it that no program leaves the stack or jumps backwards.
+// The host guarantees that no program overflows or underflows the stack, or jumps backwards.
 fn answer_at(place: u32) -> Answer {
     let variable = variable_at(place);
     let zero = word(0u, 0u);
@@ -239,7 +239,7 @@ fn answer_at(place: u32) -> Answer {
     var hash = taken_in(zero, variable.w0, variable_high);
     var accumulator = integer_zero();
     var top = 0u;
-    // Truth values, the topmost in bit 0.
+    // A stack of booleans, with the top in bit 0.
     var truths = 0u;
     var next = 0u;
     while next < work.instructions {
@@ -348,7 +348,7 @@ fn answer_at(place: u32) -> Answer {
     return Answer(hash, (truths & 1u) == 1u, true);
 }
 
-// 128 bits, wraps.
+// Adds modulo 2^128.
 fn sum_of(a: Double, b: Double) -> Double {
     let low = word_add_carry(a.low, b.low, false);
     return Double(low.value, word_add_carry(a.high, b.high, low.carry).value);
@@ -372,7 +372,7 @@ fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) grou
         left_places[place] = 0u;
     }
     workgroupBarrier();
-    // The host sees to it that the places of all invocations stay within 32 bits.
+    // The host guarantees that the offsets of all invocations fit in 32 bits.
     let first = group.x * WORKGROUP * work.values_per_invocation + local;
     var sum = Double(word(0u, 0u), word(0u, 0u));
     for (var turn = 0u; turn < work.values_per_invocation; turn += 1u) {

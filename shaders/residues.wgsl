@@ -1,12 +1,12 @@
-// Integer expressions modulo many odd numbers: one invocation runs one program over a stack, modulo one number, in
-// Montgomery's form. Neighbours run the same program.
+// Evaluates integer expressions modulo many odd numbers. Each invocation runs one stack program for one
+// modulus, in Montgomery form. Adjacent invocations run the same program.
 //
-// The CPU twin is `residues::residues` of crates/compute.
+// The CPU reference is `residues::residues` in crates/compute.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/modulus.wgsl
 
-// Most values on a stack; the host leaves deeper programs to the twin.
+// The stack capacity. The host evaluates deeper programs on the CPU.
 const DEPTH_MAX: u32 = 32u;
 
 const CONSTANT: u32 = 0u;
@@ -19,22 +19,25 @@ const POWER: u32 = 5u;
 struct Batch {
     programs: u32,
     moduli: u32,
-    // Where in `pairs` these begin; the moduli begin at 0.
+    // The offsets of these sections in `pairs`. The moduli start at 0.
     programs_at: u32,
     steps_at: u32,
     words_at: u32,
     unused: u32,
-    // For each modulus: itself, its inverse and the square of R modulo it. For each program: its first step, and past
-    // its last. For each step: what, and 1 where a constant is negative; its first word, and past its last, the highest
-    // first. Then the words.
+    // Four sections:
+    // - For each modulus m: m, its inverse, and R^2 mod m.
+    // - For each program: its range of steps, with an exclusive end.
+    // - For each step: its opcode and 1 if its constant is negative, then its range of words, with an
+    //   exclusive end.
+    // - The words of the constants and exponents, most significant first.
     pairs: array<vec2<u32>>,
 }
 
 @group(0) @binding(0) var<storage, read> batch: Batch;
-// For each program, for each modulus.
+// Indexed by program, then by modulus.
 @group(0) @binding(1) var<storage, read_write> residues: array<vec2<u32>>;
 
-// v R + word for each word, where a product with R^2 mod m is one with R.
+// Horner's rule: v = v * R + word for each word. A Montgomery product with R^2 mod m multiplies by R.
 fn constant(words: vec2<u32>, m: Modulus) -> Word {
     var form = word(0u, 0u);
     for (var index = words.x; index < words.y; index += 1u) {
@@ -49,7 +52,7 @@ fn power(base: Word, words: vec2<u32>, m: Modulus) -> Word {
     var result = form_of_one(m);
     for (var index = words.x; index < words.y; index += 1u) {
         let pair = batch.pairs[batch.words_at + index];
-        // A squared 1 is 1: what stands before the highest bit changes nothing.
+        // Leading zero bits only square 1, so they need no special case.
         for (var bit = 64u; bit > 0u; bit -= 1u) {
             let limb = select(pair.x, pair.y, bit > 32u);
             result = montgomery_square(result, m.value, m.inverse);
@@ -74,7 +77,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
     );
     let steps = batch.pairs[batch.programs_at + id.x / batch.moduli];
     var stack: array<Word, DEPTH_MAX>;
-    // How many values stand below the topmost, which is `top`.
+    // The number of stack values below the top one, which is held in `top`.
     var below = 0u;
     var top = word(0u, 0u);
     for (var index = steps.x; index < steps.y; index += 1u) {
@@ -96,7 +99,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
                 top = power(top, words, m);
             }
             default: {
-                // A checked program finds its operands.
+                // A validated program never pops an empty stack.
                 below = max(below, 1u) - 1u;
                 let left = stack[min(below, DEPTH_MAX - 1u)];
                 if step.x == ADD {

@@ -1,13 +1,13 @@
-// P, Q, B and T of stretches of a hypergeometric series, modulo many odd numbers: one invocation takes one stretch and
-// one modulus, term after term, in Montgomery's form.
+// Computes P, Q, B and T for segments of a hypergeometric series, modulo many odd numbers. Each invocation
+// processes one segment for one modulus, term by term, in Montgomery form.
 //
-// The polynomials go from one index to the next by differences, which costs as many additions as their degree. The
-// CPU twin is `residues::series_residues` of crates/compute, whose module has the recurrence.
+// The polynomials are evaluated by finite differences, which costs one addition per degree and index. The CPU
+// reference is `residues::series_residues` in crates/compute, whose module documents the recurrence.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/modulus.wgsl
 
-// How many coefficients each polynomial has; 0 stands for the polynomial that is 1, which costs nothing.
+// The number of coefficients of each polynomial. 0 denotes the constant polynomial 1, which costs nothing.
 override P_COEFFICIENTS: u32 = 15u;
 override Q_COEFFICIENTS: u32 = 15u;
 override A_COEFFICIENTS: u32 = 15u;
@@ -18,14 +18,14 @@ const COEFFICIENTS_MAX: u32 = 15u;
 struct Stretch {
     // The index of the first term.
     first: vec2<u32>,
-    // Terms for each modulus.
+    // The number of terms per modulus.
     terms: u32,
     terms_per_invocation: u32,
-    // Invocations for each modulus.
+    // The number of invocations per modulus.
     pieces: u32,
     moduli: u32,
-    // For each modulus: itself, its inverse and the square of R modulo it; then the coefficients of p, q, a and b in
-    // Montgomery's form, the constant one first.
+    // For each modulus m: m, its inverse and R^2 mod m, then the coefficients of p, q, a and b in Montgomery
+    // form, constant term first.
     pairs: array<vec2<u32>>,
 }
 
@@ -37,10 +37,10 @@ struct Sum {
 }
 
 @group(0) @binding(0) var<storage, read> stretch: Stretch;
-// For each modulus, for each piece.
+// Indexed by modulus, then by piece.
 @group(0) @binding(1) var<storage, read_write> sums: array<Sum>;
 
-// The value of a polynomial and its differences.
+// The value of a polynomial and its forward differences.
 struct Ladder {
     rung0: Word,
     rung1: Word,
@@ -59,7 +59,8 @@ struct Ladder {
     rung14: Word,
 }
 
-// On to the next index. `count` is fixed when the pipeline is made, so what is not needed costs nothing.
+// Advances the differences to the next index. `count` is a pipeline constant, so unused differences cost
+// nothing.
 fn climbed(a: Ladder, count: u32, m: Modulus) -> Ladder {
     var next = a;
     if count > 1u {
@@ -107,7 +108,7 @@ fn climbed(a: Ladder, count: u32, m: Modulus) -> Ladder {
     return next;
 }
 
-// The ladder of the polynomial whose coefficients begin at `place`, at the index `first`.
+// Returns the value and differences, at index `first`, of the polynomial whose coefficients start at `place`.
 fn ladder_at(place: u32, count: u32, first: Word, m: Modulus) -> Ladder {
     var values: array<Word, COEFFICIENTS_MAX>;
     for (var index = 0u; index < count; index += 1u) {
@@ -155,7 +156,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
         from_pair(stretch.pairs[place + 1u]),
         from_pair(stretch.pairs[place + 2u]),
     );
-    // The host sees to it that the product stays within 32 bits.
+    // The host guarantees that the product fits in 32 bits.
     let begin = min(piece * stretch.terms_per_invocation, stretch.terms);
     let end = min(begin + stretch.terms_per_invocation, stretch.terms);
     let first = word_add(from_pair(stretch.first), word(begin, 0u));
@@ -176,7 +177,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
             p = product_modulo(p, p_ladder.rung0, m);
             p_ladder = climbed(p_ladder, P_COEFFICIENTS, m);
         }
-        // T <- T q b + a B P, with the B of the terms before.
+        // T <- T q b + a B P, where B covers only the preceding terms.
         var addend = p;
         if B_COEFFICIENTS > 0u {
             addend = product_modulo(addend, b, m);

@@ -1,18 +1,17 @@
-// Every routine of the shared arithmetic on operands from a buffer: what shows, before the first lease, that this
-// adapter and its driver multiply and carry as they should. The CPU twin is `word_arithmetic` in the GPU engine.
+// Runs every 64-bit word routine on operands from a buffer, to test that an adapter and its driver multiply
+// and carry correctly before the first lease. The CPU reference is `word_arithmetic` in crates/gpu.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 
 struct Operands {
-    // Anything.
     a: vec2<u32>,
     b: vec2<u32>,
-    // Odd.
+    // Must be odd.
     modulus: vec2<u32>,
-    // Below the modulus.
+    // c and d must be below the modulus.
     c: vec2<u32>,
     d: vec2<u32>,
-    // At least 64.
+    // Must be at least 64.
     exponent: u32,
     unused: u32,
 }
@@ -34,7 +33,7 @@ struct Results {
     power_of_two: vec2<u32>,
     trailing_zeros: u32,
     bits: u32,
-    // 1 where a < b, 2 where they are equal.
+    // 1 if a < b, 2 if they are equal, else 0.
     order: u32,
     unused: u32,
 }

@@ -1,8 +1,10 @@
-// Signed integers of 64, 128 or 256 bits in two's complement, from the words of `word64.wgsl`, exact or said not to be.
+// Implements two's complement integers of 64, 128 or 256 bits with overflow detection, on the words of
+// `word64.wgsl`.
 //
-// Words from WORDS on are neither read nor kept. The CPU twin is `Wide` of the module `range_check` in crates/compute.
+// Words at index WORDS and above are ignored. The CPU reference is `Wide` in the module `range_check` of
+// crates/compute.
 
-// Fixed when the pipeline is made, so that unused words cost no registers: 1, 2 or 4.
+// 1, 2 or 4. A pipeline constant, so that unused words cost no registers.
 override WORDS: u32 = 4u;
 
 // Word 0 is the least significant.
@@ -13,7 +15,7 @@ struct Integer {
     w3: Word,
 }
 
-// A result, and whether it is the true one: it is not where that has no room.
+// The result of a checked operation. `exact` is false after an overflow.
 struct Checked {
     value: Integer,
     exact: bool,
@@ -65,7 +67,7 @@ fn integer_is_negative(a: Integer) -> bool {
     return (word_high(integer_top(a)) >> 31u) == 1u;
 }
 
-// Whether the words above the lowest are zero.
+// Returns whether all words above the lowest are zero.
 fn integer_is_word(a: Integer) -> bool {
     var above = word(0u, 0u);
     if WORDS > 1u {
@@ -92,7 +94,7 @@ fn integer_equal(a: Integer, b: Integer) -> bool {
     return word_is_zero(difference);
 }
 
-// Without signs.
+// Unsigned comparison.
 fn magnitude_less(a: Integer, b: Integer) -> bool {
     var borrow = word_less(a.w0, b.w0);
     if WORDS > 1u {
@@ -110,7 +112,6 @@ fn integer_less(a: Integer, b: Integer) -> bool {
     return select(magnitude_less(a, b), is_negative, is_negative != integer_is_negative(b));
 }
 
-// Wraps.
 fn integer_wrapping_add(a: Integer, b: Integer) -> Integer {
     var sum = integer_zero();
     let word0 = word_add_carry(a.w0, b.w0, false);
@@ -127,7 +128,6 @@ fn integer_wrapping_add(a: Integer, b: Integer) -> Integer {
     return sum;
 }
 
-// Wraps.
 fn integer_wrapping_subtract(a: Integer, b: Integer) -> Integer {
     var difference = integer_zero();
     let word0 = word_subtract_borrow(a.w0, b.w0, false);
@@ -153,7 +153,7 @@ fn integer_select(otherwise: Integer, chosen: Integer, choice: bool) -> Integer 
     );
 }
 
-// A sum of two numbers of one sign has no room where it has the other sign.
+// A sum overflows if both operands have the same sign and the result has the other sign.
 fn integer_add(a: Integer, b: Integer) -> Checked {
     let sum = integer_wrapping_add(a, b);
     let is_negative = integer_is_negative(a);
@@ -168,12 +168,13 @@ fn integer_subtract(a: Integer, b: Integer) -> Checked {
     return Checked(difference, one_sign || is_negative == integer_is_negative(difference));
 }
 
-// The least number is its own opposite, and its magnitude is right without a sign.
+// The minimum value is its own negation, which is the correct magnitude when read as unsigned.
 fn integer_magnitude(a: Integer) -> Integer {
     return integer_select(a, integer_wrapping_subtract(integer_zero(), a), integer_is_negative(a));
 }
 
-// The number of this magnitude and sign; a magnitude with its top bit set is that of the least number or of none.
+// Returns the number with this magnitude and sign. A magnitude with its top bit set fits only as the minimum
+// value.
 fn integer_signed(magnitude: Integer, is_negative: bool) -> Checked {
     let opposite = integer_wrapping_subtract(integer_zero(), magnitude);
     let value = integer_select(magnitude, opposite, is_negative);
@@ -184,7 +185,7 @@ fn integer_negate(a: Integer) -> Checked {
     return integer_subtract(integer_zero(), a);
 }
 
-// a b + c + d, which two words hold: (2^64 - 1)^2 + 2 (2^64 - 1) = 2^128 - 1.
+// Returns a * b + c + d, which fits in two words: (2^64 - 1)^2 + 2 (2^64 - 1) = 2^128 - 1.
 fn word_multiply_add(a: Word, b: Word, c: Word, d: Word) -> Double {
     let product = word_multiply_wide(a, b);
     let once = word_add_carry(product.low, c, false);
@@ -194,7 +195,7 @@ fn word_multiply_add(a: Word, b: Word, c: Word, d: Word) -> Double {
 }
 
 fn magnitude_multiply_two_words(a: Integer, b: Integer) -> Checked {
-    // At most one of the upper words is not zero, or there is no room.
+    // The product overflows if both upper words are nonzero, so one cross product is enough.
     let has_upper = !word_is_zero(a.w1);
     let is_exact = !(has_upper && !word_is_zero(b.w1));
     let low = word_multiply_wide(a.w0, b.w0);
@@ -205,7 +206,7 @@ fn magnitude_multiply_two_words(a: Integer, b: Integer) -> Checked {
     return Checked(product, is_exact && word_is_zero(crossed.high) && !upper.carry);
 }
 
-// Row by row; what would stand above the highest word must be zero.
+// Schoolbook multiplication. Every term above the highest word must be zero.
 fn magnitude_multiply_four_words(a: Integer, b: Integer) -> Checked {
     let zero = word(0u, 0u);
     let row00 = word_multiply_add(a.w0, b.w0, zero, zero);
@@ -226,7 +227,7 @@ fn magnitude_multiply_four_words(a: Integer, b: Integer) -> Checked {
     return Checked(product, word_is_zero(carried) && !is_beyond);
 }
 
-// Without signs.
+// Unsigned multiplication.
 fn magnitude_multiply(a: Integer, b: Integer) -> Checked {
     if WORDS == 1u {
         let product = word_multiply_wide(a.w0, b.w0);
@@ -244,7 +245,7 @@ fn integer_multiply(a: Integer, b: Integer) -> Checked {
     return Checked(signed.value, product.exact && signed.exact);
 }
 
-// From the highest bit of the exponent down, so that no step is larger than the result; 0^0 is 1.
+// Scans the exponent from its highest bit, so no intermediate value exceeds the result. 0^0 is 1.
 fn integer_power(a: Integer, exponent: u32) -> Checked {
     if exponent == 0u {
         return Checked(integer_of_word(word(1u, 0u)), true);
@@ -253,7 +254,7 @@ fn integer_power(a: Integer, exponent: u32) -> Checked {
     var power = base;
     var place = 31u - countLeadingZeros(exponent);
     var by_base = false;
-    // At most 64 rounds: a square for each bit, and a product where it is set.
+    // At most 64 iterations: one squaring per bit, and one multiplication per set bit.
     loop {
         if !by_base && place == 0u {
             break;
@@ -275,10 +276,10 @@ fn integer_power(a: Integer, exponent: u32) -> Checked {
     return integer_signed(power, integer_is_negative(a) && (exponent & 1u) == 1u);
 }
 
-// Without signs; `count` is below 64.
+// Logical shift. `count` must be below 64.
 fn magnitude_shift_right(a: Integer, count: u32) -> Integer {
     var shifted = integer_zero();
-    // A shift by 64 is no shift: so in two steps.
+    // Shift counts wrap at 64, so the carried bits are shifted in two steps.
     let rest = 63u - count;
     shifted.w0 = word_shift_right(a.w0, count);
     if WORDS > 1u {
@@ -293,7 +294,7 @@ fn magnitude_shift_right(a: Integer, count: u32) -> Integer {
     return shifted;
 }
 
-// Without signs; `count` is below 64, what leaves the highest word is lost.
+// Discards the bits shifted out of the highest word. `count` must be below 64.
 fn magnitude_shift_left(a: Integer, count: u32) -> Integer {
     var shifted = integer_zero();
     let rest = 63u - count;
@@ -308,7 +309,7 @@ fn magnitude_shift_left(a: Integer, count: u32) -> Integer {
     return shifted;
 }
 
-// A shift right by a whole word; zero comes in.
+// Logical shift right by one word.
 fn magnitude_drop_word(a: Integer) -> Integer {
     var dropped = integer_zero();
     if WORDS > 1u {

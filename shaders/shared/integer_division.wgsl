@@ -1,7 +1,9 @@
-// Division of the integers of `integer.wgsl` by one word, with a reciprocal in the place of a hardware division: Moeller and
-// Granlund, "Improved division by invariant integers" (2011), algorithm 4 and definition 1.
+// Divides the integers of `integer.wgsl` by one word, and provides modular powers, gcd and a primality test.
+// Division uses a reciprocal instead of a hardware division: Moeller and Granlund, "Improved division by
+// invariant integers" (2011), algorithm 4 and definition 1.
 
-// A divisor from 1 to 2^64 - 1, shifted left until its top bit is set, and floor((2^128 - 1) / normal) - 2^64.
+// A divisor from 1 to 2^64 - 1. `normal` is the divisor shifted left until its top bit is set, and
+// `reciprocal` is floor((2^128 - 1) / normal) - 2^64.
 struct Divisor {
     normal: Word,
     reciprocal: Word,
@@ -18,7 +20,8 @@ struct Quotient {
     remainder: Word,
 }
 
-// A divisor that is not zero. The reciprocal is the quotient of (2^64 - 1 - d, 2^64 - 1) by d, bit by bit.
+// Prepares a nonzero divisor. The reciprocal is the two-word number (2^64 - 1 - d, 2^64 - 1) divided by the
+// normalized divisor d, computed bit by bit.
 fn divisor_of(a: Word) -> Divisor {
     let shift = 64u - word_bits(a);
     let normal = word_shift_left(a, shift);
@@ -35,7 +38,7 @@ fn divisor_of(a: Word) -> Divisor {
     return Divisor(normal, reciprocal, shift);
 }
 
-// (high, low) divided by the normal divisor; `high` is below it.
+// Divides (high, low) by the normalized divisor. `high` must be below the normalized divisor.
 fn divide_pair(high: Word, low: Word, divisor: Divisor) -> WordQuotient {
     let estimate = word_multiply_wide(divisor.reciprocal, high);
     let below = word_add_carry(estimate.low, low, false);
@@ -51,7 +54,8 @@ fn divide_pair(high: Word, low: Word, divisor: Divisor) -> WordQuotient {
     return WordQuotient(quotient, remainder);
 }
 
-// Without signs: dividend and divisor are shifted alike, so the quotient stays and the remainder is shifted back.
+// Unsigned division. Dividend and divisor are shifted by the same amount, so only the remainder must be
+// shifted back.
 fn magnitude_divide(a: Integer, divisor: Divisor) -> Quotient {
     let spilled = word_shift_right(word_shift_right(integer_top(a), 1u), 63u - divisor.shift);
     let shifted = magnitude_shift_left(a, divisor.shift);
@@ -74,11 +78,11 @@ fn magnitude_divide(a: Integer, divisor: Divisor) -> Quotient {
 
 struct FloorQuotient {
     quotient: Checked,
-    // Without its sign, which is the divisor's.
+    // The magnitude of the remainder. Its sign is the divisor's.
     remainder: Word,
 }
 
-// The quotient rounded down, and the remainder with the sign of the divisor.
+// Returns the quotient rounded down and the remainder, which has the sign of the divisor.
 fn integer_floor_divide(a: Integer, divisor: Divisor, divisor_is_negative: bool) -> FloorQuotient {
     let parts = magnitude_divide(integer_magnitude(a), divisor);
     let signs_differ = integer_is_negative(a) != divisor_is_negative;
@@ -89,20 +93,21 @@ fn integer_floor_divide(a: Integer, divisor: Divisor, divisor_is_negative: bool)
     return FloorQuotient(quotient, select(parts.remainder, complement, is_between));
 }
 
-// a b mod the normal divisor, for a factor a below it: with a = x 2^shift that is (x b mod m) 2^shift.
+// Returns a * b modulo the normalized divisor, which a must be below. For a = x * 2^shift, the result is (x *
+// b mod m) * 2^shift.
 fn multiply_modulo(a: Word, b: Word, divisor: Divisor) -> Word {
     let product = word_multiply_wide(a, b);
     return divide_pair(product.high, product.low, divisor).remainder;
 }
 
-// base^exponent mod m, for a base below m; 0^0 is 1 mod m.
+// Returns base^exponent mod m for a base below m. 0^0 is 1 mod m.
 fn power_modulo(base: Word, exponent: Word, divisor: Divisor) -> Word {
     let one = word_shift_left(word(1u, 0u), divisor.shift);
-    // 1 mod m, in the shifted form: zero for m = 1.
+    // 1 mod m in shifted form, which is zero for m = 1.
     var power = select(one, word(0u, 0u), word_equal(one, divisor.normal));
     var place = word_bits(exponent);
     var by_base = false;
-    // At most 128 rounds: a square for each bit, and a product where it is set.
+    // At most 128 iterations: one squaring per bit, and one multiplication per set bit.
     loop {
         if !by_base && place == 0u {
             break;
@@ -120,8 +125,8 @@ fn power_modulo(base: Word, exponent: Word, divisor: Divisor) -> Word {
     return word_shift_right(power, divisor.shift);
 }
 
-// Stein's binary algorithm on magnitudes; gcd(0, 0) is 0. Every round takes at least one bit off a pair of at most
-// 128 WORDS bits.
+// Stein's binary gcd of two magnitudes, with gcd(0, 0) = 0. The pair has at most 128 * WORDS bits, and every
+// iteration removes at least one.
 fn magnitude_gcd(first: Integer, second: Integer) -> Integer {
     if integer_is_zero(first) {
         return second;
@@ -132,7 +137,7 @@ fn magnitude_gcd(first: Integer, second: Integer) -> Integer {
     var a = first;
     var b = second;
     var common_zeros = 0u;
-    // Both even at once, word by word and then bit by bit.
+    // Remove the common factors of two, first whole words and then bits.
     while WORDS > 1u && word_is_zero(a.w0) && word_is_zero(b.w0) {
         a = magnitude_drop_word(a);
         b = magnitude_drop_word(b);
@@ -142,7 +147,7 @@ fn magnitude_gcd(first: Integer, second: Integer) -> Integer {
     common_zeros += zeros;
     a = magnitude_shift_right(a, zeros);
     b = magnitude_shift_right(b, zeros);
-    // Now one of them is odd: it becomes a.
+    // At least one number is now odd. Move it into a.
     let a_is_even = (word_low(a.w0) & 1u) == 0u;
     let odd = integer_select(a, b, a_is_even);
     b = integer_select(b, a, a_is_even);
@@ -169,7 +174,8 @@ fn magnitude_gcd(first: Integer, second: Integer) -> Integer {
     return a;
 }
 
-// Whether a word is prime, by the Miller-Rabin test with the seven bases of Jim Sinclair, which decide below 2^64.
+// Returns whether a word is prime. Uses the Miller-Rabin test with Jim Sinclair's seven bases, which is
+// deterministic below 2^64.
 fn word_is_prime(a: Word) -> bool {
     if (word_low(a) & 1u) == 0u {
         return word_equal(a, word(2u, 0u));
@@ -201,7 +207,7 @@ fn word_is_prime(a: Word) -> bool {
         var power = one;
         var place = bits;
         var is_witness = true;
-        // The odd part of the exponent, then a look at each square.
+        // Raise the base to the odd part of the exponent, then check each further square.
         while place > 0u && is_witness {
             place -= 1u;
             power = montgomery_square(power, a, inverse);

@@ -1,5 +1,5 @@
-// Residues modulo an odd m from 3 to 2^63 - 1: sums that stay within a word, and the way in and out of Montgomery's form.
-// Included after `word64.wgsl` and `montgomery.wgsl`.
+// Implements arithmetic modulo an odd m from 3 to 2^63 - 1, where sums fit in one word, and conversion to and
+// from Montgomery form. Must be included after `word64.wgsl` and `montgomery.wgsl`.
 
 struct Modulus {
     value: Word,
@@ -29,22 +29,22 @@ fn subtract_modulo(a: Word, b: Word, m: Modulus) -> Word {
     return select(difference, word_add(difference, m.value), word_less(a, b));
 }
 
-// The product of two forms, of which the second is below m.
+// Multiplies two values in Montgomery form. b must be below m.
 fn product_modulo(a: Word, b: Word, m: Modulus) -> Word {
     return montgomery_multiply(a, b, m.value, m.inverse);
 }
 
-// The form of any word.
+// Converts any word to Montgomery form.
 fn enter(a: Word, m: Modulus) -> Word {
     return montgomery_multiply(a, m.square, m.value, m.inverse);
 }
 
-// The residue of a form.
+// Converts from Montgomery form.
 fn leave(form: Word, m: Modulus) -> Word {
     return montgomery_reduce(Double(form, word(0u, 0u)), m.value, m.inverse);
 }
 
-// The form of 1.
+// Returns 1 in Montgomery form.
 fn form_of_one(m: Modulus) -> Word {
     return montgomery_reduce(Double(m.square, word(0u, 0u)), m.value, m.inverse);
 }

@@ -1,9 +1,10 @@
-// Arithmetic modulo an odd word m, any odd m below 2^64, in Montgomery's form with R = 2^64.
+// Implements Montgomery arithmetic with R = 2^64, modulo any odd m below 2^64.
 //
-// The reduction subtracts: with i = 1/m mod R and t = h R + l, the product (l i mod R) m has the low word l, so
-// (t - (l i mod R) m) / R = h - high((l i mod R) m), which lies in (-m, m) and needs no carry out of 128 bits.
+// The reduction subtracts instead of adding. With i = 1/m mod R and t = h R + l, the product (l i mod R) m
+// has the low word l. So (t - (l i mod R) m) / R = h - high((l i mod R) m), which lies in (-m, m) and needs
+// no carry out of 128 bits.
 
-// 1/m mod 2^64 for odd m: Newton's iteration doubles the bits that are right, from 5.
+// Returns 1/m mod 2^64 for odd m. The initial value has 5 correct bits, and each Newton step doubles that.
 fn inverse_of_odd(m: Word) -> Word {
     let low = word_low(m);
     var short = (3u * low) ^ 2u;
@@ -36,15 +37,17 @@ fn double_modulo(a: Word, m: Word) -> Word {
     return select(word_add(a, a), word_subtract(a, complement), !word_less(a, complement));
 }
 
-// 2^count mod m for odd m and count not below the length of m in bits: doublings, no division.
+// Returns 2^count mod m by repeated doubling, without division. m must be odd, and `count` at least the bit
+// length of m.
 fn power_of_two_modulo(count: u32, m: Word) -> Word {
     let bits = word_bits(m);
-    // 2^bits - m for m from 2^(bits - 1) to 2^bits - 1; a word wraps where bits is 64.
+    // Start at 2^bits - m, where 2^(bits - 1) <= m < 2^bits. If bits is 64, the wrapping subtraction gives
+    // that value.
     var power = word_subtract(word(0u, 0u), m);
     if bits < 64u {
         power = word_subtract(word_shift_left(word(1u, 0u), bits), m);
     }
-    // Only m = 1 leaves a power that is not below it.
+    // The start value is below m unless m = 1.
     if !word_less(power, m) {
         power = word_subtract(power, m);
     }

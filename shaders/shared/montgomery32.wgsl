@@ -1,5 +1,5 @@
-// Arithmetic modulo an odd 32-bit m in Montgomery's form with R = 2^32: what `montgomery.wgsl` does, at a fifth of the
-// price, for the many positions whose moduli stay below 2^32.
+// Implements Montgomery arithmetic with R = 2^32, modulo an odd 32-bit m. It costs a fifth as much as
+// `montgomery.wgsl`, and serves the many digit positions whose moduli stay below 2^32.
 
 // 1/m mod 2^32 for odd m.
 fn narrow_inverse_of_odd(m: u32) -> u32 {
@@ -26,12 +26,12 @@ fn narrow_double(a: u32, m: u32) -> u32 {
     return select(a + a, a - complement, a >= complement);
 }
 
-// 2^count mod m for odd m and count not below the length of m in bits.
+// Returns 2^count mod m. m must be odd, and `count` at least the bit length of m.
 fn narrow_power_of_two(count: u32, m: u32) -> u32 {
     let bits = 32u - countLeadingZeros(m);
-    // 2^bits - m; a word wraps where bits is 32, and a shift by 32 is made in two steps.
+    // Start at 2^bits - m. If bits is 32, the shift needs two steps and the subtraction wraps.
     var power = ((1u << (bits - 1u)) << 1u) - m;
-    // Only m = 1 leaves a power that is not below it.
+    // The start value is below m unless m = 1.
     power = select(power, 0u, m == 1u);
     for (var reached = bits; reached < count; reached += 1u) {
         power = narrow_double(power, m);

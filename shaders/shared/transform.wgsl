@@ -1,36 +1,38 @@
-// Polynomials modulo a prime, split into their values by roots of unity and put together again, a tile at a time.
+// Implements the forward and inverse number-theoretic transform modulo a prime, on one tile of workgroup
+// memory.
 //
-// A node is a polynomial modulo `x^(2m) - w^2`, which is split into those modulo `x^m - w` and `x^m + w`. Nodes are numbered as in
-// a heap, and `W[j]` is the w of the nodes with number j at every level, with `W[j + 2^k] = W[j] W[2^k]` for j below `2^k`.
-// So two short tables have all of them. Roots are kept times 2^32, as Montgomery's product divides by that.
+// A node is a polynomial modulo `x^(2m) - w^2`, and the forward transform splits it into its residues modulo
+// `x^m - w` and `x^m + w`. Node j has the children 2j and 2j + 1. At every level, node j uses the root w =
+// `W[j]`, and `W[j + 2^k] = W[j] W[2^k]` for j below `2^k`. Two short tables therefore yield all roots. The
+// roots are stored in Montgomery form (times 2^32).
 
-// What a dispatch does. The prime is below 2^31.
+// The parameters of a dispatch. The prime is below 2^31.
 struct Work {
     modulus: u32,
-    // Of the modulus, modulo 2^32.
+    // The inverse of the modulus, modulo 2^32.
     inverse: u32,
     // 2^32 modulo the prime.
     unit: u32,
-    // How many levels the nodes of this dispatch lie above its last ones.
+    // The number of transform levels in this dispatch.
     levels: u32,
-    // Logarithm of the distance between the coefficients that meet in the last of them.
+    // The log2 of the butterfly stride in the lowest of these levels.
     stride_log2: u32,
-    // Of the number that is read; 0 where residues are there already.
+    // The length in words of the factor to read, or 0 if the input is already in residues.
     words: u32,
-    // 1 where a number is multiplied by itself.
+    // 1 if the product is a square.
     is_square: u32,
-    // Workgroups in a row of the dispatch.
+    // The number of workgroups in the x dimension of the dispatch.
     row: u32,
 }
 
 const TILE_LOG2: u32 = 12u;
 const TILE: u32 = 4096u;
 const INVOCATIONS: u32 = 256u;
-// Roots in the first table; the second has every so many-th.
+// The log2 of the size of the first root table. The second table holds every 2^ROOTS_LOG2-th root.
 const ROOTS_LOG2: u32 = 12u;
 
 @group(0) @binding(0) var<uniform> work: Work;
-// The two tables, and after them those of the inverse roots.
+// The two root tables, followed by the two tables of inverse roots.
 @group(0) @binding(1) var<storage, read> roots: array<u32>;
 
 var<workgroup> tile: array<u32, TILE>;
@@ -56,8 +58,8 @@ fn root(node: u32, tables: u32) -> u32 {
     return field_product(low, roots[tables + (1u << ROOTS_LOG2) + (node >> ROOTS_LOG2)]);
 }
 
-// Splits the nodes of a tile, the first of which is `node`, over so many levels. Neighbours in memory belong to different
-// polynomials, `2^columns_log2` of them.
+// Runs `levels` forward levels on the tile, starting at `node`. The tile interleaves `2^columns_log2`
+// independent columns.
 fn split_tile(invocation: u32, node: u32, levels: u32, columns_log2: u32) {
     for (var level = 0u; level < levels; level += 1u) {
         let half_log2 = levels - 1u - level + columns_log2;
@@ -74,7 +76,7 @@ fn split_tile(invocation: u32, node: u32, levels: u32, columns_log2: u32) {
     }
 }
 
-// The other way; each level doubles everything.
+// The inverse of `split_tile`, except that each level multiplies all values by 2.
 fn join_tile(invocation: u32, node: u32, levels: u32, columns_log2: u32) {
     let inverses = arrayLength(&roots) / 2u;
     for (var done = 0u; done < levels; done += 1u) {

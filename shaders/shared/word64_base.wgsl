@@ -1,6 +1,6 @@
-// 64-bit words from 32-bit limbs: needs nothing beyond WebGPU's baseline.
+// Implements 64-bit words as pairs of 32-bit limbs, using only baseline WebGPU.
 //
-// `word64_native.wgsl` defines the same names on 64-bit integers; kernels are written once, over these.
+// `word64_native.wgsl` defines the same names on 64-bit integers, so kernels are written once for both.
 
 // x is the low limb, y the high one.
 alias Word = vec2<u32>;
@@ -30,27 +30,27 @@ fn word_less(a: Word, b: Word) -> bool {
     return a.y < b.y || (a.y == b.y && a.x < b.x);
 }
 
-// Wraps.
+// Wraps on overflow.
 fn word_add(a: Word, b: Word) -> Word {
     let low = a.x + b.x;
     return Word(low, a.y + b.y + select(0u, 1u, low < a.x));
 }
 
-// Wraps.
+// Wraps on underflow.
 fn word_subtract(a: Word, b: Word) -> Word {
     return Word(a.x - b.x, a.y - b.y - select(0u, 1u, a.x < b.x));
 }
 
-// `count` is below 64.
+// `count` must be below 64.
 fn word_shift_left(a: Word, count: u32) -> Word {
     let part = count & 31u;
-    // A shift by 32 is no shift: so in two steps.
+    // Shift counts wrap at 32, so the carried bits are shifted in two steps.
     let carried = (a.x >> 1u) >> (31u - part);
     let near = Word(a.x << part, (a.y << part) | carried);
     return select(near, Word(0u, a.x << part), count >= 32u);
 }
 
-// `count` is below 64.
+// `count` must be below 64.
 fn word_shift_right(a: Word, count: u32) -> Word {
     let part = count & 31u;
     let carried = (a.y << 1u) << (31u - part);
@@ -58,17 +58,18 @@ fn word_shift_right(a: Word, count: u32) -> Word {
     return select(near, Word(a.y >> part, 0u), count >= 32u);
 }
 
-// 64 for zero.
+// Returns 64 for zero.
 fn word_trailing_zeros(a: Word) -> u32 {
     return select(countTrailingZeros(a.x), 32u + countTrailingZeros(a.y), a.x == 0u);
 }
 
-// The length in bits; 0 for zero.
+// Returns the bit length, which is 0 for zero.
 fn word_bits(a: Word) -> u32 {
     return 64u - select(countLeadingZeros(a.y), 32u + countLeadingZeros(a.x), a.y == 0u);
 }
 
-// 32 x 32 -> 64 bits from 16-bit halves: WGSL has no high half of a product.
+// Returns the high half of a 32 x 32-bit product. WGSL has no such operation, so it is built from 16-bit
+// halves.
 fn limb_multiply_high(a: u32, b: u32) -> u32 {
     let a_low = a & 0xffffu;
     let a_high = a >> 16u;
@@ -80,7 +81,7 @@ fn limb_multiply_high(a: u32, b: u32) -> u32 {
     return a_high * b_high + (first >> 16u) + (second >> 16u);
 }
 
-// Wraps.
+// Wraps on overflow.
 fn word_multiply_low(a: Word, b: Word) -> Word {
     return Word(a.x * b.x, limb_multiply_high(a.x, b.x) + a.x * b.y + a.y * b.x);
 }
@@ -90,7 +91,7 @@ fn word_multiply_wide(a: Word, b: Word) -> Double {
         Word(a.x * b.y, limb_multiply_high(a.x, b.y)),
         Word(limb_multiply_high(a.x, b.x), 0u),
     );
-    // At most (2^32 - 1)^2 + 2^32 - 1: the sums of this and of the next line do not carry out of a word.
+    // No sum here can overflow a word: each is at most (2^32 - 1)^2 + 2 (2^32 - 1) = 2^64 - 1.
     let other = word_add(Word(a.y * b.x, limb_multiply_high(a.y, b.x)), Word(crossed.x, 0u));
     let top = word_add(Word(a.y * b.y, limb_multiply_high(a.y, b.y)), Word(crossed.y, 0u));
     return Double(Word(a.x * b.x, other.x), word_add(top, Word(other.y, 0u)));

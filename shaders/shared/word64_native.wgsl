@@ -1,4 +1,4 @@
-// 64-bit words on wgpu's 64-bit integers: the same names as `word64_base.wgsl`, the same results.
+// Implements 64-bit words on wgpu's 64-bit integers, with the same names and results as `word64_base.wgsl`.
 
 alias Word = u64;
 
@@ -27,49 +27,50 @@ fn word_less(a: Word, b: Word) -> bool {
     return a < b;
 }
 
-// Wraps.
+// Wraps on overflow.
 fn word_add(a: Word, b: Word) -> Word {
     return a + b;
 }
 
-// Wraps.
+// Wraps on underflow.
 fn word_subtract(a: Word, b: Word) -> Word {
     return a - b;
 }
 
-// `count` is below 64.
+// `count` must be below 64.
 fn word_shift_left(a: Word, count: u32) -> Word {
     return a << count;
 }
 
-// `count` is below 64.
+// `count` must be below 64.
 fn word_shift_right(a: Word, count: u32) -> Word {
     return a >> count;
 }
 
-// 64 for zero. Counting bits is left to 32-bit limbs: not every driver counts those of a 64-bit integer.
+// Returns 64 for zero. Counts on 32-bit limbs, because some drivers cannot count the bits of a 64-bit
+// integer.
 fn word_trailing_zeros(a: Word) -> u32 {
     let low = word_low(a);
     return select(countTrailingZeros(low), 32u + countTrailingZeros(word_high(a)), low == 0u);
 }
 
-// The length in bits; 0 for zero.
+// Returns the bit length, which is 0 for zero.
 fn word_bits(a: Word) -> u32 {
     let high = word_high(a);
     return 64u - select(countLeadingZeros(high), 32u + countLeadingZeros(word_low(a)), high == 0u);
 }
 
-// The high half of a product of 32-bit integers.
+// Returns the high half of a 32 x 32-bit product.
 fn limb_multiply_high(a: u32, b: u32) -> u32 {
     return u32((u64(a) * u64(b)) >> 32u);
 }
 
-// Wraps.
+// Wraps on overflow.
 fn word_multiply_low(a: Word, b: Word) -> Word {
     return a * b;
 }
 
-// Products of 32-bit halves, which drivers compile to one wide multiplication each.
+// Multiplies 32-bit halves, because drivers compile each such product to one wide multiplication.
 fn word_multiply_wide(a: Word, b: Word) -> Double {
     let a_low = a & 0xfffffffflu;
     let a_high = a >> 32u;

@@ -1,43 +1,41 @@
-//! Why a text is no expression, and how a person is shown the place.
+//! Defines parse errors and renders them for users.
 //!
-//! A message says what was expected and what stands there instead; the source line with a caret under the place is
-//! made on request, with a window around the place where the text is long.
+//! A message states what was expected and what was found. [`ParseError::render`] adds the source line with a
+//! caret under the error, and shows only a window of a long line.
 
 use std::{fmt::Write as _, ops::Range};
 
-/// Characters shown on each side of the place, at most.
+/// The maximum number of characters shown on each side of the error.
 const WINDOW_CHARS: usize = 36;
 
-/// What kind of mistake it is.
+/// The category of a [`ParseError`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ErrorKind {
-    /// The text is not an expression.
     Syntax,
-    /// The text is too long.
+    /// The input is longer than the limit.
     Length,
-    /// Nested too deeply.
+    /// The input is nested deeper than the limit.
     Depth,
-    /// Operands of the wrong kind.
+    /// A boolean where a number is required, or the reverse.
     Type,
 }
 
-/// Why a text is no expression.
+/// The reason that a string failed to parse.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}, at byte {}", .span.start + 1)]
 pub struct ParseError {
-    /// What kind of reason: [`ErrorKind::Syntax`], [`ErrorKind::Length`], [`ErrorKind::Depth`] or
-    /// [`ErrorKind::Type`] (a comparison where a number is needed, or the other way round).
     pub kind: ErrorKind,
-    /// The place in the text, in bytes, on character boundaries; empty at the end of the text.
+    /// The byte range of the error, on character boundaries. Empty if the error is at the end of the input.
     pub span: Range<usize>,
-    /// What was expected, in a sentence without a capital and a full stop; bounded in length.
+    /// What was expected, as a lowercase sentence without a full stop. Its length is bounded.
     pub message: String,
 }
 
 impl ParseError {
-    /// The message, then the line with a caret under the place. Control characters are shown as spaces.
+    /// Returns the message followed by the source line with a caret under the error. Control characters are
+    /// shown as spaces.
     ///
-    /// `text` is the text that was parsed; a place beyond it is shown at its end.
+    /// `text` is the string that was parsed. A span beyond its end is clamped.
     #[must_use]
     pub fn render(&self, text: &str) -> String {
         let start = floor_boundary(text, self.span.start);
@@ -66,7 +64,7 @@ impl ParseError {
         }
         let carets = place.len().clamp(1, WINDOW_CHARS);
         let mut shown = format!("error: {}\n  |\n", self.message);
-        // Writing into a string cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(shown, "  | {line}\n  | {:lead$}{}", "", "^".repeat(carets));
         shown
     }
@@ -76,7 +74,7 @@ fn printable(characters: impl Iterator<Item = char>) -> Vec<char> {
     characters.map(|character| if character.is_control() { ' ' } else { character }).collect()
 }
 
-/// The last character boundary of `text` that is not after `index`.
+/// Returns the last character boundary of `text` at or before `index`.
 fn floor_boundary(text: &str, index: usize) -> usize {
     let mut boundary = index.min(text.len());
     while !text.is_char_boundary(boundary) {

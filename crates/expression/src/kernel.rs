@@ -1,21 +1,23 @@
-//! Which bodies of ranges a GPU kernel takes: the question that plan, dispatch and worker must answer alike.
+//! Decides whether the GPU kernel supports the body of a range. The planner, the dispatcher and the worker
+//! must agree on this.
 //!
-//! The answer is a pure function of the text, so it stands here and not beside the kernel. It is about operations and sizes of
-//! the program only; that a value outgrows the kernel's integers shows when it is computed, and is the CPU's then.
+//! The decision is a pure function of the expression, so it lives here and not in the GPU crate. It considers
+//! only the operations and the program size. A value that overflows the kernel's integers is detected at run
+//! time and evaluated on the CPU.
 
 use super::{BinaryOperator, Expression, Formula, Function, Number, Step};
 
-/// Most steps of arithmetic in a body that the kernel takes.
+/// The maximum number of arithmetic steps in a body.
 const STEPS_MAX: usize = 256;
-/// Most comparisons and connectives: truth values stand in the bits of one word.
+/// The maximum number of comparisons and connectives. The kernel holds their results in the bits of one word.
 const FORMULAS_MAX: usize = 30;
-/// Most values that a term holds at once.
+/// The maximum stack depth of a term.
 const DEPTH_MAX: usize = 8;
 
 impl Expression {
-    /// Whether the kernel `range_check` has every operation of this body: integers below 2^127, the variable,
-    /// `+ - * / // % ^`, unary minus, abs, floor, ceil, gcd, powmod, `is_prime`, comparisons, and, or, not; at most 256
-    /// steps, 30 formulas, and 8 values at once.
+    /// Returns whether the `range_check` kernel supports this body. It supports integers below 2^127, the
+    /// variable, `+ - * / // % ^`, unary minus, `abs`, `floor`, `ceil`, `gcd`, `powmod`, `is_prime`,
+    /// comparisons, `and`, `or` and `not`, with at most 256 steps, 30 formulas and a stack depth of 8.
     #[must_use]
     pub fn has_kernel(&self) -> bool {
         let counts = !self.is_value() && self.steps().len() <= STEPS_MAX;
@@ -67,7 +69,7 @@ fn is_taken_function(function: Function) -> bool {
 }
 
 impl Number {
-    /// The number, where it is a whole one below 2^127.
+    /// Returns `None` unless the number is an integer below 2^127 with a non-negative `exponent`.
     #[must_use]
     pub fn to_integer(&self) -> Option<i128> {
         let shift = u32::try_from(self.exponent).ok()?;

@@ -1,4 +1,4 @@
-//! The language of expressions, as people type it: `coordinator ask "2 * 2 * 2 * 2 == 16"`.
+//! Parses the expression language that users type, as in `coordinator ask "2 * 2 * 2 * 2 == 16"`.
 //!
 //! ```text
 //! statement  = expression | "for" name "in" bound (".." | "..=") bound ":" expression
@@ -12,15 +12,15 @@
 //!              is_prime(n), which is true or false
 //! ```
 //!
-//! `^` goes to the right and binds tighter than a minus before it: `-2^2` is `-4`, `2^-1` is one half, `2^3^2` is
-//! `2^9`. `//` rounds down and `%` has the sign of its right side. `log(x)` is to base 10. Comparisons chain:
-//! `1 < 2 < 3` is `1 < 2 and 2 < 3`. In a range `..` leaves its end out and `..=` includes it; the bounds are constant
-//! integers made with `+ - * ^`, and the variable may not take the place of a name that has a meaning.
+//! `^` is right-associative and binds tighter than a preceding minus: `-2^2` is `-4`, `2^-1` is one half,
+//! `2^3^2` is `2^9`. `//` rounds down and `%` has the sign of its right operand. `log(x)` is to base 10.
+//! Comparisons chain: `1 < 2 < 3` is `1 < 2 and 2 < 3`. In a range, `..` excludes the end and `..=` includes
+//! it. The bounds are constant integers built with `+ - * ^`, and the variable must not be a reserved name.
 //!
-//! An expression that holds no comparison is a value; arithmetic on truth values is an error of type
+//! An expression without a comparison is a value. Arithmetic on booleans is a type error
 //! ([`ErrorKind::Type`]). Length and nesting are bounded ([`EXPRESSION_BYTES_MAX`],
-//! [`EXPRESSION_DEPTH_MAX`](crate::limits::EXPRESSION_DEPTH_MAX)), and no text, however nested, takes more than a
-//! bounded piece of the stack to parse or to drop.
+//! [`EXPRESSION_DEPTH_MAX`](crate::limits::EXPRESSION_DEPTH_MAX)), so parsing or dropping any input uses a
+//! bounded amount of stack.
 #![forbid(unsafe_code)]
 
 mod error;
@@ -57,22 +57,23 @@ use crate::limits::EXPRESSION_BYTES_MAX;
 /// Parses a statement.
 ///
 /// # Errors
-/// [`ParseError`] with the first place that is wrong.
+/// Returns a [`ParseError`] for the first error in `text`.
 pub fn parse(text: &str) -> Result<Statement, ParseError> {
     run(text, None, statement)
 }
 
-/// Whether [`parse`] finds no mistake of syntax in a text. Without words for mistakes that is told several times as fast.
+/// Returns whether [`parse`] would report no syntax error. Several times faster than [`parse`], because it
+/// skips the hints.
 #[must_use]
 pub fn is_expression(text: &str) -> bool {
     let read = text.len() > EXPRESSION_BYTES_MAX || is_of_integers(text);
     read || !matches!(read_with(text, None, statement).0, Err(error) if error.kind == ErrorKind::Syntax)
 }
 
-/// Parses the body of a range over `variable`: a formula in which that name may occur.
+/// Parses the body of a range: a boolean expression that may use `variable`.
 ///
 /// # Errors
-/// [`ParseError`] with the first place that is wrong; also where `variable` is no name for a variable.
+/// Returns a [`ParseError`] for the first error in `text`, or if `variable` is not a valid variable name.
 pub fn parse_body(text: &str, variable: &str) -> Result<Expression, ParseError> {
     outcome_of(range::check_variable(variable, 0..0), 0)?;
     run(text, Some(variable), |input| {
@@ -82,11 +83,11 @@ pub fn parse_body(text: &str, variable: &str) -> Result<Expression, ParseError> 
     })
 }
 
-/// Parses an expression without a comparison, in which the name `variable` may occur.
+/// Parses an expression that has no comparison and may use `variable`.
 ///
 /// # Errors
-/// [`ParseError`] with the first place that is wrong; also where the text is a claim, or `variable` no name for a
-/// variable.
+/// Returns a [`ParseError`] for the first error in `text`, if `text` is boolean, or if `variable` is not a
+/// valid variable name.
 pub fn parse_value(text: &str, variable: &str) -> Result<Expression, ParseError> {
     outcome_of(range::check_variable(variable, 0..0), 0)?;
     let expression = run(text, Some(variable), |input| {
@@ -119,7 +120,7 @@ fn run<'t, T>(
     outcome.map_err(|error| hints::explained(text, variable, error))
 }
 
-/// What a parser makes of a text, and the name of the variable that may occur where it ended.
+/// Runs `parser` on `text`. Also returns the variable that was in scope when the parser stopped.
 fn read_with<'t, T>(
     text: &'t str,
     variable: Option<&'t str>,
@@ -134,7 +135,7 @@ fn read_with<'t, T>(
 fn outcome_of<T>(parsed: Parsed<T>, place: usize) -> Result<T, ParseError> {
     parsed.map_err(|error| match error {
         ErrMode::Backtrack(Failure(Some(found))) | ErrMode::Cut(Failure(Some(found))) => *found,
-        // Nothing said more precisely what is wrong.
+        // The parser failed without a more specific error.
         _ => ParseError {
             kind: ErrorKind::Syntax,
             span: place..place,
@@ -149,7 +150,7 @@ fn statement(input: &mut Input<'_>) -> Parsed<Statement> {
         return Ok(Statement::Plain(input.state.restart(None)));
     }
     let header = range::header(input)?;
-    // Not the operand's own span: a leading `not`, sign or parenthesis is part of the body.
+    // The operand's own span would omit a leading `not`, sign or parenthesis, which is part of the body.
     let start = input.current_token_start();
     let remaining = rest(input);
     let body_span = start..start + remaining.trim_end().len();
@@ -165,7 +166,7 @@ fn statement(input: &mut Input<'_>) -> Parsed<Statement> {
     }))
 }
 
-/// An expression with nothing after it.
+/// Parses an expression that must extend to the end of the input.
 fn whole(input: &mut Input<'_>) -> Parsed<Operand> {
     let operand = any_expression(input)?;
     if rest(input).is_empty() { Ok(operand) } else { expected(input, "an operator or the end") }

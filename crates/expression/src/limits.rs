@@ -1,8 +1,6 @@
-//! What a text may ask of whoever parses it.
+//! Defines the limits that bound the cost of parsing an expression.
 
-/// Longest expression in bytes; a longer one is refused by every worker alike.
+/// Every worker refuses a longer expression in the same way.
 pub const EXPRESSION_BYTES_MAX: usize = 64 * 1024;
-/// Deepest nesting of an expression.
 pub const EXPRESSION_DEPTH_MAX: usize = 128;
-/// Longest name of a variable in bytes.
 pub const VARIABLE_BYTES_MAX: usize = 64;

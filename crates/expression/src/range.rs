@@ -1,7 +1,7 @@
-//! The quantified range at the top: `for n in 1..=10^9: BODY`.
+//! Parses the header of a range statement, such as `for n in 1..=10^9: BODY`.
 //!
-//! The bounds are constant integers, worked out here in checked 128-bit arithmetic, because whoever plans a job has
-//! to cut the range into tasks without computing anything.
+//! The bounds are constant integers. The parser evaluates them in checked 128-bit arithmetic, because the
+//! planner must split the range into tasks without running an engine.
 
 use std::ops::Range;
 
@@ -43,7 +43,7 @@ pub(super) fn header(input: &mut Input<'_>) -> Parsed<Header> {
     Ok(Header { variable: name.to_owned(), first, last })
 }
 
-/// A name that a variable may have.
+/// Fails unless `name` is a valid variable name.
 pub(super) fn check_variable(name: &str, span: Range<usize>) -> Parsed<()> {
     let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
         && name.bytes().next().is_some_and(|first| !first.is_ascii_digit());
@@ -62,7 +62,7 @@ pub(super) fn check_variable(name: &str, span: Range<usize>) -> Parsed<()> {
     fail(ErrorKind::Syntax, span, message)
 }
 
-/// A bound and where it stands.
+/// Parses and evaluates a bound. Returns its value and span.
 fn bound(input: &mut Input<'_>, follows: &str) -> Parsed<(i128, Range<usize>)> {
     input.state.restart(None);
     let span = value(input)?;
@@ -76,7 +76,7 @@ fn bound(input: &mut Input<'_>, follows: &str) -> Parsed<(i128, Range<usize>)> {
     }
 }
 
-/// The value of a constant made of integers, `+ - * ^` and parentheses.
+/// Evaluates a constant expression of integers, `+ - * ^` and parentheses.
 fn integer_value(expression: &Expression) -> Result<i128, &'static str> {
     const KIND: &str = "must be made of integers, `+`, `-`, `*` and `^` only";
     const SIZE: &str = "must lie between -2^127 and 2^127 - 1, and so must every step on the way to it";

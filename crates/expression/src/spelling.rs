@@ -1,6 +1,6 @@
-//! Rewrites signs that have only one meaning, such as `π`, `×` and `²`, in the language's own spelling.
+//! Rewrites unambiguous symbols, such as `π`, `×` and `²`, in the language's ASCII spelling.
 //!
-//! Clients do this before they submit, so workers and verifiers of every version read the same text.
+//! Clients do this before they submit, so that workers and verifiers of every version parse the same string.
 
 use std::borrow::Cow;
 
@@ -19,17 +19,17 @@ const SIGNS: [(&str, &str); 10] = [
     ("≠", "!="),
 ];
 const SUPERSCRIPTS: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
-/// A note names at most this many replacements.
+/// The maximum number of replacements listed in a note.
 const NOTED_MAX: usize = 8;
 
-/// Respells texts, and remembers what it replaced.
+/// Rewrites symbols and records the replacements.
 #[derive(Debug, Default)]
 pub struct Respeller {
     replaced: Vec<String>,
 }
 
 impl Respeller {
-    /// Respells an expression, or a file of them. Comment lines stay as they are.
+    /// Rewrites an expression or a file of expressions. Comment lines are left unchanged.
     pub fn respell<'t>(&mut self, text: &'t str) -> Cow<'t, str> {
         if text.is_ascii() && !text.contains("**") {
             return Cow::Borrowed(text);
@@ -64,14 +64,14 @@ impl Respeller {
         }
     }
 
-    /// Says what was replaced, if anything was.
+    /// Describes the replacements. Returns `None` if there were none.
     #[must_use]
     pub fn note(&self) -> Option<String> {
         (!self.replaced.is_empty()).then(|| format!("read {}", self.replaced.join(", ")))
     }
 }
 
-/// The length of the first sign of a text, and its spelling if that is another.
+/// Returns the byte length of the first symbol of `text`, and its replacement if it has one.
 fn first_sign(text: &str) -> (usize, Option<String>) {
     if let Some((sign, spelled)) = SIGNS.iter().find(|(sign, _)| text.starts_with(sign)) {
         return (sign.len(), Some((*spelled).to_owned()));
@@ -99,7 +99,8 @@ fn first_sign(text: &str) -> (usize, Option<String>) {
     (text.len() - after.len(), ends_operand(after).then(|| format!("^{minus}{exponent}")))
 }
 
-/// Whether the following text leaves an exponent or a radicand as it is. `2²3`, `3²!` and `√4!` do not, and are not respelled.
+/// Returns whether the exponent or radicand ends unambiguously before `after`. It does not in `2²3`, `3²!`
+/// and `√4!`, which are therefore left unchanged.
 fn ends_operand(after: &str) -> bool {
     let next = after.trim_start();
     let binds = next.starts_with(['^', '!', '⁻']) && !next.starts_with("!=")

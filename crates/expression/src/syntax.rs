@@ -1,33 +1,30 @@
-//! What an expression is once it is parsed: two flat lists, never a tree of boxes.
+//! Defines the parsed form of an expression, which is two flat lists instead of a tree.
 //!
-//! Arithmetic is a list of [`Step`]s in postfix order, so that whoever evaluates it needs a stack of values and no
-//! recursion, and a sum of ten thousand terms is as harmless to evaluate and to drop as a sum of two. Truth is a list
-//! of [`Formula`]s over stretches of those steps; `and`, `or` and `not` point back at earlier formulas. That arithmetic
-//! and truth never mix (`(1 < 2) + 3`) is settled here, by the types.
+//! Arithmetic is a list of [`Step`]s in postfix order. An evaluator needs only a value stack, so evaluating
+//! or dropping a sum of ten thousand terms does not recurse. Logic is a list of [`Formula`]s that refer to
+//! ranges of those steps, and `and`, `or` and `not` refer to earlier formulas by index. These types cannot
+//! represent a mix of arithmetic and booleans such as `(1 < 2) + 3`.
 
 use std::ops::Range;
 
-/// What a text says.
+/// A parsed input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Statement {
-    /// One expression.
     Plain(Expression),
-    /// One expression for every value of a variable.
+    /// An expression to check for every value of a variable.
     Range(RangeStatement),
 }
 
 /// `for VARIABLE in FIRST..=LAST: BODY`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeStatement {
-    /// The variable's name.
     pub variable: String,
-    /// The first value.
     pub first: i128,
-    /// The last value, included, not below `first`.
+    /// Inclusive, and at least `first`.
     pub last: i128,
-    /// Where the body stands in the text.
+    /// The byte range of the body in the source.
     pub body_span: Range<usize>,
-    /// The body, which always is a formula.
+    /// Always boolean.
     pub body: Expression,
 }
 
@@ -39,96 +36,85 @@ pub struct Expression {
 }
 
 impl Expression {
-    /// The arithmetic, in postfix order.
+    /// Returns the arithmetic steps in postfix order.
     #[must_use]
     pub fn steps(&self) -> &[Step] {
         &self.steps
     }
 
-    /// The formulas, operands before operators; the last is the whole. Empty where the expression is a value.
+    /// Returns the formulas in postfix order, so the last one is the root. Empty if the expression is a
+    /// value.
     #[must_use]
     pub fn formulas(&self) -> &[Formula] {
         &self.formulas
     }
 
-    /// Whether the expression is a value and not a claim: it holds no comparison.
+    /// Returns whether the expression is numeric rather than boolean.
     #[must_use]
     pub fn is_value(&self) -> bool {
         self.formulas.is_empty()
     }
 
-    /// The steps of one term.
     #[must_use]
     pub fn term(&self, term: Term) -> &[Step] {
         &self.steps[term.first as usize..term.end as usize]
     }
 
-    /// Whether the variable of a range occurs.
     #[must_use]
     pub fn uses_variable(&self) -> bool {
         self.steps.contains(&Step::Variable)
     }
 }
 
-/// A stretch of steps that leaves exactly one value on the stack.
+/// A range of steps that leaves exactly one value on the stack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Term {
-    /// Its first step.
+    /// The index of the first step.
     pub first: u32,
-    /// One past its last step.
+    /// The index after the last step.
     pub end: u32,
 }
 
-/// One step of arithmetic; operands are taken from the stack, the result goes onto it.
+/// An arithmetic step, which pops its operands and pushes its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// A small integer.
     Integer(u64),
-    /// Any other number.
+    /// Any other numeric literal.
     Number(Box<Number>),
-    /// A named constant.
     Constant(NamedConstant),
     /// The variable of the range.
     Variable,
-    /// Unary minus.
     Negate,
-    /// An operator between two values.
     Binary(BinaryOperator),
-    /// A function of as many values as [`Function::arity`] says.
+    /// A call that pops [`Function::arity`] arguments.
     Call(Function),
 }
 
-/// A number as it was written: `digits` times ten to the power `exponent`.
+/// A numeric literal: `digits` times ten to the power `exponent`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Number {
-    /// Decimal digits without separators and without leading zeros; at least one.
+    /// At least one decimal digit, without separators or leading zeros.
     pub digits: String,
-    /// The power of ten, saturated at the ends of its type.
+    /// Saturates at the limits of `i64`.
     pub exponent: i64,
 }
 
-/// A constant that has a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum NamedConstant {
-    /// The circle's circumference over its diameter.
     Pi,
-    /// The base of the natural logarithm.
     E,
     /// The golden ratio.
     Phi,
-    /// The natural logarithm of 2.
     Ln2,
-    /// Catalan's constant.
     Catalan,
-    /// Euler's constant.
+    /// The Euler-Mascheroni constant.
     EulerGamma,
 }
 
 impl NamedConstant {
-    /// Every constant.
     pub const ALL: [Self; 6] = [Self::Pi, Self::E, Self::Phi, Self::Ln2, Self::Catalan, Self::EulerGamma];
 
-    /// Its name in the language.
+    /// Returns the name used in expressions.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -142,7 +128,6 @@ impl NamedConstant {
     }
 }
 
-/// An operator between two values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BinaryOperator {
     /// `a + b`
@@ -162,7 +147,6 @@ pub enum BinaryOperator {
 }
 
 impl BinaryOperator {
-    /// How it is written.
     #[must_use]
     pub fn symbol(self) -> &'static str {
         match self {
@@ -177,48 +161,33 @@ impl BinaryOperator {
     }
 }
 
-/// A function of numbers whose value is a number.
+/// A function with numeric arguments and a numeric result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Function {
-    /// Square root.
     Sqrt,
     /// `root(x, n)`: the n-th root of x.
     Root,
-    /// Exponential function.
     Exp,
-    /// Natural logarithm.
     Ln,
     /// `log(x)`: logarithm to base 10.
     Log10,
     /// `log(x, b)`: logarithm to base b.
     LogBase,
-    /// Sine.
     Sin,
-    /// Cosine.
     Cos,
-    /// Tangent.
     Tan,
-    /// Inverse sine.
     Asin,
-    /// Inverse cosine.
     Acos,
-    /// Inverse tangent.
     Atan,
-    /// Hyperbolic sine.
     Sinh,
-    /// Hyperbolic cosine.
     Cosh,
-    /// Hyperbolic tangent.
     Tanh,
-    /// Absolute value.
     Abs,
-    /// The largest integer not above.
     Floor,
-    /// The smallest integer not below.
     Ceil,
-    /// Greatest common divisor (of two; `gcd(a, b, c)` is two calls).
+    /// Takes two arguments. `gcd(a, b, c)` becomes two calls.
     Gcd,
-    /// Least common multiple (of two; `lcm(a, b, c)` is two calls).
+    /// Takes two arguments. `lcm(a, b, c)` becomes two calls.
     Lcm,
     /// `factorial(n)` and `n!`.
     Factorial,
@@ -228,12 +197,11 @@ pub enum Function {
     PowMod,
     /// The n-th Fibonacci number.
     Fib,
-    /// Riemann's zeta function at an integer from 2 up.
+    /// The Riemann zeta function at an integer of at least 2.
     Zeta,
 }
 
 impl Function {
-    /// Every one.
     pub const ALL: [Self; 25] = [
         Self::Sqrt,
         Self::Root,
@@ -262,7 +230,7 @@ impl Function {
         Self::Zeta,
     ];
 
-    /// How many values it takes from the stack.
+    /// Returns the number of arguments.
     #[must_use]
     pub fn arity(self) -> usize {
         match self {
@@ -272,7 +240,7 @@ impl Function {
         }
     }
 
-    /// Its name in the language.
+    /// Returns the name used in expressions.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -304,28 +272,23 @@ impl Function {
     }
 }
 
-/// Something that is true or false.
+/// A boolean node of an expression. A `u32` operand is the index of an earlier formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Formula {
-    /// Two terms compared.
     Compare {
         operator: Comparison,
-        /// The left side.
         left: Term,
-        /// The right side.
         right: Term,
     },
-    /// Whether an integer is prime.
     IsPrime(Term),
-    /// The opposite of an earlier formula.
     Not(u32),
-    /// Both of two earlier formulas; the right is looked at only if the left is not false.
+    /// Short-circuits: the right operand is skipped if the left one is false.
     And(u32, u32),
-    /// One of two earlier formulas; the right is looked at only if the left is not true.
+    /// Short-circuits: the right operand is skipped if the left one is true.
     Or(u32, u32),
 }
 
-/// How two terms are compared.
+/// A comparison operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Comparison {
     /// `==`
@@ -343,7 +306,7 @@ pub enum Comparison {
 }
 
 impl Comparison {
-    /// Whether two sides that stand in this order satisfy the comparison.
+    /// Returns whether operands with the ordering `order` satisfy the comparison.
     #[must_use]
     pub fn accepts(self, order: std::cmp::Ordering) -> bool {
         match self {

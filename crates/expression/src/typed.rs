@@ -1,8 +1,8 @@
-//! Expressions as people type and paste them.
+//! Cleans up and lints expressions that users type or paste.
 //!
-//! What is recorded keeps the meaning that it had when it was taken, so nothing here changes what [`parse`] accepts. Whoever
-//! takes a text from a person makes its blanks plain with [`plain`], asks [`question`] whether it can be read in two ways, and
-//! passes on the [`notes`].
+//! Recorded expressions must keep their meaning, so nothing here changes what [`parse`] accepts. Code that
+//! receives user input normalizes its white space with [`plain`], checks it for ambiguity with [`question`],
+//! and shows the user the [`notes`].
 
 use std::{borrow::Cow, fmt, ops::Range};
 
@@ -10,21 +10,22 @@ use super::{
     ErrorKind, Function, NamedConstant, ParseError, Statement, Step, grammar::token::shortened, parse,
 };
 
-/// At so many places a text is tried as a line of a table.
+/// The maximum number of gaps that are tested as a column separator.
 const COLUMNS_MAX: usize = 4;
 
-/// The text with blanks that only look like ours as blanks, every line break as one, and without signs that nobody sees.
+/// Replaces Unicode spaces with ASCII spaces and unusual line breaks with `\n`, and removes invisible
+/// characters.
 #[must_use]
 pub fn plain(text: &str) -> Cow<'_, str> {
     if text.is_ascii() && !text.bytes().any(|byte| matches!(byte, 0x0b | 0x0c)) {
         return Cow::Borrowed(text);
     }
     let plain = text.chars().filter_map(|character| match character {
-        // A page break ends a line, too.
+        // A form feed also ends a line.
         '\u{b}' | '\u{c}' | '\u{85}' | '\u{2028}' | '\u{2029}' => Some('\n'),
         '\t' | '\n' | '\r' => Some(character),
         _ if character.is_whitespace() => Some(' '),
-        // Soft hyphens, marks of direction and of byte order, and other signs without a width.
+        // Soft hyphens, direction marks, byte order marks and other zero-width characters.
         '\u{ad}'
         | '\u{200b}'..='\u{200f}'
         | '\u{202a}'..='\u{202e}'
@@ -35,14 +36,14 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(plain.collect())
 }
 
-/// Whether there is nothing to ask or to say about a text: it has none of the signs with which that begins. Files have
-/// millions of lines, and almost all are such.
+/// A quick filter that returns `true` if `text` has none of the characters that trigger the slower checks.
+/// Files can have millions of lines, and almost all of them pass.
 fn is_harmless(text: &str) -> bool {
     let is_harmless = |byte: u8| !matches!(byte, b'!' | b'\t' | b',' | b'g');
     text.bytes().all(is_harmless) && !text.starts_with(['-', '#']) && !text.contains("  ")
 }
 
-/// The question to ask where a text is an expression, or nearly one, and can be read in two ways.
+/// Returns an error if `text` is an expression, or nearly one, that has two plausible readings.
 #[must_use]
 pub fn question(text: &str) -> Option<ParseError> {
     if is_harmless(text) {
@@ -52,7 +53,7 @@ pub fn question(text: &str) -> Option<ParseError> {
     Some(ParseError { kind: ErrorKind::Syntax, span, message })
 }
 
-/// `7!!` and `5!=121`.
+/// Detects ambiguous factorials such as `7!!` and `5!=121`.
 fn factorials(text: &str) -> Option<(Range<usize>, String)> {
     text.match_indices('!').find_map(|(place, _)| {
         let (before, after) = (text[..place].trim_end(), &text[place + 1..]);
@@ -69,7 +70,7 @@ fn factorials(text: &str) -> Option<(Range<usize>, String)> {
             );
             return Some((start..place + 2, message));
         }
-        // In `5 != 121` a blank says what is meant, and only whole numbers have a factorial.
+        // The space in `5 != 121` removes the ambiguity, and only integers have a factorial.
         let is_doubtful = after.starts_with("==")
             || (after.starts_with('=') && before.len() == place && may_be_whole(operand));
         if !is_doubtful {
@@ -93,12 +94,13 @@ fn is_word(character: char) -> bool {
     character.is_ascii_alphanumeric() || matches!(character, '_' | '.')
 }
 
-/// Whether an operand may be a whole number, as far as it shows.
+/// Returns `false` if the operand is a decimal or a named constant.
 fn may_be_whole(operand: &str) -> bool {
     !operand.contains('.') && !NamedConstant::ALL.iter().any(|constant| constant.name() == operand)
 }
 
-/// Two columns, of which the second may seem to be a part of the first, as in a table of values and negative numbers.
+/// Detects two pasted table columns that could parse as one expression, such as a value followed by a
+/// negative number.
 fn columns(text: &str) -> Option<(Range<usize>, String)> {
     let is_expression = |text: &str| parse(text.trim()).is_ok();
     let gaps = text.match_indices(['\t', ' ']).filter_map(|(at, gap)| {
@@ -110,7 +112,7 @@ fn columns(text: &str) -> Option<(Range<usize>, String)> {
         let may_part = is_wide && !left.is_empty() && (is_negative || (is_tab && begins));
         may_part.then_some((at, left, right, is_tab))
     });
-    // A text is read again for each gap, and where the first few part nothing, no other does.
+    // Each gap costs another parse. If the first few gaps do not separate columns, no later gap does.
     gaps.take(COLUMNS_MAX).find_map(|(at, left, right, is_tab)| {
         let are_two = match (is_expression(left), is_expression(right)) {
             (true, true) => true,
@@ -126,18 +128,18 @@ fn columns(text: &str) -> Option<(Range<usize>, String)> {
     })
 }
 
-/// What an expression means here, and may not mean to whoever wrote it.
+/// A warning that the input may not mean what its author intended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Note {
-    /// It begins with `- `, like an item of a list.
+    /// The input begins with `- `, like a list item.
     LeadingMinus,
-    /// It has a logarithm to base 10.
+    /// The input uses `log(x)`, which is to base 10.
     CommonLogarithm,
-    /// It has arguments that look like a number in groups of three digits.
+    /// Function arguments look like one number with thousands separators.
     GroupedArguments,
-    /// It is none: a spreadsheet could not compute what stood there.
+    /// The line is a spreadsheet error value, not an expression.
     SpreadsheetError,
-    /// It is a number, a blank and a negative number, like a row of a table.
+    /// A number, a space and a negative number, like a table row.
     NegativeColumn,
 }
 
@@ -158,7 +160,7 @@ impl fmt::Display for Note {
     }
 }
 
-/// What is worth to be told of an expression, or of a line that is a comment.
+/// Returns the warnings for an expression or a comment line.
 pub fn notes(text: &str) -> impl Iterator<Item = Note> {
     let found = if is_harmless(text) {
         [None; 3]
@@ -185,7 +187,7 @@ fn has_negative_column(text: &str) -> bool {
         && rest.strip_prefix(" -").is_some_and(|columns| columns.split(" -").all(is_number))
 }
 
-/// `#NAME?`, `#DIV/0!`, `#N/A`, and the same in other languages.
+/// Matches `#NAME?`, `#DIV/0!`, `#N/A` and their translations.
 fn is_spreadsheet_error(line: &str) -> bool {
     let is_part = |character: char| character.is_uppercase() || matches!(character, '0' | '/' | '_');
     let word = line.trim_start_matches('#').trim_end_matches(['!', '?']);
@@ -203,8 +205,8 @@ fn has_common_logarithm(text: &str) -> bool {
         }
 }
 
-/// Whether three digits follow a comma at once where another comma has a blank behind it, or where they begin with a zero: in
-/// `gcd(12,345, 5)` and `lcm(1,000, 2)`.
+/// Detects thousands separators in an argument list, as in `gcd(12,345, 5)` and `lcm(1,000, 2)`. Three digits
+/// must directly follow a comma, and either they begin with a zero or another comma is followed by a space.
 fn has_grouped_arguments(text: &str) -> bool {
     let is_spaced = text.contains(", ");
     text.match_indices(',').any(|(comma, _)| {

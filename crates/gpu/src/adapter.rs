@@ -1,7 +1,7 @@
-//! The GPUs of this machine: which there are, and which one is meant.
+//! Lists the machine's GPU adapters and selects among them.
 //!
-//! A software adapter (Mesa's lavapipe) is one like any other, but chosen only where there is nothing else or where it
-//! is named.
+//! A software adapter (Mesa's lavapipe) works like any other, but is selected only by name or number, or if
+//! there is no hardware adapter.
 
 use std::{collections::BTreeMap, convert::Infallible, fmt, str::FromStr};
 
@@ -9,14 +9,14 @@ use wire::limits::NAME_BYTES_MAX;
 
 use super::{fault::GpuError, shader::Variant};
 
-/// Which GPU is meant.
+/// A user's selection of adapters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GpuChoice {
-    /// Every hardware adapter; the software ones where there is no other.
+    /// Every hardware adapter, or the software adapters if there is no hardware.
     Best,
-    /// The adapter with this number in the list.
+    /// The adapter at this index in the list.
     Index(usize),
-    /// The adapters whose name contains this, in any case of letters.
+    /// The adapters whose name contains this string, ignoring case.
     Name(String),
 }
 
@@ -42,7 +42,7 @@ impl fmt::Display for GpuChoice {
     }
 }
 
-/// An adapter: a GPU as one of the system's drivers offers it.
+/// A GPU as exposed by one of the system's drivers.
 #[derive(Debug, Clone)]
 pub struct GpuAdapter {
     adapter: wgpu::Adapter,
@@ -52,11 +52,12 @@ pub struct GpuAdapter {
 }
 
 impl GpuAdapter {
-    /// All of them, the real ones first; an adapter's place is its number. A GPU that several interfaces offer is
-    /// listed once.
+    /// Returns all adapters in index order, hardware first. A GPU that several backends expose is listed
+    /// once.
     pub fn all() -> Vec<Self> {
         let mut descriptor = wgpu::InstanceDescriptor::new_without_display_handle();
-        // Validation layers, where they are installed, are for those who write drivers; wgpu validates by itself.
+        // Disable the backend's validation layers, which are meant for developers. wgpu does its own
+        // validation.
         descriptor.flags = wgpu::InstanceFlags::empty();
         let instance = wgpu::Instance::new(descriptor);
         let adapters = pollster::block_on(instance.enumerate_adapters(wgpu::Backends::all()));
@@ -74,10 +75,11 @@ impl GpuAdapter {
         found.into_iter().zip(device_names).enumerate().map(adapter).collect()
     }
 
-    /// Those that are meant by any of the choices, each once.
+    /// Returns the adapters that match any of `choices`, without duplicates.
     ///
     /// # Errors
-    /// [`GpuError::NoAdapter`] where there is none at all, [`GpuError::NoSuchAdapter`] where a choice means none.
+    /// Returns [`GpuError::NoAdapter`] if the machine has no adapter, and [`GpuError::NoSuchAdapter`] if a
+    /// choice matches none.
     pub fn choose(choices: &[GpuChoice]) -> Result<Vec<Self>, GpuError> {
         let all = Self::all();
         let names: Vec<String> = all.iter().map(Self::name).collect();
@@ -91,17 +93,17 @@ impl GpuAdapter {
         Ok(meant.into_iter().filter_map(|place| all.get(place).cloned()).collect())
     }
 
-    /// Its number, which changes when adapters come or go.
+    /// Returns the adapter's index, which changes when adapters are added or removed.
     pub fn index(&self) -> usize {
         self.index
     }
 
-    /// What the driver calls it.
+    /// Returns the name that the driver reports.
     pub fn name(&self) -> String {
         self.info.name.clone()
     }
 
-    /// `discrete`, `integrated`, `virtual`, `software` or `other`.
+    /// Returns `discrete`, `integrated`, `virtual`, `software` or `other`.
     pub fn kind(&self) -> &'static str {
         match self.info.device_type {
             wgpu::DeviceType::DiscreteGpu => "discrete",
@@ -112,24 +114,24 @@ impl GpuAdapter {
         }
     }
 
-    /// Whether a GPU stands behind it.
     pub fn is_hardware(&self) -> bool {
         self.info.device_type != wgpu::DeviceType::Cpu
     }
 
-    /// The driver, its version, and the interface through which it is used.
+    /// Returns the driver's name and version, and the backend.
     pub fn driver(&self) -> String {
         let words = [self.info.driver.as_str(), self.info.driver_info.as_str()];
         let named: Vec<&str> = words.into_iter().filter(|word| !word.is_empty()).collect();
         format!("{} ({})", named.join(" "), self.info.backend)
     }
 
-    /// How it stands in ballots: name and driver, within the limit of a name. Equal cards are numbered.
+    /// Returns the name used in ballots: adapter and driver, in at most `NAME_BYTES_MAX` bytes. Identical
+    /// cards are numbered.
     pub fn device_name(&self) -> String {
         self.device_name.clone()
     }
 
-    /// Which variants of the kernels it runs, the better first.
+    /// Returns the supported kernel variants, best first.
     pub fn variants(&self) -> &'static [Variant] {
         if self.adapter.features().contains(wgpu::Features::SHADER_INT64) {
             &[Variant::Native, Variant::Base]
@@ -138,7 +140,7 @@ impl GpuAdapter {
         }
     }
 
-    /// The limits that matter here, by their names in WebGPU.
+    /// Returns the relevant limits under their WebGPU names.
     pub fn limits(&self) -> [(&'static str, u64); 5] {
         let limits = self.adapter.limits();
         [
@@ -155,11 +157,11 @@ impl GpuAdapter {
     }
 }
 
-/// Name and driver, within the limit of a name.
+/// Formats the adapter and driver name in at most `NAME_BYTES_MAX` bytes.
 fn device_name(info: &wgpu::AdapterInfo) -> String {
     let mut name = info.name.split(" (").next().unwrap_or_default().trim().to_owned();
     for part in [&info.driver, &info.driver_info] {
-        // What says the compiler of the driver's compiler says nothing of the device.
+        // Drop the part in parentheses, which names the driver's compiler and not the device.
         let part = part.split(" (").next().unwrap_or_default().trim();
         if !part.is_empty() && !name.contains(part) {
             name = format!("{name}, {part}");
@@ -170,7 +172,7 @@ fn device_name(info: &wgpu::AdapterInfo) -> String {
     if name.is_empty() { "an unnamed GPU".to_owned() } else { name }
 }
 
-/// The same names, of which the second that is equal to an earlier one ends with ` #2`, the third with ` #3`.
+/// Makes the names unique: the second occurrence of a name gets the suffix ` #2`, the third ` #3`, and so on.
 fn numbered(names: Vec<String>) -> Vec<String> {
     let mut seen: BTreeMap<String, usize> = BTreeMap::new();
     let number = |mut name: String| {
@@ -196,7 +198,7 @@ fn rank(kind: wgpu::DeviceType) -> u8 {
     }
 }
 
-/// Two interfaces to one device; two equal cards differ in their place on the bus.
+/// Returns whether two backends expose the same device. Identical cards differ in their PCI bus ID.
 fn is_same_device(one: &wgpu::AdapterInfo, other: &wgpu::AdapterInfo) -> bool {
     one.backend != other.backend
         && one.vendor == other.vendor
@@ -206,7 +208,7 @@ fn is_same_device(one: &wgpu::AdapterInfo, other: &wgpu::AdapterInfo) -> bool {
             || other.device_pci_bus_id.is_empty())
 }
 
-/// The places in the list that a choice means.
+/// Returns the indices of the adapters that `choice` selects.
 fn places(choice: &GpuChoice, names: &[String], is_hardware: &[bool]) -> Result<Vec<usize>, GpuError> {
     if names.is_empty() {
         return Err(GpuError::NoAdapter);

@@ -4,16 +4,16 @@ use std::{sync::mpsc, thread, time::Duration};
 
 use crate::fault::GpuError;
 
-/// How long compiling one kernel may take. A compiler that runs away takes about 70 MB more each second.
+/// The timeout for compiling one kernel. A runaway compiler allocates about 70 MB per second.
 pub(crate) const COMPILING_MAX: Duration = Duration::from_secs(45);
-/// How long compiling and testing all kernels may take.
+/// The timeout for compiling and testing all kernels.
 pub(crate) const OPENING_MAX: Duration = Duration::from_mins(3);
-/// After this long the user hears what takes the time.
+/// The delay before a warning tells the user that the driver is still compiling.
 const NOTICE_AFTER: Duration = Duration::from_secs(10);
-/// Compilers recurse deeply; this is the usual stack of a main thread.
+/// The usual stack size of a main thread, because shader compilers recurse deeply.
 const STACK_BYTES: usize = 8 * 1024 * 1024;
 
-/// Runs `compile` on a thread of its own, and leaves that thread behind after `limit`.
+/// Runs `compile` on a new thread, and abandons the thread after `limit`.
 pub(crate) fn within<T: Send + 'static>(
     limit: Duration,
     device: &str,

@@ -1,8 +1,9 @@
-//! One opened GPU: kernels are made once, buffers are used again, and whatever goes wrong is remembered.
+//! Wraps an opened GPU. Caches compiled kernels, reuses buffers and records the device's first failure.
 //!
-//! A kernel reads one buffer and writes one. [`Device::launch`] hands a dispatch to the GPU and returns at once, so that
-//! several can be in flight; [`Device::land`] waits for one and brings its output. Before each dispatch the output is
-//! filled with [`SENTINEL`], so that an element that a kernel did not write shows.
+//! A kernel reads one buffer and writes another. [`Device::launch`] submits a dispatch and returns
+//! immediately, so several can be in flight. [`Device::land`] waits for one and returns its output. The
+//! output is filled with [`SENTINEL`] before each dispatch, which exposes any element that the kernel did not
+//! write.
 
 use std::{
     collections::BTreeMap,
@@ -17,65 +18,60 @@ use super::{
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
 
-/// What stands in an output before a kernel writes it.
+/// The value that fills an output buffer before the kernel runs.
 pub const SENTINEL: u32 = 0xa5c3_5a3c;
-/// How long a dispatch may take before the device counts as lost. They are sized to take a tenth of a second, and a
-/// software adapter may share its cores with much else.
+/// The time after which a dispatch counts as stalled. Dispatches are sized to take a tenth of a second, but a
+/// software adapter may share its cores with other work.
 const DISPATCH_TIMEOUT: Duration = Duration::from_mins(2);
-/// Most buffers that are kept for the next dispatch.
+/// The maximum number of buffer sets cached for reuse.
 const SLOTS_KEPT_MAX: usize = 16;
-/// The most workgroup memory that a kernel takes, in bytes.
+/// The largest amount of workgroup memory that a kernel needs to open the device. The long product kernels
+/// check their own limit.
 const WORKGROUP_STORAGE_BYTES: u32 = 64 * 32;
 
-/// A kernel with its constants: what is compiled once.
+/// A shader and its pipeline constants, which together identify a compiled kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct KernelName {
-    /// Which text.
     pub(super) shader: Shader,
-    /// What is fixed when it is compiled.
     pub(super) constants: Constants,
 }
 
-/// What is fixed when a kernel on wide integers is compiled.
+/// The pipeline constants of the kernels on wide integers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct IntegerConstants {
-    /// `WORDS`: 64-bit words in an integer: 1, 2 or 4.
+    /// `WORDS`: the number of 64-bit words in an integer (1, 2 or 4).
     pub(super) words: u8,
-    /// `NUMBER_THEORY`, where the kernel has it.
+    /// `NUMBER_THEORY`, if the kernel declares it.
     pub(super) number_theory: Option<bool>,
 }
 
-/// What is fixed when the kernel `digit_extraction` is compiled.
+/// The pipeline constants of `digit_extraction`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct DigitConstants {
-    /// `LIMBS`: 64-bit limbs in a fraction, 1 to 4.
+    /// `LIMBS`: the number of 64-bit limbs in a fraction (1 to 4).
     pub(super) limbs: u8,
     /// `NARROW`: whether every modulus is below 2^32.
     pub(super) narrow: bool,
 }
 
-/// What is fixed when the kernel `series_residues` is compiled: the coefficients of p, q, a and b, 0 for the polynomial
-/// that is 1.
+/// The pipeline constants of `series_residues`: the number of coefficients of p, q, a and b, or 0 for the
+/// constant polynomial 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SeriesConstants(pub(super) [u8; 4]);
 
-/// What is fixed when a kernel is compiled.
+/// The pipeline constants of any kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Constants {
-    /// Nothing.
     None,
-    /// For `digit_extraction`.
     Digits(DigitConstants),
-    /// For `series_residues`.
     Series(SeriesConstants),
-    /// For the kernels that compute with wide integers.
     Integers(IntegerConstants),
-    /// `FORTH`: whether a transform is split, or put together.
+    /// `FORTH`: `true` for the forward transform, `false` for the inverse.
     Forth(bool),
 }
 
 impl KernelName {
-    /// The values of the text's overrides, by their names there.
+    /// Returns the names and values of the shader's `override` constants.
     fn overrides(self) -> Vec<(&'static str, f64)> {
         let flag = |is_set: bool| f64::from(u8::from(is_set));
         match self.constants {
@@ -109,7 +105,7 @@ pub(super) struct Device {
     fault: Arc<Mutex<Option<GpuError>>>,
 }
 
-/// The buffers of one dispatch, with room for at least as much as it needs.
+/// The buffers of one dispatch. They may be larger than the dispatch needs.
 #[derive(Debug)]
 struct Slot {
     input: wgpu::Buffer,
@@ -117,7 +113,7 @@ struct Slot {
     readback: wgpu::Buffer,
 }
 
-/// A dispatch that the GPU has and that was not waited for.
+/// A submitted dispatch whose output has not been read yet.
 #[derive(Debug)]
 pub(super) struct Flight {
     slot: Slot,
@@ -127,10 +123,10 @@ pub(super) struct Flight {
 }
 
 impl Device {
-    /// Opens an adapter with all its limits, for one variant of the kernels.
+    /// Opens an adapter with its maximum limits, for one kernel variant.
     ///
     /// # Errors
-    /// [`GpuError::Unusable`] and [`GpuError::Limit`].
+    /// Returns [`GpuError::Unusable`] or [`GpuError::Limit`].
     pub(super) fn open(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
         let name = adapter.device_name();
         let limits = adapter.wgpu().limits();
@@ -153,51 +149,50 @@ impl Device {
         Ok(Self { gpu: device, queue, name, variant, layout, kernels, slots, fault })
     }
 
-    /// How it stands in ballots.
+    /// Returns the device name used in ballots.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Which variant of the kernels it runs.
     pub(super) fn variant(&self) -> Variant {
         self.variant
     }
 
-    /// Most workgroups in one dispatch.
+    /// Returns the maximum number of workgroups in one dispatch.
     pub(super) fn workgroups_max(&self) -> u32 {
         self.gpu.limits().max_compute_workgroups_per_dimension
     }
 
-    /// Whether it works as far as is known.
+    /// Checks that no failure has been recorded.
     ///
     /// # Errors
-    /// The first thing that went wrong.
+    /// Returns the first recorded failure.
     pub(super) fn check(&self) -> Result<(), GpuError> {
         let fault = self.fault.lock().unwrap_or_else(PoisonError::into_inner);
         fault.clone().map_or(Ok(()), Err)
     }
 
-    /// Remembers what went wrong unless something did before, and returns what went wrong first.
+    /// Records `error` unless a failure is already recorded. Returns the first failure.
     pub(super) fn fail(&self, error: GpuError) -> GpuError {
         self.failer()(error)
     }
 
-    /// [`Device::fail`] for a thread that does not hold the device.
+    /// Returns [`Device::fail`] as a closure, for a thread that does not hold the device.
     pub(super) fn failer(&self) -> impl FnOnce(GpuError) -> GpuError + use<> {
         let fault = Arc::clone(&self.fault);
         move |error| fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error).clone()
     }
 
-    /// Gives the device back: what is asked of it afterwards fails as on a device that was lost.
+    /// Destroys the device. Later calls fail as they would on a lost device.
     pub(super) fn destroy(&self) {
         self.gpu.destroy();
     }
 
-    /// Hands `workgroups` workgroups of a kernel to the GPU, with `input` (not empty, whole words) to read and
-    /// `output_bytes` (more than 0, whole words) to write.
+    /// Submits a dispatch of `workgroups` workgroups. The length of `input` and `output_bytes` must be
+    /// nonzero multiples of 4.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub(super) fn launch(
         &self,
         kernel: KernelName,
@@ -228,16 +223,16 @@ impl Device {
         self.check()?;
         let (told, mapped) = mpsc::sync_channel(1);
         slot.readback.slice(..output_bytes).map_async(wgpu::MapMode::Read, move |result| {
-            // Whoever launched it may have gone.
+            // The receiver may have been dropped.
             let _ = told.send(result);
         });
         Ok(Flight { slot, submission, mapped, output_bytes })
     }
 
-    /// Waits for a dispatch and brings its output as words.
+    /// Waits for a dispatch and returns its output as 32-bit words.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub(super) fn land(&self, flight: Flight) -> Result<Vec<u32>, GpuError> {
         let Flight { slot, submission, mapped, output_bytes } = flight;
         let read = slot.readback.slice(..output_bytes);
@@ -253,10 +248,10 @@ impl Device {
         Ok(words)
     }
 
-    /// Waits for what was submitted, and for the buffer that it wrote at last.
+    /// Waits until a submission completes and its readback buffer is mapped.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub(super) fn arrived(
         &self,
         submission: wgpu::SubmissionIndex,
@@ -274,7 +269,7 @@ impl Device {
                 let waited_s = DISPATCH_TIMEOUT.as_secs();
                 return Err(self.fail(GpuError::Stalled { device: self.name.clone(), waited_s }));
             }
-            // A device that was lost meanwhile never took the submission.
+            // A device that was lost in the meantime never accepted the submission.
             Err(error) => return Err(lost(error.to_string())),
         }
         match mapped.recv_timeout(DISPATCH_TIMEOUT) {
@@ -285,17 +280,15 @@ impl Device {
         read.get_mapped_range().map_err(|error| lost(error.to_string()))
     }
 
-    /// What makes buffers and groups of them.
     pub(super) fn gpu(&self) -> &wgpu::Device {
         &self.gpu
     }
 
-    /// What takes commands.
     pub(super) fn queue(&self) -> &wgpu::Queue {
         &self.queue
     }
 
-    /// A new buffer.
+    /// Allocates a buffer.
     pub(super) fn buffer(&self, size: u64, usage: wgpu::BufferUsages) -> wgpu::Buffer {
         self.gpu.create_buffer(&wgpu::BufferDescriptor {
             label: None,
@@ -305,7 +298,7 @@ impl Device {
         })
     }
 
-    /// The kernel, compiled at its first use.
+    /// Returns the kernel's pipeline, compiling it on first use.
     fn kernel(&self, name: KernelName) -> Result<wgpu::ComputePipeline, GpuError> {
         let mut kernels = self.kernels.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(pipeline) = kernels.get(&name) {
@@ -316,10 +309,10 @@ impl Device {
         Ok(pipeline)
     }
 
-    /// Compiles a kernel for buffers in this layout.
+    /// Compiles a kernel for the given bind group layout.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails or the compiler times out.
     pub(super) fn compile(
         &self,
         name: KernelName,
@@ -356,7 +349,7 @@ impl Device {
         Ok(pipeline)
     }
 
-    /// Buffers from an earlier dispatch where some are large enough, else new ones.
+    /// Reuses cached buffers if they are large enough, and otherwise allocates new ones.
     fn slot(&self, input_bytes: u64, output_bytes: u64) -> Slot {
         let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
         let fits = |slot: &Slot| slot.input.size() >= input_bytes && slot.output.size() >= output_bytes;
@@ -372,7 +365,8 @@ impl Device {
     }
 }
 
-/// WebGPU's baseline is more than enough; a driver below it is refused in words instead of in a kernel.
+/// Rejects an adapter whose limits are too low, so that the user gets a clear error instead of a failing
+/// kernel. WebGPU's baseline limits are more than enough.
 fn check_limits(device: &str, limits: &wgpu::Limits) -> Result<(), GpuError> {
     let needs = [
         (
@@ -398,7 +392,7 @@ fn check_limits(device: &str, limits: &wgpu::Limits) -> Result<(), GpuError> {
     Ok(())
 }
 
-/// Keeps the first thing that goes wrong with a device, whoever notices it.
+/// Installs callbacks that record the device's first failure.
 fn listen(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<Option<GpuError>>>) {
     let keep = |fault: &Mutex<Option<GpuError>>, error: GpuError| {
         fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
@@ -419,7 +413,7 @@ fn listen(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<Option<GpuError>>
     }));
 }
 
-/// wgpu explains itself over many lines.
+/// Collapses wgpu's multi-line error messages.
 fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

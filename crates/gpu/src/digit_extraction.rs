@@ -1,7 +1,8 @@
-//! The host's side of the kernel `digit_extraction`: stretches of terms go out in dispatches, partial sums come back.
+//! Drives the `digit_extraction` kernel: dispatches segments of a series and adds up the partial sums.
 //!
-//! The kernel takes the terms whose power of two is large; the last few, whose power sinks below one, are the CPU's.
-//! Sums wrap, so neither the cut nor the order in which dispatches end changes a bit.
+//! The kernel computes the terms with a large power of two. The CPU computes the last few, where the exponent
+//! becomes small or negative. Sums wrap, so the result does not depend on how the terms are split or in which
+//! order dispatches finish.
 
 use std::{collections::VecDeque, ops::Range, time::Instant};
 
@@ -16,16 +17,18 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// How many dispatches the GPU has at once: one runs while the next waits and the one before is brought in.
+/// One dispatch runs while the next one is queued and the previous one is read back.
 const IN_FLIGHT_MAX: usize = 3;
-/// Workgroups that a dispatch is spread over before invocations take more than one term: enough for the largest GPU.
+/// The number of workgroups to fill before an invocation takes more than one term. Enough for the largest
+/// GPU.
 const WORKGROUPS_AIMED_AT: u32 = 8192;
-/// The least power of two that the kernel takes: the even part of a denominator below 2^63 is taken off it.
+/// The smallest exponent that the kernel accepts. The kernel subtracts the denominator's factors of two from
+/// it, and denominators are below 2^63.
 const EXPONENT_MIN: i128 = 63;
-/// Words of 32 bits in one partial sum.
+/// The number of 32-bit words in a partial sum.
 const SUM_WORDS: usize = 8;
 
-/// What one dispatch computes; fields as in the shader's `Stretch`.
+/// The terms that one dispatch computes. The fields mirror the shader's input struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Stretch {
     base: u64,
@@ -37,15 +40,16 @@ struct Stretch {
     parity: u32,
     terms: u32,
     terms_per_invocation: u32,
-    /// Which of the compiled kernels computes it.
+    /// Selects the compiled kernel.
     constants: DigitConstants,
 }
 
-/// Words of 32 bits in a [`Stretch`] as the shader lays it out.
+/// The size of a [`Stretch`] in the shader's layout, in 32-bit words.
 pub(super) const STRETCH_WORDS: usize = 12;
 
 impl Stretch {
-    /// The terms from `first` on; none where a number leaves its type, which no checked task brings about.
+    /// Describes `terms` terms starting at `first`. Returns `None` on an overflow, which cannot happen for a
+    /// validated task.
     fn new(
         task: &HexTerms,
         component: &SeriesComponent,
@@ -96,10 +100,10 @@ impl Stretch {
     }
 }
 
-/// Sums the terms of a checked task.
+/// Validates a task and sums its terms.
 ///
 /// # Errors
-/// Whatever is wrong with the device, and [`GpuError::NoKernel`] for a task that is out of bounds.
+/// Returns [`GpuError::NoKernel`] if the task is out of bounds, and another [`GpuError`] if the device fails.
 pub(super) fn sum(engine: &GpuEngine, task: &HexTerms, control: &Control) -> Result<Fraction, GpuError> {
     task.check().map_err(|_| GpuError::NoKernel)?;
     let mut total = vec![0_u64; task.limbs()];
@@ -118,7 +122,7 @@ pub(super) fn sum(engine: &GpuEngine, task: &HexTerms, control: &Control) -> Res
     Ok(Fraction::from_limbs(&total))
 }
 
-/// The first k, within the task, that is left to the CPU.
+/// Returns the first term of the task that the CPU computes.
 fn end_of_kernel(task: &HexTerms, component: &SeriesComponent) -> u64 {
     let at_zero = task.exponent(component, 0) - i128::from(task.fraction_bits);
     let enough = at_zero - EXPONENT_MIN;
@@ -183,7 +187,7 @@ fn sum_of_component(
     if engine.bit_flip
         && let Some(highest) = total.last_mut()
     {
-        // The drill: one bit of what the kernel handed back.
+        // The fault drill: flip one bit of the kernel's result.
         *highest ^= 1 << 40;
     }
     Ok(total)
@@ -236,10 +240,12 @@ fn multiply(limbs: &mut [u64], by: i32) {
     }
 }
 
-/// Sums `terms` terms of one component without learning or progress, in one dispatch: for tests of odd sizes.
+/// Sums `terms` terms of one component in a single dispatch, without pacing or progress. Used to test unusual
+/// sizes.
 ///
 /// # Errors
-/// Whatever is wrong with the device, and [`GpuError::NoKernel`] where a term is out of the kernel's bounds.
+/// Returns [`GpuError::NoKernel`] if a term is out of the kernel's bounds, and another [`GpuError`] if the
+/// device fails.
 pub fn sum_in_one_dispatch(
     engine: &GpuEngine,
     task: &HexTerms,
@@ -251,10 +257,10 @@ pub fn sum_in_one_dispatch(
     engine.device.land(launch(engine, stretch)?)
 }
 
-/// How the engine keeps the pace of a kernel.
+/// The dispatch size and the measured rate of digit extraction.
 #[derive(Debug, Default)]
 pub(super) struct Rhythm {
     pub(super) pace: Pace,
-    /// Terms and seconds since the start, for the rate.
+    /// The total terms and seconds since the engine was opened.
     pub(super) measured: (u64, f64),
 }

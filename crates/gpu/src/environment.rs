@@ -1,11 +1,12 @@
-//! What drivers read from the environment.
+//! Adjusts the environment variables that GPU drivers read.
 
-/// Keeps drivers from complaining about the environment on standard error. Call it before the program's first thread:
-/// later it changes nothing.
+/// Suppresses a driver warning about the environment on standard error. Has no effect unless it is called
+/// before the program starts a second thread.
 ///
-/// Mesa's Vulkan layer asks a Wayland server which GPU it shows its windows on, and where a session has no folder for
-/// sockets (a service, a container, a login over SSH) the library that it uses prints that `XDG_RUNTIME_DIR` is missing.
-/// With a place where no socket can be it finds no server, in silence, as on any machine without a screen.
+/// Mesa's Vulkan layer asks a Wayland server which GPU drives the display. If the session has no runtime
+/// directory (a service, a container, an SSH login), the Wayland library prints that `XDG_RUNTIME_DIR` is
+/// missing. Given a path that cannot hold a socket, the library silently finds no server, as on any headless
+/// machine.
 pub fn quiet_drivers() {
     let is_usable =
         std::env::var_os("XDG_RUNTIME_DIR").is_some_and(|folder| folder.as_encoded_bytes().starts_with(b"/"));
@@ -16,7 +17,8 @@ pub fn quiet_drivers() {
     unsafe { std::env::set_var("XDG_RUNTIME_DIR", "/dev/null") };
 }
 
-/// Whether this is known to be the only thread; elsewhere than on Linux no driver needs it.
+/// Returns whether this is known to be the only thread. Always `false` outside Linux, where no driver needs
+/// the workaround.
 fn is_single_threaded() -> bool {
     cfg!(target_os = "linux")
         && std::fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() == 1)

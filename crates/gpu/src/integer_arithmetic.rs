@@ -1,8 +1,9 @@
-//! The twin of the kernel `integer_arithmetic`: every routine of the shaders' shared integers, in one width.
+//! Runs the `integer_arithmetic` kernel, which exercises every wide integer routine of the shaders at one
+//! width, and provides its CPU reference.
 //!
-//! What has no room is as important here as what has: a kernel that takes a wrapped number for a true one would agree with
-//! itself for ever. So each adapter computes these edge cases before its first lease, and tests hold both to
-//! arbitrary-precision arithmetic.
+//! Overflow detection matters as much as the results, because a kernel that misses an overflow would repeat
+//! the same wrong answer on every run. Each adapter therefore computes these edge cases before its first
+//! lease, and tests compare both kernel and reference with arbitrary-precision arithmetic.
 
 use compute::{
     range_check::{Wide, Width, halves, reciprocal, shift_left, shift_right},
@@ -15,43 +16,45 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// What one invocation computes with. Fields stand in the order of the shader's `Operands`.
+/// The input of one invocation. The field order matches the shader's input struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IntegerOperands {
-    /// A number that has room in the width, as is `b`.
+    /// Must fit the width.
     pub a: Wide,
-    /// See `a`.
+    /// Must fit the width.
     pub b: Wide,
-    /// Not zero.
+    /// Must be nonzero.
     pub divisor: u64,
-    /// The exponent of a power modulo the divisor, and what may be prime.
+    /// The exponent of the modular power, and the number to test for primality.
     pub word: u64,
-    /// Of a power of `a`.
+    /// The exponent of `a^exponent`.
     pub exponent: u32,
-    /// Whether the divisor counts as negative.
     pub divisor_is_negative: bool,
-    /// Below 64.
+    /// Must be below 64.
     pub shift: u32,
 }
 
-/// What comes out. Fields stand in the order of the shader's `Results`.
+/// The output of one invocation. The field order matches the shader's output struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IntegerResults {
-    /// a + b, a - b, a b, -a, `a^exponent` and the floor of a over the signed divisor, each zero where it has no room; the
-    /// greatest common divisor of a and b; a shifted left and right without its sign. Words above the width are zero.
+    /// In order: `a + b`, `a - b`, `a * b`, `-a`, `a^exponent` and the floor of `a` over the signed divisor,
+    /// each zero on overflow; then `gcd(a, b)`, and the logical left and right shifts of `a`. Words above the
+    /// width are zero.
     pub integers: [[u64; 4]; 9],
-    /// a modulo the signed divisor, without its sign; `b^word` modulo the divisor, and the divisor's reciprocal.
+    /// In order: the magnitude of `a` modulo the signed divisor, `b^word` modulo the divisor, and the
+    /// divisor's reciprocal.
     pub words: [u64; 3],
-    /// Bit by bit: the first six results have room; a < b; a = b; a is negative; the word is prime.
+    /// From bit 0: six bits for whether each of the first six results fits, then `a < b`, `a == b`, `a < 0`,
+    /// and whether `word` is prime.
     pub flags: u32,
 }
 
-/// Words of 32 bits in operands and in results, as the shader lays them out.
+/// The size of the operands in the shader's layout, in 32-bit words.
 pub const INTEGER_OPERANDS_WORDS: usize = 24;
-/// See [`INTEGER_OPERANDS_WORDS`].
+/// The size of the results in the shader's layout, in 32-bit words.
 pub const INTEGER_RESULTS_WORDS: usize = 80;
 
-/// Numbers that have found faults before: ends of ranges, carries that ripple, and their opposites.
+/// Returns values that tend to expose bugs: range boundaries, long carry chains, and their negations.
 fn edges(width: Width) -> Vec<Wide> {
     let mut edges = vec![Wide::ZERO];
     for shift in [0, 1, 31, 32, 33, 62, 63, 64, 65, 95, 126, 127, 128, 191, 192, 254, 255] {
@@ -68,7 +71,7 @@ fn edges(width: Width) -> Vec<Wide> {
     edges
 }
 
-/// The operands that each adapter is tested with.
+/// Returns the operands of the known-answer test.
 pub fn integer_edge_cases(width: Width) -> Vec<IntegerOperands> {
     const WORDS: [u64; 12] = [
         1,
@@ -104,7 +107,7 @@ pub fn integer_edge_cases(width: Width) -> Vec<IntegerOperands> {
     cases
 }
 
-/// What the kernel computes, on the processor.
+/// The CPU reference of the kernel.
 pub fn integer_arithmetic(operands: &IntegerOperands, width: Width) -> IntegerResults {
     let IntegerOperands { a, b, divisor, word, exponent, divisor_is_negative, shift } = *operands;
     let divided = a.floor_divide(divisor, divisor_is_negative);
@@ -139,7 +142,7 @@ pub fn integer_arithmetic(operands: &IntegerOperands, width: Width) -> IntegerRe
     IntegerResults { integers, words, flags }
 }
 
-/// By as many products as the exponent has bits, from the lowest.
+/// Computes a modular power by right-to-left binary exponentiation.
 fn power(base: u64, mut exponent: u64, modulus: u64) -> u64 {
     let wide = u128::from(modulus);
     let (mut power, mut square) = (1 % wide, u128::from(base));
@@ -153,7 +156,7 @@ fn power(base: u64, mut exponent: u64, modulus: u64) -> u64 {
     u64::try_from(power).unwrap_or(0)
 }
 
-/// The operands as the shader reads them.
+/// Encodes the operands in the shader's layout.
 fn encoded(operands: &[IntegerOperands]) -> Vec<u8> {
     let mut words: Vec<u32> = Vec::with_capacity(operands.len() * INTEGER_OPERANDS_WORDS);
     for item in operands {
@@ -174,7 +177,7 @@ fn decoded(words: &[u32]) -> IntegerResults {
     }
 }
 
-/// What the kernel computes, on the GPU.
+/// Runs the kernel.
 pub(super) fn on_gpu(
     device: &Device,
     operands: &[IntegerOperands],

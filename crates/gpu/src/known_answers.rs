@@ -1,6 +1,7 @@
-//! Whether a GPU computes at all what it should: each kernel against its twin, before anything is leased to it.
+//! Runs the known-answer tests, which compare each kernel with its CPU reference before the GPU gets a lease.
 //!
-//! The answers come from the CPU's plainest code, never from another GPU: adapters with one driver share its faults.
+//! The expected answers come from the simplest CPU code and never from another GPU, because adapters with the
+//! same driver share its bugs.
 
 use compute::{
     control::Control,
@@ -21,16 +22,17 @@ use super::{
     word_arithmetic::{edge_cases, on_gpu, word_arithmetic},
 };
 
-/// Positions whose terms have short and long powers of two, and moduli below and above 2^32.
+/// Digit positions that cover small and large exponents, and moduli below and above 2^32.
 const POSITIONS: [u64; 3] = [20, 12_345_678, 100_000_000_000];
-/// How many terms of each series are summed at each of them.
+/// The number of terms of each series that are summed at each position.
 const TERMS: u64 = 70;
 
 impl GpuEngine {
-    /// Computes what is known with every kernel.
+    /// Runs the known-answer tests of every kernel.
     ///
     /// # Errors
-    /// [`GpuError::WrongAnswer`], or whatever else is wrong with the device; it is out of service afterwards.
+    /// Returns [`GpuError::WrongAnswer`], or another [`GpuError`] if the device fails. The engine is then out
+    /// of service.
     pub fn check_known_answers(&self) -> Result<(), GpuError> {
         let result = self
             .word_answers()
@@ -56,7 +58,7 @@ impl GpuEngine {
 
     fn digit_answers(&self) -> Result<(), GpuError> {
         for constant in HexConstant::ALL {
-            // Every width is compiled on its own, for narrow and wide moduli.
+            // Each width is a separate kernel, for both narrow and wide moduli.
             let widths: &[u32] = if constant == HexConstant::Pi { &[64, 128, 192, 256] } else { &[128] };
             for formula in constant.formulas() {
                 let Some(series) = constant.series(*formula) else { continue };
@@ -74,7 +76,7 @@ impl GpuEngine {
     }
 
     fn digit_answer(&self, task: &HexTerms) -> Result<(), GpuError> {
-        // A series whose denominators are too large at a position has no answer there, on the CPU neither.
+        // Skip a position at which the denominators are too large. The CPU has no answer there either.
         let Ok(known) = reference_sum(task) else { return Ok(()) };
         let answer = sum(self, task, &Control::default())?;
         if answer == known {
@@ -123,13 +125,14 @@ impl GpuEngine {
     }
 }
 
-/// The smallest, those around 2^32, one of 61 bits, and the two largest primes below 2^63.
+/// Returns the smallest odd primes, the primes around 2^32, a 61-bit prime, and the two largest primes below
+/// 2^63.
 fn known_moduli() -> Vec<Modulus> {
     let values = [3, 5, 4_294_967_291, 4_294_967_311, (1 << 61) - 1, (1 << 63) - 165, (1 << 63) - 25];
     values.into_iter().filter_map(|value| Modulus::new(value).ok()).collect()
 }
 
-/// Every step, long constants and exponents, and a stack as deep as the kernel's.
+/// Returns programs that cover every step, long constants and exponents, and the kernel's full stack depth.
 fn known_programs() -> Vec<Program> {
     let tower = |exponent: Integer| vec![Step::Constant(Integer::from(-7)), Step::Power(exponent)];
     let long: Integer = (Integer::from(1) << 700) - 12_345_u32;
@@ -146,7 +149,7 @@ fn known_programs() -> Vec<Program> {
     all.into_iter().filter_map(|steps| Program::new(steps).ok()).collect()
 }
 
-/// pi's series, and one that has all that a kernel can take.
+/// Returns the Chudnovsky series and a series whose four polynomials have nine coefficients each.
 fn known_series() -> Vec<HypergeometricSeries> {
     let all = |signs: i64| Polynomial::new((1..=9).map(|power| signs * (1_i64 << (6 * power)) - power));
     let full = match (all(-1), all(1), all(3), all(-5)) {
@@ -157,5 +160,5 @@ fn known_series() -> Vec<HypergeometricSeries> {
 }
 
 fn too_few() -> String {
-    "its results are not those of its twin".to_owned()
+    "its results differ from the CPU reference".to_owned()
 }

@@ -1,40 +1,41 @@
-//! The GPU engine: integer-only kernels whose results are the CPU's, bit for bit, on every vendor's device.
+//! Implements the GPU engine. Its integer-only kernels produce the same bits as the CPU on every vendor's
+//! device.
 //!
-//! [`GpuAdapter`] lists what this machine has, and [`GpuEngine`] is one opened adapter that has proven itself by
-//! known answers. It is blocking, and may be called from several threads.
+//! [`GpuAdapter`] lists the machine's adapters, and [`GpuEngine`] is an opened adapter that has passed the
+//! known-answer tests. The engine's methods block and may be called from several threads.
 //!
 //! # Why the results are the same everywhere
 //!
-//! A kernel is a file of `shaders/`, and has a twin of the same name on the processor. No kernel has a float, which a
-//! test checks by reading every type in every shader. Sums wrap, so no result depends on the order in which
-//! invocations run.
+//! Each kernel is a file in `shaders/` and has a CPU reference of the same name. No kernel uses floats, which
+//! a test verifies by inspecting every type in every shader. Sums wrap, so no result depends on the order in
+//! which invocations run.
 //!
-//! Kernels are written over an unsigned 64-bit word. `word64_base.wgsl` makes it from two 32-bit limbs and needs
-//! nothing beyond the baseline of WGSL; `word64_native.wgsl` is the adapter's own 64-bit integer. Both define the
-//! same names, so the kernels above them are one text ([`Variant`]).
+//! Kernels are written against an unsigned 64-bit word type. `word64_base.wgsl` builds it from two 32-bit
+//! limbs and needs only baseline WGSL, while `word64_native.wgsl` uses the adapter's 64-bit integers. Both
+//! define the same names, so the kernels have a single source ([`Variant`]).
 //!
-//! Dispatches are sized to take a tenth of a second, by the rate of those before, and three are in flight.
+//! Each dispatch is sized from the measured rate to take a tenth of a second, and three are in flight.
 //!
-//! # What an adapter must show before its first lease
+//! # Known-answer tests before the first lease
 //!
-//! Every kernel must give the answers of its twin or of GMP, at the ends of every range:
+//! Every kernel must match its CPU reference or GMP, including at the ends of every range:
 //!
-//! | kernel | what it computes |
+//! | kernel | test input |
 //! |---|---|
 //! | `word_arithmetic`, `integer_arithmetic` | every routine of the shared arithmetic on edge cases, in each width |
 //! | `digit_extraction` | 70 terms from the middle of every series, after 20, 12,345,678 and 10^11 digits |
 //! | `residues`, `series_residues` | programs with every step and two series, modulo primes from 3 to below 2^63 |
-//! | `range_check` | 130 values at three places of two bodies that use every instruction, in each width |
-//! | `integer_peak` | chains of `a = a * x + b`: by its rate the others are measured |
+//! | `range_check` | 130 values at three positions, for two bodies that use every instruction, in each width |
+//! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
 //!
-//! The kernels of long products (`product_columns`, `product_rows`, `product_carry`) have no such answers: each of their products is
-//! looked at through a prime before it is used.
+//! The long product kernels (`product_columns`, `product_rows`, `product_carry`) have no known-answer tests.
+//! Instead, every product is checked modulo a prime before it is used.
 //!
-//! # When something goes wrong
+//! # Failures
 //!
-//! A wrong answer, a lost device, missing memory, a refused kernel, and a dispatch that does not end within two
-//! minutes take the engine out of service for good: what it is asked afterwards fails, and its worker computes on the
-//! processor. [`GpuError::may_pass`] says whether it is worth opening the device again.
+//! A wrong answer, a lost device, a failed allocation, a rejected kernel or a dispatch that takes over two
+//! minutes puts the engine permanently out of service. All later calls fail, and the worker computes on the
+//! CPU. [`GpuError::may_pass`] returns whether reopening the device is worth trying.
 
 mod adapter;
 mod deadline;
@@ -80,7 +81,7 @@ pub use peak::{
 pub use range_check::{RangeFound, check_in_one_dispatch};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 
-/// One GPU in service.
+/// An opened GPU that has passed the known-answer tests.
 #[derive(Debug)]
 pub struct GpuEngine {
     device: Device,
@@ -91,11 +92,11 @@ pub struct GpuEngine {
 }
 
 impl GpuEngine {
-    /// Opens an adapter with the best variant that passes the known-answer tests of every kernel. A 64-bit variant that
-    /// fails where the base variant passes is a driver's fault that is left behind.
+    /// Opens an adapter with the best variant that passes the known-answer tests of every kernel. If a driver
+    /// bug breaks the 64-bit variant, the base variant is used.
     ///
     /// # Errors
-    /// [`GpuError`] where no variant works.
+    /// Returns a [`GpuError`] if no variant works.
     pub fn open(adapter: &GpuAdapter) -> Result<Self, GpuError> {
         let mut failed = None;
         for variant in adapter.variants() {
@@ -108,60 +109,58 @@ impl GpuEngine {
         Err(failed.unwrap_or(GpuError::NoAdapter))
     }
 
-    /// Opens an adapter with this variant.
+    /// Opens an adapter with the given variant.
     ///
     /// # Errors
-    /// [`GpuError`] where the adapter lacks what the variant needs, or fails a known answer.
+    /// Returns a [`GpuError`] if the adapter does not support the variant or fails a known-answer test.
     pub fn open_variant(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
         Self::open_within(adapter, variant, deadline::OPENING_MAX)
     }
 
-    /// As [`GpuEngine::open_variant`], with another limit on the time.
+    /// Like [`GpuEngine::open_variant`], with an explicit time limit.
     ///
     /// # Errors
-    /// Also [`GpuError::SlowCompiler`].
+    /// Also returns [`GpuError::SlowCompiler`] if `limit` expires.
     pub fn open_within(adapter: &GpuAdapter, variant: Variant, limit: Duration) -> Result<Self, GpuError> {
         let device = Device::open(adapter, variant)?;
         let (rhythm, residue_paces, workshop) = (Mutex::default(), Mutex::default(), Mutex::default());
         let engine = Self { device, rhythm, residue_paces, workshop, bit_flip: false };
         let fail = engine.device.failer();
         let check = move || engine.check_known_answers().map(|()| engine);
-        // The fault keeps the thread that is left behind from compiling the next kernel.
+        // On a timeout, marking the device as failed stops the abandoned thread from compiling the next
+        // kernel.
         deadline::within(limit, &adapter.device_name(), "its kernels", check).map_err(fail)?
     }
 
-    /// The same engine with a drill: one bit of a kernel's result is turned after the known answers were right, as by a
-    /// fault that comes later.
+    /// Enables a drill that flips one bit of a kernel's result, simulating a fault that appears after the
+    /// known-answer tests.
     #[must_use]
     pub fn with_bit_flip(mut self) -> Self {
         self.bit_flip = true;
         self
     }
 
-    /// Adapter and driver, as they stand in ballots.
+    /// Returns the adapter and driver name used in ballots.
     pub fn device_name(&self) -> &str {
         self.device.name()
     }
 
-    /// Which variant of the kernels it runs.
     pub fn variant(&self) -> Variant {
         self.device.variant()
     }
 
-    /// Whether nothing has gone wrong with its device.
+    /// Returns whether the device has had no failure.
     pub fn in_service(&self) -> bool {
         self.device.check().is_ok()
     }
 
-    /// Whether there is a kernel for this task.
     pub fn has_kernel(task: &Task) -> bool {
         task.engines().contains(&Engine::Gpu)
     }
 
-    /// Computes a task.
-    ///
     /// # Errors
-    /// [`GpuError::NoKernel`] and [`GpuError::Cancelled`] change nothing; after any other the engine is out of service.
+    /// [`GpuError::NoKernel`] and [`GpuError::Cancelled`] leave the engine usable. After any other error it
+    /// is out of service.
     pub fn run(&self, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
         control.check()?;
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })?;
@@ -172,19 +171,20 @@ impl GpuEngine {
         }
     }
 
-    /// Computes every routine of the shared arithmetic, as [`word_arithmetic::word_arithmetic`] does on the processor.
+    /// Runs every routine of the shared word arithmetic. [`word_arithmetic::word_arithmetic`] is the CPU
+    /// reference.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub fn word_arithmetic(&self, operands: &[Operands]) -> Result<Vec<Results>, GpuError> {
         word_arithmetic::on_gpu(&self.device, operands)
     }
 
-    /// Computes every routine of the shared wide integers, as [`integer_arithmetic::integer_arithmetic`] does on the
-    /// processor.
+    /// Runs every routine of the shared wide integers. [`integer_arithmetic::integer_arithmetic`] is the CPU
+    /// reference.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub fn integer_arithmetic(
         &self,
         operands: &[IntegerOperands],
@@ -193,16 +193,17 @@ impl GpuEngine {
         integer_arithmetic::on_gpu(&self.device, operands, width)
     }
 
-    /// Terms of digit extraction per second so far, with the time between dispatches; none before the first.
+    /// Returns the digit extraction rate so far in terms per second, including the time between dispatches.
+    /// Returns `None` before the first dispatch.
     pub fn measured_rate(&self) -> Option<f64> {
         let rhythm = self.rhythm.lock().unwrap_or_else(PoisonError::into_inner);
         let (terms, seconds) = rhythm.measured;
-        #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
+        #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
         let rate = terms as f64 / seconds;
         (terms > 0).then_some(rate)
     }
 
-    /// Gives the device back to the driver, as a driver does that resets it; the engine is out of service.
+    /// Destroys the device, as a driver reset would. The engine is then out of service.
     pub fn destroy(&self) {
         self.device.destroy();
     }

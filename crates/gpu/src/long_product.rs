@@ -1,9 +1,12 @@
-//! The host's side of the kernels `product_columns`, `product_rows` and `product_carry`: products of long numbers.
+//! Multiplies long integers with number-theoretic transforms, using the kernels `product_columns`,
+//! `product_rows` and `product_carry`.
 //!
-//! The words of 32 bits are the coefficients of polynomials. One of the product is below `2^64` times half the points, so its
-//! residues modulo three primes below 2^31 determine it up to 2^26 points: factors of 10^9 bits. Modulo each prime the factors are
-//! transformed, multiplied value by value and transformed back: first levels that lie far apart, some at a time, then the
-//! twelve nearest of both factors with the products and the same levels back in one. Nothing leaves the device in between.
+//! The 32-bit words of a factor are the coefficients of a polynomial. A coefficient of the product is below
+//! `2^64` times half the number of points. Its residues modulo three primes below 2^31 therefore determine it
+//! for up to 2^26 points, which allows factors of 10^9 bits. Modulo each prime, the factors are transformed,
+//! multiplied pointwise and transformed back. The levels with large strides run first, several per dispatch.
+//! One dispatch then runs the last twelve levels of both factors, the pointwise products and the same twelve
+//! levels of the inverse. All intermediate data stays on the device.
 
 use std::{
     iter::successors,
@@ -21,37 +24,39 @@ use super::{
     shader::Shader,
 };
 
-/// Coefficients that a workgroup has at once, as in `shared/transform.wgsl`.
+/// The log2 of the number of coefficients that a workgroup holds. Must match `shared/transform.wgsl`.
 const TILE_LOG2: u32 = 12;
-/// The same of `product_carry.wgsl`.
+/// The log2 of the tile size of `product_carry.wgsl`.
 const CARRY_TILE_LOG2: u32 = 10;
-/// The fewest and the most points of a transform.
+/// The log2 of the minimum and maximum transform length.
 const POINTS_LOG2: [u32; 2] = [TILE_LOG2 + 1, 26];
-/// Most levels of one dispatch of `product_columns`: sixteen neighbours in memory are read together then.
+/// The maximum number of levels in one `product_columns` dispatch. At this limit, sixteen adjacent words are
+/// still read together.
 const COLUMN_LEVELS_MAX: u32 = 8;
-/// Workgroups in a row of a dispatch.
+/// The maximum number of workgroups in the x dimension of a dispatch.
 const ROW_MAX: u32 = 1 << 15;
-/// Bytes between what two dispatches read of their parameters: as much as any adapter asks for.
+/// The stride between the parameters of two dispatches, which satisfies every adapter's offset alignment.
 const SLOT_BYTES: usize = 256;
-/// Roots in the first table, and in the second.
+/// The sizes of the two tables of roots.
 const ROOTS: [usize; 2] = [1 << 12, 1 << 13];
-/// Bytes of workgroup memory that the kernels take.
+/// The workgroup memory that the kernels need.
 const WORKGROUP_BYTES: u32 = 4 << TILE_LOG2;
-/// Invocations of their workgroups.
+/// The workgroup size of the kernels.
 const INVOCATIONS: u32 = 256;
 
-/// Words of 64 bits in the factors that are measured: from the shortest that may gain to where a slow GPU takes too long.
+/// The factor sizes to benchmark, in 64-bit words. They range from the smallest at which a GPU may win to the
+/// largest that a slow GPU finishes in time.
 const MEASURED_WORDS: [usize; 4] = [1 << 14, 1 << 16, 1 << 18, 1 << 20];
-/// When so much time was spent, shorter numbers have shown enough.
+/// The time after which the benchmark tries no larger size.
 const MEASURING: Duration = Duration::from_millis(500);
 
-/// A prime `k 2^26 + 1`, and a number that is no square modulo it.
+/// A prime `k 2^26 + 1` and a quadratic non-residue modulo it.
 struct Prime {
     modulus: u32,
     nonresidue: u64,
 }
 
-/// In ascending order, as `product_carry` takes them. Their product is above 2^90.4.
+/// In ascending order, as `product_carry` requires. Their product is above 2^90.4.
 const PRIMES: [Prime; 3] = [
     Prime { modulus: 469_762_049, nonresidue: 3 },
     Prime { modulus: 1_811_939_329, nonresidue: 13 },
@@ -76,22 +81,22 @@ impl Prime {
         self.power(a, u64::from(self.modulus) - 2)
     }
 
-    /// As the kernels keep factors: times 2^32.
+    /// Converts to the Montgomery form that the kernels use: `a * 2^32` modulo the prime.
     fn kept(&self, a: u64) -> u32 {
         let kept = (a << 32) % u64::from(self.modulus);
         u32::try_from(kept).unwrap_or(0)
     }
 
-    /// The inverse of the prime modulo 2^32: each step doubles the bits that are right.
+    /// Returns the inverse of the prime modulo 2^32. Each Newton step doubles the number of correct bits.
     fn inverse_of_modulus(&self) -> u32 {
         (0..5).fold(self.modulus, |inverse, _| {
             inverse.wrapping_mul(2_u32.wrapping_sub(self.modulus.wrapping_mul(inverse)))
         })
     }
 
-    /// Both tables of `shared/transform.wgsl`, and after them those of the inverse roots.
+    /// Returns both root tables of `shared/transform.wgsl`, followed by the tables of the inverse roots.
     fn roots(&self) -> Vec<u32> {
-        // The root of order 2^(k + 2): W at 2^k.
+        // The root of unity of order 2^(k + 2), which is the shader's W at index 2^k.
         let root = |k: u32| self.power(self.nonresidue, u64::from(self.modulus - 1) >> (k + 2));
         let table = |of: &dyn Fn(u64) -> u64, first: u32, count: usize| {
             let mut table = vec![1];
@@ -111,7 +116,7 @@ impl Prime {
     }
 }
 
-/// The kernels, and buffers for numbers of some length.
+/// The compiled product kernels and their buffers.
 #[derive(Debug)]
 pub(super) struct Workshop {
     layout: wgpu::BindGroupLayout,
@@ -122,27 +127,27 @@ pub(super) struct Workshop {
     roots: [wgpu::Buffer; 3],
     parameters: wgpu::Buffer,
     bench: Option<Bench>,
-    /// For more points its memory was too small.
+    /// The limit on the transform length, lowered when an allocation fails.
     points_log2_max: u32,
 }
 
-/// What a product is made on.
+/// The device buffers for products of up to `2^points_log2` points.
 #[derive(Debug)]
 struct Bench {
     points_log2: u32,
     /// The second factor.
     words: wgpu::Buffer,
     residues: [wgpu::Buffer; 3],
-    /// Those of the second factor, which may enter another product.
+    /// The transforms of the second factor, which can be reused for another product.
     others: [wgpu::Buffer; 3],
-    /// The first factor, and at last the product.
+    /// Holds the first factor, and finally the product.
     product: wgpu::Buffer,
-    /// What each workgroup has over.
+    /// The carry out of each workgroup.
     over: wgpu::Buffer,
     readback: wgpu::Buffer,
 }
 
-/// What a dispatch of the transforms reads: `Work` in the shaders.
+/// The parameters of a transform dispatch. The fields mirror the shaders' uniform struct.
 #[derive(Debug, Clone, Copy, Default)]
 struct Work {
     levels: u32,
@@ -151,12 +156,12 @@ struct Work {
     is_square: bool,
 }
 
-/// The parameters of all dispatches, one after the other.
+/// The concatenated parameters of all dispatches.
 #[derive(Default)]
 struct Parameters(Vec<u8>);
 
 impl Parameters {
-    /// Adds those of a dispatch, and says where they are.
+    /// Appends the parameters of a dispatch and returns their byte offset.
     fn put(&mut self, words: &[u32]) -> u32 {
         let at = self.0.len();
         self.0.extend(words.iter().flat_map(|word| word.to_le_bytes()));
@@ -180,8 +185,8 @@ impl Parameters {
         ])
     }
 
-    /// Those of `product_carry`: what the transforms and the products have multiplied by is taken off, and what the
-    /// kernels' own products divide by is put back.
+    /// Appends the parameters of `product_carry`. The scale factor divides by the transform length and
+    /// cancels the Montgomery factor that the kernels' multiplications introduce.
     fn put_carry(&mut self, points_log2: u32) -> u32 {
         let [first, second, third] = &PRIMES;
         let mut words = Vec::new();
@@ -206,7 +211,7 @@ impl Parameters {
     }
 }
 
-/// How many levels each dispatch of `product_columns` does.
+/// Returns the number of levels for each dispatch of `product_columns`.
 fn column_levels(points_log2: u32) -> Vec<u32> {
     let all = points_log2 - TILE_LOG2;
     let count = all.div_ceil(COLUMN_LEVELS_MAX);
@@ -262,7 +267,8 @@ impl Workshop {
         })
     }
 
-    /// Has buffers for so many points; those of a longer product serve as well. False where there is no memory for them.
+    /// Ensures that the buffers hold at least `2^points_log2` points. Returns `false` if the device lacks the
+    /// memory.
     fn make_room(&mut self, device: &Device, points_log2: u32) -> bool {
         if self.bench.as_ref().is_some_and(|bench| bench.points_log2 >= points_log2) {
             return true;
@@ -271,7 +277,7 @@ impl Workshop {
             return false;
         }
         self.bench = None;
-        // Out of memory is no fault here.
+        // Catch out-of-memory errors, which must not put the device out of service here.
         let scope = device.gpu().push_error_scope(wgpu::ErrorFilter::OutOfMemory);
         let bench = {
             let bytes = 4 << points_log2;
@@ -298,7 +304,8 @@ impl Workshop {
         true
     }
 
-    /// The products of some numbers with a common one, which is brought to the device and transformed once; their squares without it.
+    /// Multiplies each factor by `common`, which is uploaded and transformed only once. Squares each factor
+    /// if `common` is `None`.
     fn products<const COUNT: usize>(
         &mut self,
         device: &Device,
@@ -318,7 +325,8 @@ impl Workshop {
         Ok(Some(products))
     }
 
-    /// `a b`, or `a^2` without b, which may be on the bench already.
+    /// Returns `a * b`, or `a^2` if `b` is `None`. The flag in `b` means that the buffers already hold its
+    /// transform.
     fn product(
         &self,
         device: &Device,
@@ -401,7 +409,7 @@ impl Workshop {
         let (told, mapped) = mpsc::sync_channel(1);
         let read = bench.readback.slice(..product_bytes + over_bytes);
         read.map_async(wgpu::MapMode::Read, move |result| {
-            // Whoever asked may have gone.
+            // The receiver may have been dropped.
             let _ = told.send(result);
         });
         let view = device.arrived(submission, &mapped, &read)?;
@@ -435,7 +443,8 @@ fn add(words: &mut [u64], mut over: u64) {
 }
 
 impl GpuEngine {
-    /// The most words that a product may have; none where the adapter lacks what the kernels take.
+    /// Returns the maximum length of a product in 64-bit words, or `None` if the adapter's limits are too low
+    /// for the kernels.
     pub fn product_words_max(&self) -> Option<usize> {
         let limits = self.device.gpu().limits();
         let is_able = limits.max_compute_workgroup_storage_size >= WORKGROUP_BYTES
@@ -448,11 +457,12 @@ impl GpuEngine {
         is_able.then_some(1 << (points_log2.min(POINTS_LOG2[1]) - 1))
     }
 
-    /// The words of the products of some numbers with a common one, which goes to the device once, or of their squares without it; the
-    /// lowest first. None where others have it multiply, or a product is too long.
+    /// Multiplies each factor by `common`, which is uploaded only once, or squares each factor if `common` is
+    /// `None`. Words are least significant first. Returns `None` if another thread is multiplying or a
+    /// product is too long.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub fn long_products<const COUNT: usize>(
         &self,
         factors: [&[u64]; COUNT],
@@ -466,10 +476,10 @@ impl GpuEngine {
         self.long_products_in(workshop, factors, common)
     }
 
-    /// As [`GpuEngine::long_products`], after the products of others.
+    /// Like [`GpuEngine::long_products`], but waits for other threads to finish multiplying.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub fn long_products_in_turn<const COUNT: usize>(
         &self,
         factors: [&[u64]; COUNT],
@@ -508,7 +518,7 @@ impl GpuEngine {
         Ok(products)
     }
 
-    /// Gives the memory back that is kept for further products, unless others have it multiply.
+    /// Frees the cached product buffers, unless another thread is multiplying.
     pub fn forget_products(&self) {
         if let Ok(mut workshop) = self.workshop.try_lock()
             && let Some(workshop) = &mut *workshop
@@ -517,21 +527,21 @@ impl GpuEngine {
         }
     }
 
-    /// Ends the service of a GPU whose products were found wrong, and says so.
+    /// Puts the GPU out of service because its products were found to be wrong. Returns the error to report.
     pub fn reject_products(&self) -> GpuError {
         let difference = "products of long numbers failed their check modulo a prime".to_owned();
         self.device.fail(self.wrong(Shader::ProductCarry, difference))
     }
 
-    /// Whether this GPU multiplies long numbers faster than the processor. Takes about half a second.
+    /// Measures whether this GPU multiplies long numbers faster than the CPU. Takes about half a second.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub fn is_faster_at_products(&self) -> Result<bool, GpuError> {
         let began = Instant::now();
         for words in MEASURED_WORDS {
             let (factor, other) = (product::sample(words, 1 << 40), product::sample(words, 1 << 41));
-            // The first time buffers are made.
+            // The first call allocates the buffers and is not timed.
             if self.long_products_in_turn([&factor], Some(&other))?.is_none() {
                 return Ok(false);
             }

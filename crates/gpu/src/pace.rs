@@ -1,17 +1,19 @@
-//! How much to put into the next dispatch, learnt from those before.
+//! Sizes each dispatch from the measured rate of the previous ones.
 //!
-//! Long dispatches make drivers reset the device and keep a cancelled task running; short ones are mostly overhead. So
-//! the size follows the measured rate towards a fixed time, in steps that one odd measurement cannot make wild.
+//! A long dispatch makes the driver reset the device and delays cancellation, while a short one is mostly
+//! overhead. The size therefore aims at a fixed duration, and its growth is bounded so that one outlier
+//! cannot inflate it.
 
 use std::time::Duration;
 
-/// How long a dispatch should take.
+/// The target duration of a dispatch.
 const AIM: Duration = Duration::from_millis(100);
-/// What a device that nobody has measured gets: a millisecond or so of a large GPU, a second of a slow core.
+/// The size of the first dispatch: about a millisecond on a large GPU, or a second on a slow core.
 const FIRST_ITEMS: u32 = 1 << 15;
-/// Most items in one dispatch: kernels count them in 32 bits, with room for a last, partly filled workgroup.
+/// The maximum size of a dispatch. Kernels count items in 32 bits and need headroom for a last, partly filled
+/// workgroup.
 pub(super) const ITEMS_MAX: u32 = 1 << 30;
-/// By how much a dispatch may be larger than the one that was measured.
+/// The maximum factor by which a dispatch may exceed the last measured one.
 const GROWTH_MAX: u64 = 4;
 
 /// The size of the next dispatch of one kernel.
@@ -27,13 +29,12 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// How many items the next dispatch should have.
     pub(super) fn items(self) -> u32 {
         self.items
     }
 
-    /// Learns that a dispatch of `items` items took `elapsed`. One that is much smaller than what was asked for (the
-    /// end of a task) says nothing.
+    /// Records that a dispatch of `items` items took `elapsed`. Ignores a dispatch of less than half the
+    /// current size, such as the last one of a task.
     pub(super) fn learn(&mut self, items: u32, elapsed: Duration) {
         if items < self.items / 2 {
             return;
@@ -54,7 +55,7 @@ mod tests {
         let mut pace = Pace::default();
         for _ in 0..20 {
             let items = pace.items();
-            // A device of 10^8 items a second.
+            // Simulate a device that processes 10^8 items per second.
             pace.learn(items, Duration::from_nanos(u64::from(items) * 10));
         }
         assert_eq!(pace.items(), 10_000_000);

@@ -1,4 +1,5 @@
-//! How many 32-bit integer operations an adapter issues at most: the measure of what the other kernels reach.
+//! Measures an adapter's peak rate of 32-bit integer operations, which is the baseline for the efficiency of
+//! the other kernels.
 
 use std::time::Instant;
 
@@ -8,36 +9,37 @@ use super::{
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
 
-/// Odd, so that no chain sinks to zero.
+/// Odd, so that no chain decays to zero.
 pub(super) const MULTIPLIER: u32 = 0x9e37_79b1;
-/// Additions and multiplications of one invocation in one round.
+/// The additions and multiplications that one invocation performs per round.
 const OPERATIONS_PER_ROUND: u64 = 32;
-/// A dispatch that takes at least this long measures the adapter and not its start.
+/// The minimum duration of a timed dispatch, so that the launch overhead is negligible.
 const LONG_ENOUGH_S: f64 = 0.05;
 
-/// What was measured.
+/// The measured peak rate of an adapter.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct IntegerPeak {
-    /// 32-bit additions and multiplications a second; a fused one counts as two.
+    /// 32-bit additions and multiplications per second. A fused multiply-add counts as two.
     pub operations_per_s: f64,
 }
 
 impl GpuEngine {
-    /// Measures the adapter's integer peak, in some tenths of a second.
+    /// Measures the adapter's peak rate. Takes a few tenths of a second.
     ///
     /// # Errors
-    /// Whatever is wrong with the device.
+    /// Returns a [`GpuError`] if the device fails.
     pub fn measure_integer_peak(&self) -> Result<IntegerPeak, GpuError> {
         let result = measure(&self.device);
         result.map_err(|error| self.device.fail(error))
     }
 }
 
-/// How many 32-bit multiplications the kernel `digit_extraction` has in its text for one term with this modulus, where a
-/// power of two has `exponent_bits` bits and a fraction `limbs` limbs: the share of the peak that a rate comes to is a
-/// share of these. Additions, comparisons and shifts are not counted.
+/// Returns the number of 32-bit multiplications in the source of `digit_extraction` for one term, given its
+/// modulus, the bit length of its exponent and the limbs of a fraction. A rate is converted to a share of the
+/// peak with this count. Additions, comparisons and shifts are not counted.
 pub fn multiplications_per_term(variant: Variant, modulus: u64, exponent_bits: u32, limbs: u32) -> u32 {
-    // A product's high half takes four more on the baseline; on 64-bit integers a wide product is one.
+    // The high half of a 32-bit product takes four more multiplications in the base variant. With 64-bit
+    // integers, the full product takes one.
     let (limb_high, low, high, square) = match variant {
         Variant::Base => (4, 7, 20, 15),
         Variant::Native => (1, 3, 4, 3),
@@ -52,25 +54,26 @@ pub fn multiplications_per_term(variant: Variant, modulus: u64, exponent_bits: u
     progression + inverse + steps * (square + reduce) + limbs * low + (limbs - 1) * reduce
 }
 
-/// How many 32-bit multiplications one product modulo a 64-bit number has in the kernels' text.
+/// Returns the number of 32-bit multiplications in the kernels' source for one product modulo a 64-bit
+/// number.
 pub fn multiplications_per_product(variant: Variant) -> u32 {
-    // A wide product, a low one and a high one; see above.
+    // A full product, a low half and a high half, counted as in `multiplications_per_term`.
     match variant {
         Variant::Base => 20 + 7 + 20,
         Variant::Native => 4 + 3 + 4,
     }
 }
 
-/// How many 32-bit multiplications the kernels of long products have for one of so many words of 64 bits: those of the
-/// transforms, which are nearly all.
-#[expect(clippy::cast_precision_loss, reason = "a share for people")]
+/// Returns the number of 32-bit multiplications for a long product of `words` 64-bit words. Counts only the
+/// transforms, which account for nearly all of them.
+#[expect(clippy::cast_precision_loss, reason = "the estimate is only displayed")]
 pub fn multiplications_per_long_product(variant: Variant, words: usize) -> f64 {
     let high = match variant {
         Variant::Base => 4,
         Variant::Native => 1,
     };
     let points = (2 * words).next_power_of_two();
-    // Three transforms modulo each of three primes; a root for each pair of values.
+    // Three transforms modulo each of three primes, with one multiplication by a root per butterfly.
     let products = 9 * points / 2 * points.ilog2() as usize;
     (products * (2 + 2 * high)) as f64
 }
@@ -80,13 +83,13 @@ fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
     let invocations = 4096 * WORKGROUP_INVOCATIONS;
     let mut rounds = 1;
     let mut best = 0.0_f64;
-    // Each dispatch is twice as long as the one before until one is long enough; then the best of three counts.
+    // Double the rounds until a dispatch is long enough, then take the best of three.
     let mut long = 0;
     while long < 3 && rounds < 1 << 24 {
         let start = Instant::now();
         on_gpu(device, rounds, MULTIPLIER, invocations)?;
         let elapsed_s = start.elapsed().as_secs_f64();
-        #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
+        #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
         let operations = (u64::from(rounds) * u64::from(invocations) * OPERATIONS_PER_ROUND) as f64;
         if elapsed_s >= LONG_ENOUGH_S {
             best = best.max(operations / elapsed_s);
@@ -98,7 +101,7 @@ fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
     Ok(IntegerPeak { operations_per_s: best })
 }
 
-/// What the kernel computes, on the GPU, for the invocations from 0 on.
+/// Runs the kernel for the invocations `0..invocations`.
 pub(super) fn on_gpu(
     device: &Device,
     rounds: u32,
@@ -111,7 +114,7 @@ pub(super) fn on_gpu(
     device.land(device.launch(kernel, &input, u64::from(invocations) * 4, workgroups)?)
 }
 
-/// The twin of the kernel: what the invocation with this number computes.
+/// The CPU reference of the kernel for invocation `id`.
 pub(super) fn integer_peak(id: u32, rounds: u32, multiplier: u32) -> u32 {
     let lane = |lane: u32| {
         let seed = id.wrapping_add(lane);

@@ -1,10 +1,11 @@
-//! The host's side of the kernel `range_check`: stretches of a range go out in dispatches, and what the kernel leaves is the
-//! processor's, so that the answer is exact whatever the body.
+//! Drives the `range_check` kernel over a range. The CPU evaluates the values that the kernel defers, so the
+//! answer is exact for every body.
 //!
-//! Dispatches are taken in order, workgroup by workgroup. One whose values are all true adds its sum. The few values that a
-//! workgroup lists as left are computed here; where there are more, its whole stretch is. A workgroup with a false value
-//! is dispatched once more up to the smallest, which ends the walk. Where much of a dispatch was left, so is
-//! all that follows: the kernel would only be in the way.
+//! Results are processed in range order, one workgroup at a time. If all of a workgroup's values are true,
+//! its sum is added. The CPU evaluates the few deferred values that a workgroup lists, or the workgroup's
+//! whole segment if there are too many to list. A false value ends the scan, and its workgroup is dispatched
+//! again up to the smallest false value to get the partial sum. If much of a dispatch was deferred, the
+//! engine gives up on the task, because the kernel would only add overhead.
 
 use std::{collections::VecDeque, time::Instant};
 
@@ -23,20 +24,20 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// How many dispatches the GPU has at once: one runs while the next waits and the one before is brought in.
+/// One dispatch runs while the next one is queued and the previous one is read back.
 const IN_FLIGHT_MAX: usize = 3;
-/// Workgroups that a dispatch is spread over before invocations take more values: enough for the largest GPU.
+/// The number of workgroups to fill before an invocation takes more values. Enough for the largest GPU.
 const WORKGROUPS_AIMED_AT: u32 = 8192;
-/// Values that an invocation takes at least, so that summing up within a workgroup does not count.
+/// Large enough that the reduction within a workgroup is negligible.
 const VALUES_PER_INVOCATION_MIN: u32 = 16;
-/// A task is given up where more than one value in so many of a dispatch was computed here.
+/// The engine gives up on a task if the CPU evaluates more than `1 / LEFT_SHARE_MAX` of a dispatch.
 const LEFT_SHARE_MAX: u64 = 4;
-/// Words of 32 bits before the program.
+/// The size of the input header that precedes the program, in 32-bit words.
 pub(super) const HEAD_WORDS: usize = 8;
-/// Words of 32 bits that a workgroup writes.
+/// The size of one workgroup's output, in 32-bit words.
 pub(super) const FOUND_WORDS: usize = 6 + LISTED_MAX;
 
-/// What one dispatch computes.
+/// The values that one dispatch evaluates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Dispatch {
     first: i128,
@@ -59,17 +60,17 @@ impl Dispatch {
         self.values.div_ceil(self.values_per_workgroup()).max(1)
     }
 
-    /// A value by its place.
+    /// Returns the value at an offset from `first`.
     fn value(self, place: u32) -> i128 {
         self.first + i128::from(place)
     }
 }
 
-/// What a workgroup found.
+/// The output of one workgroup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Found {
     sum: u128,
-    /// Places in the dispatch.
+    /// An offset into the dispatch, as are the entries of `listed`.
     first_false: Option<u32>,
     left: u32,
     listed: Vec<u32>,
@@ -87,21 +88,22 @@ impl Found {
     }
 }
 
-/// A body on its way through a range.
+/// The state of scanning one range on the GPU.
 struct Run<'a> {
     engine: &'a GpuEngine,
     program: &'a Program,
     code: Vec<u32>,
     walk: Walk<'a>,
     control: &'a Control,
-    /// Values of the last dispatch that were computed here.
+    /// The number of values of the last dispatch that the CPU evaluated.
     left: u64,
 }
 
-/// Answers a task whose body has a kernel.
+/// Answers a range task.
 ///
 /// # Errors
-/// Whatever is wrong with the device, and [`GpuError::NoKernel`] where the body has none.
+/// Returns [`GpuError::NoKernel`] if the kernel does not support the body or defers too many values, and
+/// another [`GpuError`] if the device fails.
 pub(super) fn answer(
     engine: &GpuEngine,
     task: &RangePiece,
@@ -116,7 +118,7 @@ pub(super) fn answer(
     let mut run = Run { engine, program: &program, code, walk, control, left: 0 };
     let mut total = run.walk_range(*first, *last)?;
     if engine.bit_flip {
-        // The drill: one bit of what the kernel handed back.
+        // The fault drill: flip one bit of the kernel's result.
         total.sum ^= 1 << 40;
     }
     control.set_permille(1000);
@@ -155,7 +157,8 @@ impl Run<'_> {
                 break;
             }
             self.tell_progress(first, dispatch.value(dispatch.values - 1), last);
-            // What follows would be left as well, and a ballot must not name an engine that did a part of the work.
+            // The following values would be deferred too, and a ballot must not name an engine that did only
+            // part of the work.
             if self.left * LEFT_SHARE_MAX > u64::from(dispatch.values) {
                 return Err(GpuError::NoKernel);
             }
@@ -174,7 +177,7 @@ impl Run<'_> {
         launch(self.engine, self.program, &self.code, width, dispatch)
     }
 
-    /// What a dispatch that has landed came to, with what it left.
+    /// Merges the output of a completed dispatch, evaluating its deferred values on the CPU.
     fn settle(&mut self, dispatch: Dispatch, words: &[u32]) -> Result<Stretch, GpuError> {
         let mut total = Stretch::default();
         let mut first = 0;
@@ -215,7 +218,8 @@ impl Run<'_> {
         }
         match (left.end.take(), false_at) {
             (None, None) => Ok(Stretch { sum: left.sum.wrapping_add(found.sum), ..left }),
-            // The sum of what comes before the end is not known yet.
+            // The kernel's sum includes values after the end of the scan, so the partial sum must be
+            // recomputed.
             (Some((value, end)), _) => {
                 let before = self.sum_of(dispatch, start, value.abs_diff(start))?;
                 Ok(Stretch {
@@ -232,7 +236,7 @@ impl Run<'_> {
         }
     }
 
-    /// The kernel's part of the sum of the first few values of a workgroup.
+    /// Returns the kernel's sum over the first `values` values of the workgroup that begins at `start`.
     fn sum_of(&self, dispatch: Dispatch, start: i128, values: u128) -> Result<u128, GpuError> {
         let values = u32::try_from(values).unwrap_or(u32::MAX).min(dispatch.values_per_workgroup());
         if values == 0 {
@@ -266,24 +270,25 @@ fn launch(
     engine.device.launch(kernel, &input, output_bytes, workgroups)
 }
 
-/// What the workgroups of one dispatch found, without anything that follows from it: for tests.
+/// The combined raw output of one dispatch, before deferred values are evaluated. Used by tests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeFound {
-    /// The sum of what the settled values add.
+    /// The sum of the contributions of the values that the kernel evaluated.
     pub sum: u128,
     /// The smallest value at which the body is false.
     pub first_false: Option<i128>,
-    /// How many values were left to the processor.
+    /// The number of values deferred to the CPU.
     pub left: u64,
-    /// The first few of them that came in each workgroup, ascending.
+    /// The first few deferred values that each workgroup encountered, in ascending order.
     pub listed: Vec<i128>,
 }
 
-/// Runs a program at `values` values from `first` on, in one dispatch: for tests of odd sizes and of every width, and for
-/// known answers. The width must be at least [`Program::least_width`] for the values.
+/// Runs a program on `values` values starting at `first`, in a single dispatch. Used by the known-answer
+/// tests and to test unusual sizes and every width. `width` must be at least [`Program::least_width`] for the
+/// values.
 ///
 /// # Errors
-/// Whatever is wrong with the device.
+/// Returns a [`GpuError`] if the device fails.
 pub fn check_in_one_dispatch(
     engine: &GpuEngine,
     program: &Program,

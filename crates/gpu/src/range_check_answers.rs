@@ -1,5 +1,6 @@
-//! What an adapter must show before it checks ranges: the wide integers on edge cases, and every kernel on two bodies that
-//! together use every instruction, each against its twin.
+//! Runs the known-answer tests for range checks. The wide integers are tested on edge cases, and every
+//! `range_check` kernel on two bodies that together use every instruction. Results are compared with the CPU
+//! reference.
 
 use compute::range_check::{Program, Width, range_check};
 use expression::parse_body;
@@ -11,17 +12,17 @@ use super::{
     shader::Shader,
 };
 
-/// One body for the small kernel, one for that with number theory.
+/// One body for the small kernel and one for the kernel with number theory.
 const BODIES: [&str; 2] = [
     "n != 11 and ((n^5 % 30 == n % 30 and n * (n + 1) // 2 - 7 <= n^2 + n^3) or (not abs(-n) + (n - 1) / 1 > 5 and 2^n != 12 * n))",
     "n != 11 and (is_prime(n) or gcd(n^2 + 1, n + 8) + powmod(3, abs(n), 1000003) % (n - 7) // (n - 50) >= n / -1)",
 ];
-/// Where the values begin; the last are too large for the widest integers in the bodies.
+/// The first value of each test range. In the last range, the bodies overflow even the widest integers.
 const FIRSTS: [i128; 3] = [-60, (1 << 62) - 70, i128::MAX - 129];
 const VALUES: u32 = 130;
 
 impl GpuEngine {
-    /// Computes what is known with the kernels that use wide integers.
+    /// Runs the known-answer tests of the kernels that use wide integers.
     pub(super) fn range_answers(&self) -> Result<(), GpuError> {
         for width in Width::ALL {
             let cases = integer_edge_cases(width);
@@ -34,7 +35,7 @@ impl GpuEngine {
                 }
             }
             for body in BODIES {
-                // Every body has a kernel, which a test sees to.
+                // A unit test checks that both bodies compile.
                 let program = parse_body(body, "n").ok().and_then(|body| Program::compile(&body));
                 let Some(program) = program else { continue };
                 for first in FIRSTS {
@@ -65,7 +66,7 @@ impl GpuEngine {
         }
         let difference = format!(
             "{VALUES} values from {first} of `{body}` in {} words gave {answer:x?}, and should give the sum {sum:x}, the \
-             first false value {first_false:?} and {left} left",
+             first false value {first_false:?} and {left} deferred",
             width.words()
         );
         Err(self.wrong(Shader::RangeCheck, difference))

@@ -1,8 +1,9 @@
-//! The host's side of the kernels `residues` and `series_residues`: programs, stretches and moduli go out in dispatches,
-//! residues come back and are joined.
+//! Drives the `residues` and `series_residues` kernels, which evaluate integer programs and segments of a
+//! series modulo many numbers.
 //!
-//! How much goes out at once follows the pace of each kernel; a stretch is cut over the invocations and joined again in
-//! order, which changes no residue. Programs that the kernel has no room for are the twin's.
+//! Each kernel has its own dispatch pacing. A segment is split across invocations and the pieces are joined
+//! in order, so the split does not affect the residues. The CPU evaluates programs that exceed the kernel's
+//! limits.
 
 use std::{
     collections::VecDeque,
@@ -26,26 +27,28 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// How many dispatches the GPU has at once.
+/// The maximum number of dispatches submitted at a time.
 const IN_FLIGHT_MAX: usize = 3;
-/// Workgroups that a stretch is spread over before invocations take more terms: enough for the largest GPU.
+/// The number of workgroups to fill before an invocation takes more terms. Enough for the largest GPU.
 const WORKGROUPS_AIMED_AT: u32 = 4096;
-/// Fewest terms that are worth the beginning of an invocation.
+/// The minimum number of terms that amortizes an invocation's setup.
 const TERMS_PER_INVOCATION_MIN: u32 = 64;
-/// Most moduli in one dispatch of a series.
+/// The maximum number of moduli in one series dispatch.
 const MODULI_AT_ONCE_MAX: usize = 4096;
-/// Most residues in one dispatch of programs.
+/// The maximum number of residues in one program dispatch.
 const RESIDUES_AT_ONCE_MAX: usize = 1 << 20;
-/// Most pairs of 32-bit words that one dispatch of programs reads.
+/// The maximum input size of a program dispatch, in pairs of 32-bit words.
 const PAIRS_MAX: usize = 1 << 20;
-/// Most values on a kernel's stack, as in the shader.
+/// The capacity of the kernel's stack. Must match the shader.
 const DEPTH_MAX: usize = 32;
-/// Most products of a program that the kernel runs: no invocation can be cut.
+/// The maximum number of multiplications in a program, because one invocation cannot be split across
+/// dispatches.
 const PRODUCTS_MAX: u64 = 1 << 15;
-/// Words of 32 bits in a [`StretchResidues`].
+/// The size of a [`StretchResidues`] in 32-bit words.
 const SUM_WORDS: usize = 8;
 
-/// How much each kernel gets at once: products of programs, and terms times moduli of series.
+/// The dispatch size of each kernel, counted in multiplications for programs and in terms times moduli for
+/// series.
 #[derive(Debug, Default)]
 pub(super) struct ResiduePaces {
     programs: Pace,
@@ -53,10 +56,10 @@ pub(super) struct ResiduePaces {
 }
 
 impl GpuEngine {
-    /// The residue of each program modulo each of `moduli`, as [`residues::residues`] gives them.
+    /// Returns the residue of each program modulo each of `moduli`, like [`residues::residues`].
     ///
     /// # Errors
-    /// [`GpuError::Cancelled`] changes nothing; after any other the engine is out of service.
+    /// [`GpuError::Cancelled`] leaves the engine usable. After any other error it is out of service.
     pub fn residues(
         &self,
         programs: &[Program],
@@ -108,11 +111,11 @@ impl GpuEngine {
         Ok(rows)
     }
 
-    /// P, Q, B and T of the terms in `stretch` modulo each of `moduli`, as [`residues::series_residues`] gives them.
+    /// Returns P, Q, B and T of a range of terms modulo each of `moduli`, like [`residues::series_residues`].
     ///
     /// # Errors
-    /// [`GpuError::NoKernel`] for a stretch that is out of bounds, and [`GpuError::Cancelled`], change nothing; after any
-    /// other the engine is out of service.
+    /// [`GpuError::NoKernel`] (the range is out of bounds) and [`GpuError::Cancelled`] leave the engine
+    /// usable. After any other error it is out of service.
     pub fn series_residues(
         &self,
         series: &HypergeometricSeries,
@@ -206,7 +209,7 @@ impl GpuEngine {
         which(&mut paces).learn(u32::try_from(items).unwrap_or(u32::MAX), elapsed);
     }
 
-    /// The drill: one bit of what a kernel handed back.
+    /// The fault drill: flips one bit of a kernel's result.
     fn turn_a_bit(&self, residue: Option<&mut u64>) {
         if self.bit_flip
             && let Some(residue) = residue
@@ -228,12 +231,12 @@ fn joined_pair([low, high]: [u32; 2]) -> u64 {
     u64::from(low) | u64::from(high) << 32
 }
 
-/// Whether the kernel has room for a program.
+/// Returns whether a program is within the kernel's limits.
 fn fits(program: &Program) -> bool {
     program.depth() <= DEPTH_MAX && program.products() <= PRODUCTS_MAX && pairs(program) <= PAIRS_MAX / 4
 }
 
-/// How many pairs a program takes in a batch.
+/// Returns the encoded size of a program in pairs of 32-bit words.
 fn pairs(program: &Program) -> usize {
     let words = program.steps().iter().map(|step| match step {
         Step::Constant(value) | Step::Power(value) => value.significant_digits::<u64>(),
@@ -248,7 +251,8 @@ struct Place {
     modulus: usize,
 }
 
-/// What one dispatch of programs computes: either several programs modulo all, or one modulo some.
+/// The work of one program dispatch: either several programs with all moduli, or one program with some of
+/// them.
 #[derive(Debug, Clone)]
 struct Block {
     programs: Range<usize>,
@@ -257,7 +261,7 @@ struct Block {
 }
 
 impl Block {
-    /// The next block from a place on, at least one residue.
+    /// Returns the block that starts at `from`. It has at least one residue.
     fn next(programs: &[&Program], moduli: usize, from: Place, pace: Pace) -> Self {
         let most = u64::from(pace.items());
         let cost = |program: usize| programs.get(program).map_or(1, |program| program.products().max(1));
@@ -284,7 +288,7 @@ impl Block {
         Self { programs: from.program..end, moduli: 0..moduli, products }
     }
 
-    /// Where the block that follows begins.
+    /// Returns the start of the following block.
     fn end(&self, moduli: usize) -> Place {
         if self.moduli.end < moduli {
             Place { program: self.programs.start, modulus: self.moduli.end }
@@ -294,7 +298,7 @@ impl Block {
     }
 }
 
-/// A `Batch` as the shader lays it out.
+/// Encodes programs and moduli as the shader's input struct.
 fn batch_bytes(programs: &[&Program], moduli: &[Modulus]) -> Vec<u8> {
     let mut table: Vec<[u32; 2]> = Vec::new();
     let (mut steps, mut words): (Vec<[u32; 2]>, Vec<u64>) = (Vec::new(), Vec::new());
@@ -332,7 +336,7 @@ fn batch_bytes(programs: &[&Program], moduli: &[Modulus]) -> Vec<u8> {
     bytes
 }
 
-/// Places in a batch, which [`PAIRS_MAX`] and the other bounds keep far below 2^32.
+/// Never saturates: [`PAIRS_MAX`] and the other limits keep every index far below 2^32.
 fn index(place: usize) -> u32 {
     u32::try_from(place).unwrap_or(u32::MAX)
 }
@@ -341,7 +345,7 @@ fn modulus_words(modulus: &Modulus) -> [u64; 3] {
     [modulus.value(), modulus.inverse(), modulus.square()]
 }
 
-/// A series modulo some numbers, as the kernel reads it.
+/// The moduli and the series' coefficients modulo each of them, in the kernel's layout.
 struct SeriesTable {
     constants: SeriesConstants,
     moduli: usize,
@@ -351,7 +355,8 @@ struct SeriesTable {
 impl SeriesTable {
     fn new(series: &HypergeometricSeries, moduli: &[Modulus]) -> Self {
         let polynomials = series.polynomials();
-        // The polynomial that is 1 has no coefficient there, and the one that is zero a zero.
+        // The constant polynomial 1 is encoded with no coefficients, and the zero polynomial with one zero
+        // coefficient.
         let counts = polynomials.map(|polynomial| {
             let count = polynomial.coefficients().len().max(1);
             if polynomial.is_one() { 0 } else { u8::try_from(count).unwrap_or(u8::MAX) }
@@ -378,7 +383,7 @@ impl SeriesTable {
     }
 }
 
-/// The terms of one dispatch of a series.
+/// The terms of one series dispatch, and their split across invocations.
 #[derive(Debug, Clone, Copy)]
 struct Cut {
     first: u64,
@@ -404,7 +409,7 @@ impl Cut {
     }
 }
 
-/// The pieces of one modulus, joined in their order.
+/// Joins the pieces of one modulus in order.
 fn all_joined(words: &[u32], modulus: &Modulus) -> StretchResidues {
     words
         .par_chunks_exact(SUM_WORDS)

@@ -1,25 +1,24 @@
-//! The texts of the kernels: one file each, with what several share, put together here.
+//! Assembles the WGSL source of each kernel from its own file and the shared files that it includes.
 //!
-//! A line `//!include NAME` in a shader stands for the file `shaders/NAME`, once in a module. `shared/word64.wgsl` is no
-//! file but a choice: 64-bit words from 32-bit limbs, or on the adapter's own 64-bit integers. Everything above them is
-//! written once, so both variants are the same kernel.
+//! A line `//!include NAME` in a shader is replaced by the file `shaders/NAME`, which a module may include
+//! only once. `shared/word64.wgsl` is not a file. It selects the implementation of 64-bit words, on either
+//! 32-bit limbs or the adapter's 64-bit integers. All other code is shared by both variants.
 
 use std::fmt;
 
-/// How 64-bit words are computed with.
+/// The implementation of 64-bit words in a kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Variant {
-    /// On pairs of 32-bit limbs: WebGPU's baseline.
+    /// Pairs of 32-bit limbs, which need only baseline WebGPU.
     Base,
-    /// On the adapter's 64-bit integers.
+    /// The adapter's 64-bit integers.
     Native,
 }
 
 impl Variant {
-    /// Both.
     pub const ALL: [Self; 2] = [Self::Base, Self::Native];
 
-    /// What an adapter must offer.
+    /// Returns the features that an adapter must support.
     pub(super) fn features(self) -> wgpu::Features {
         match self {
             Self::Base => wgpu::Features::empty(),
@@ -37,7 +36,8 @@ impl fmt::Display for Variant {
     }
 }
 
-/// How many invocations stand in a workgroup, in every kernel: the most that is good for every vendor.
+/// The workgroup size of every kernel except those for long products. It is the largest size that suits every
+/// vendor.
 pub const WORKGROUP_INVOCATIONS: u32 = 64;
 
 /// A kernel.
@@ -47,26 +47,25 @@ pub enum Shader {
     DigitExtraction,
     /// Integer expressions modulo many numbers.
     Residues,
-    /// Stretches of a hypergeometric series modulo many numbers.
+    /// Segments of a hypergeometric series modulo many numbers.
     SeriesResidues,
-    /// Every routine of the shared arithmetic.
+    /// A test of every routine of the shared word arithmetic.
     WordArithmetic,
-    /// Every routine of the shared wide integers.
+    /// A test of every routine of the shared wide integers.
     IntegerArithmetic,
     /// The body of a range at many values.
     RangeCheck,
-    /// Levels of a transform that lie far apart.
+    /// The transform levels with large strides.
     ProductColumns,
-    /// The others, and the products of what was transformed.
+    /// The transform levels with small strides, and the pointwise products.
     ProductRows,
-    /// Words from residues modulo three primes.
+    /// Reconstructs a product's words from its residues modulo three primes.
     ProductCarry,
-    /// Nothing but 32-bit multiplications and additions: what an adapter can do at most.
+    /// Only 32-bit multiplications and additions, to measure an adapter's peak rate.
     IntegerPeak,
 }
 
 impl Shader {
-    /// All kernels.
     pub const ALL: [Self; 10] = [
         Self::DigitExtraction,
         Self::Residues,
@@ -80,7 +79,7 @@ impl Shader {
         Self::IntegerPeak,
     ];
 
-    /// The name of the file, without its ending.
+    /// Returns the file name without its extension.
     pub fn name(self) -> &'static str {
         match self {
             Self::DigitExtraction => "digit_extraction",
@@ -96,7 +95,7 @@ impl Shader {
         }
     }
 
-    /// The whole text of the module.
+    /// Returns the complete WGSL source, with includes expanded.
     pub fn source(self, variant: Variant) -> String {
         let text = match self {
             Self::DigitExtraction => include_str!("../../../shaders/digit_extraction.wgsl"),
@@ -114,7 +113,7 @@ impl Shader {
     }
 }
 
-/// What the shaders include.
+/// Returns the source of an included file.
 fn shared(name: &str, variant: Variant) -> Option<&'static str> {
     Some(match (name, variant) {
         ("shared/word64.wgsl", Variant::Base) => {
@@ -135,8 +134,8 @@ fn shared(name: &str, variant: Variant) -> Option<&'static str> {
     })
 }
 
-/// The text with its includes in their places. An include that nothing answers stays a comment, and the names that it
-/// should have brought are then missing, which the tests and the compiler see.
+/// Expands the includes. An unknown include stays a comment, so the tests and the compiler report its
+/// definitions as missing.
 fn composed(text: &str, variant: Variant) -> String {
     let mut module = String::with_capacity(2 * text.len());
     for line in text.lines() {

@@ -1,7 +1,9 @@
-//! The twin of the kernel `word_arithmetic`: every routine of the shaders' shared arithmetic, on plain 128-bit integers.
+//! Runs the `word_arithmetic` kernel, which exercises every 64-bit word routine of the shaders, and provides
+//! its CPU reference in 128-bit integers.
 //!
-//! A GPU whose driver multiplies or carries wrongly would agree with itself for ever. So each adapter computes these
-//! edge cases before its first lease, and tests hold both to arbitrary-precision arithmetic.
+//! A GPU whose driver multiplies or carries incorrectly would repeat the same wrong answer on every run. Each
+//! adapter therefore computes these edge cases before its first lease, and tests compare both kernel and
+//! reference with arbitrary-precision arithmetic.
 
 use super::{
     device::{Constants, Device, KernelName},
@@ -9,40 +11,39 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// What one invocation computes with. Fields stand in the order of the shader's `Operands`.
+/// The input of one invocation. The field order matches the shader's input struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Operands {
-    /// Anything.
     pub a: u64,
-    /// Anything.
     pub b: u64,
-    /// Odd.
+    /// Must be odd.
     pub modulus: u64,
-    /// Below the modulus.
+    /// Must be below `modulus`.
     pub c: u64,
-    /// Below the modulus.
+    /// Must be below `modulus`.
     pub d: u64,
-    /// From 64 on.
+    /// Must be at least 64.
     pub exponent: u32,
 }
 
-/// What comes out. Fields stand in the order of the shader's `Results`.
+/// The output of one invocation. The field order matches the shader's output struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Results {
-    /// a + b, a - b, low and high word of a b, low and high word of a^2, a b, a shifted left and right by b mod 64, the
-    /// inverse of the modulus modulo 2^64, c d / 2^64 and c^2 / 2^64 modulo the modulus, 2 c and 2^exponent modulo the
-    /// modulus.
+    /// In order: `a + b`, `a - b`, the low and high word of `a * b`, the low and high word of `a^2`, the
+    /// wrapping `a * b`, `a` shifted left and right by `b mod 64`, and the inverse of the modulus modulo
+    /// 2^64. Then, modulo the modulus: `c * d / 2^64`, `c^2 / 2^64`, `2 * c` and `2^exponent`.
     pub words: [u64; 14],
-    /// Zeros at the end of a; its length in bits; 1 where a < b, 2 where they are equal, else 0.
+    /// In order: the trailing zeros of `a`, its bit length, and a comparison code (1 if `a < b`, 2 if equal,
+    /// else 0).
     pub counts: [u32; 3],
 }
 
-/// Words of 32 bits in an operand and in a result, as the shader lays them out.
+/// The size of the operands in the shader's layout, in 32-bit words.
 pub const OPERANDS_WORDS: usize = 12;
-/// See [`OPERANDS_WORDS`].
+/// The size of the results in the shader's layout, in 32-bit words.
 pub const RESULTS_WORDS: usize = 32;
 
-/// The operands that have found faults before: ends of ranges, carries that ripple, moduli near the top.
+/// Returns operands that tend to expose bugs: range boundaries, long carry chains and moduli near 2^64.
 pub fn edge_cases() -> Vec<Operands> {
     let edges = [
         0,
@@ -75,7 +76,7 @@ pub fn edge_cases() -> Vec<Operands> {
     cases
 }
 
-/// What the kernel computes, on the processor.
+/// The CPU reference of the kernel.
 pub fn word_arithmetic(operands: &Operands) -> Results {
     let Operands { a, b, modulus, c, d, exponent } = *operands;
     let wide = |x: u64, y: u64| u128::from(x) * u128::from(y);
@@ -116,7 +117,7 @@ fn low(x: u128) -> u64 {
     u64::try_from(x & u128::from(u64::MAX)).unwrap_or(0)
 }
 
-/// 1/m modulo 2^64 for odd m, by Newton's iteration.
+/// Returns 1/m modulo 2^64 for odd m, by Newton's iteration.
 fn inverse_of_odd(m: u64) -> u64 {
     let mut inverse = m;
     for _ in 0..6 {
@@ -125,7 +126,7 @@ fn inverse_of_odd(m: u64) -> u64 {
     inverse
 }
 
-/// x / 2^64 modulo an odd m, by halving 64 times: as plain as it gets.
+/// Returns x / 2^64 modulo an odd m. Halves 64 times, so that it is obviously correct.
 fn over_radix(mut x: u128, m: u128) -> u64 {
     for _ in 0..64 {
         x = if x.is_multiple_of(2) { x / 2 } else { u128::midpoint(x, m) };
@@ -133,7 +134,7 @@ fn over_radix(mut x: u128, m: u128) -> u64 {
     low(x % m)
 }
 
-/// The operands as the shader reads them.
+/// Encodes the operands in the shader's layout.
 fn encoded(operands: &[Operands]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(operands.len() * OPERANDS_WORDS * 4);
     for item in operands {
@@ -155,7 +156,7 @@ fn decoded(words: &[u32]) -> Results {
     Results { words: std::array::from_fn(pair), counts: std::array::from_fn(count) }
 }
 
-/// What the kernel computes, on the GPU.
+/// Runs the kernel.
 pub(super) fn on_gpu(device: &Device, operands: &[Operands]) -> Result<Vec<Results>, GpuError> {
     if operands.is_empty() {
         return Ok(Vec::new());

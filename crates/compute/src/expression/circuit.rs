@@ -1,28 +1,29 @@
-//! Formulas as a short program over a stack of truth values, with the jumps that `and` and `or` need.
+//! Compiles the logic of an expression to a short stack program, with jumps that short-circuit `and` and
+//! `or`.
 //!
-//! It is compiled once and run for every value of a range, by whatever can judge a single comparison; it never
-//! recurses. Truth has three values here, and the connectives are Kleene's: what is only "agrees" leaves open what
-//! depends on it.
+//! A circuit is compiled once and runs without recursion for every value of a range. The caller evaluates the
+//! individual comparisons. The logic is Kleene's three-valued logic: a result that depends on sides that only
+//! agree is unknown.
 
 use expression::{Comparison, Expression, Formula, Term};
 
-/// What is known of a formula.
+/// The three-valued result of a formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Truth {
-    /// Proven.
+    /// Proven true.
     True,
-    /// Disproven; where one comparison decides, with the index of that formula.
+    /// Proven false. Holds the index of the deciding formula if a single comparison decides.
     False(Option<u32>),
-    /// Neither, and why.
+    /// Neither proven nor disproven.
     Open(Open),
 }
 
-/// What leaves a formula open.
+/// The reason that a formula is neither proven nor disproven.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Open {
-    /// Some sides could not be told apart.
+    /// Two sides agree to the requested number of digits.
     Alike,
-    /// Some number passes for a prime and was not proven to be one.
+    /// A number is a probable prime but was not proven prime.
     ProbablePrime,
 }
 
@@ -36,14 +37,13 @@ impl Truth {
     }
 }
 
-/// Something that a judge must look at.
+/// An atomic formula, which the caller of `Circuit::run` evaluates.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Question {
     Compare { operator: Comparison, left: Term, right: Term },
     IsPrime(Term),
 }
 
-/// One step of a circuit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Instruction {
     Ask {
@@ -55,11 +55,11 @@ pub(crate) enum Instruction {
     },
     And,
     Or,
-    /// Jumps, if the topmost value is already the whole answer of an `and`.
+    /// Short-circuits an `and`: jumps if the top of the stack is false.
     SkipIfFalse {
         target: usize,
     },
-    /// Jumps, if the topmost value is already the whole answer of an `or`.
+    /// Short-circuits an `or`: jumps if the top of the stack is true.
     SkipIfTrue {
         target: usize,
     },
@@ -72,10 +72,11 @@ pub(crate) struct Circuit {
 }
 
 impl Circuit {
-    /// Compiles the formulas of an expression; an expression that is a value has none and gives an empty circuit.
+    /// Compiles the formulas of an expression. A numeric expression yields an empty circuit.
     pub(crate) fn compile(expression: &Expression) -> Self {
         let formulas = expression.formulas();
-        // Where the operands of each formula begin, and which connective's right side begins at a formula.
+        // `begins[i]` is the first formula in the subtree of formula `i`. `gates[i]` is the connective whose
+        // right operand starts at formula `i`.
         let mut begins: Vec<u32> = Vec::with_capacity(formulas.len());
         let mut gates: Vec<Option<u32>> = vec![None; formulas.len()];
         for (index, formula) in (0_u32..).zip(formulas) {
@@ -123,12 +124,11 @@ impl Circuit {
         Self { instructions }
     }
 
-    /// The steps, in order.
     pub(crate) fn instructions(&self) -> &[Instruction] {
         &self.instructions
     }
 
-    /// The questions and their formulas, in order.
+    /// Returns the atoms in order, each with the index of its formula.
     pub(super) fn questions(&self) -> impl Iterator<Item = (u32, Question)> + '_ {
         self.instructions.iter().filter_map(|instruction| match instruction {
             Instruction::Ask { formula, question } => Some((*formula, *question)),
@@ -136,8 +136,8 @@ impl Circuit {
         })
     }
 
-    /// Runs the circuit. `judge` answers question after question, each with the index of its formula;
-    /// `stack` is scratch space.
+    /// Runs the circuit. `judge` evaluates each atom and receives the index of its formula. `stack` is
+    /// scratch space.
     pub(super) fn run<E>(
         &self,
         stack: &mut Vec<Truth>,
@@ -185,7 +185,7 @@ impl Circuit {
     }
 }
 
-/// The topmost value; the compiler writes no instruction that finds none.
+/// The compiler never emits an instruction that pops an empty stack.
 fn pop(stack: &mut Vec<Truth>) -> Truth {
     stack.pop().unwrap_or(Truth::Open(Open::Alike))
 }

@@ -1,8 +1,8 @@
-//! Decimal digits of a value: truncated and proven, for people and for checksums.
+//! Computes the truncated, proven decimal digits of a value, for display and for checksums.
 //!
-//! Both ends of an enclosure must give the same digits. Where they never do, because the value sits on a boundary
-//! between two digit strings (`exp(ln(2))` is 2.000… or 1.999…), the boundary itself is the answer and is marked as
-//! such.
+//! Both ends of an enclosure must yield the same digits. They never do if the value lies on the boundary
+//! between two digit strings (`exp(ln(2))` is 2.000… or 1.999…). In that case the result is the boundary,
+//! marked as such.
 
 use job::expressions::Words;
 use rug::{Float, Integer, Rational, float::Round, ops::Pow};
@@ -16,14 +16,14 @@ use super::{
     work::{Stop, Work, bits, integer_bits, linear_units, product_units},
 };
 
-/// The leading digits of a value, as far as they can be known.
+/// The leading digits of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Leading {
-    /// Cut off after so many digits, and proven.
+    /// Proven digits, truncated to the requested count.
     Truncated(Decimal),
-    /// The value cannot be told from this one, which has only so many digits.
+    /// The value is indistinguishable from this number, which has exactly the requested digit count.
     Boundary(Decimal),
-    /// The value cannot be told from zero.
+    /// The value is indistinguishable from zero.
     Zero,
 }
 
@@ -45,7 +45,7 @@ impl Decimal {
         Self { is_negative, digits, exponent: i64::from(exponent.unwrap_or(0)) }
     }
 
-    /// Whether `self` is the next number above `below` with as many digits, in magnitude.
+    /// Returns whether `self` is one unit in the last place above `below` in magnitude.
     fn follows(&self, below: &Self) -> bool {
         let next = Integer::from_str_radix(&below.digits, 10).unwrap_or_default() + 1_u32;
         let next = next.to_string();
@@ -53,7 +53,8 @@ impl Decimal {
         self.exponent == below.exponent + carried && next[..self.digits.len().min(next.len())] == self.digits
     }
 
-    /// Digits with a point, and a power of ten where the point would be far away; `end` stands where they break off.
+    /// Formats the number, in scientific notation if the point is far from the digits. `end` is appended to
+    /// the last digit.
     pub(super) fn text(&self, end: &str) -> String {
         let sign = if self.is_negative { "-" } else { "" };
         let count = i64::try_from(self.digits.len()).unwrap_or(i64::MAX);
@@ -71,7 +72,7 @@ impl Decimal {
     }
 }
 
-/// The first `count` digits of a value that is not exact.
+/// Returns the first `count` digits of `value`, raising the precision until they are proven.
 pub(super) fn leading(
     work: &mut Work<'_>,
     value: &Value,
@@ -96,12 +97,13 @@ pub(super) fn leading(
     Err(unsettled(trouble, last_bits))
 }
 
-/// The digits that both ends share; at the end, the boundary between them.
+/// Returns the digits that both ends share. At the last precision, also accepts the boundary between the
+/// ends.
 fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<Leading> {
     let (inner, outer) = match interval.side() {
         Side::Positive => (&interval.low, &interval.high),
         Side::Negative => (&interval.high, &interval.low),
-        // An interval that still holds zero at the end must at least be narrow to pass for it.
+        // At the last precision, an interval that contains zero counts as zero only if it is narrow.
         Side::AroundZero => {
             let is_tiny = |end: &Float| end.get_exp().is_none_or(|exponent| exponent < -256);
             return (is_last && is_tiny(&interval.low) && is_tiny(&interval.high)).then_some(Leading::Zero);
@@ -114,7 +116,7 @@ fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<Leading>
     (is_last && outer.follows(&inner)).then_some(Leading::Boundary(outer))
 }
 
-/// The text of a value for an answer, and whether it is the whole value.
+/// Formats a value for an answer. Also returns whether the string is exact.
 pub(super) fn value_text(
     work: &mut Work<'_>,
     value: &Value,
@@ -135,7 +137,7 @@ pub(super) fn value_text(
     Ok((text, false))
 }
 
-/// The truncation of an exact value that is as near to a boundary as can be seen, by exact comparison.
+/// Truncates an exact value that is indistinguishable from `boundary`, by comparing the two exactly.
 fn below_or_at(work: &mut Work<'_>, boundary: Decimal, value: &Rational) -> Result<Decimal, Stop> {
     let count = i64::try_from(boundary.digits.len()).unwrap_or(i64::MAX);
     let shift = boundary.exponent - count;
@@ -156,9 +158,10 @@ fn below_or_at(work: &mut Work<'_>, boundary: Decimal, value: &Rational) -> Resu
     })
 }
 
-/// An exact value in at most [`VALUE_DIGITS_MAX`] digits: an integer, a decimal that ends, or a fraction.
+/// Formats an exact value as an integer, a terminating decimal or a fraction. Returns `None` if it has more
+/// than [`VALUE_DIGITS_MAX`] digits.
 fn whole_text(work: &mut Work<'_>, value: &Rational) -> Result<Option<String>, Stop> {
-    // A digit takes more than three bits.
+    // A terminating decimal with more places is shown as a fraction. A digit takes under four bits.
     const DECIMALS_SHOWN: u32 = 60;
     let limit = u64::from(VALUE_DIGITS_MAX);
     if bits(value) > 4 * limit {

@@ -1,8 +1,9 @@
-//! A term whose value is no rational, so that it can only be enclosed: a little program that yields an interval at any precision.
+//! Evaluates a term that has no exact value. The term is a small stack program that yields an enclosing
+//! interval at any precision.
 //!
-//! Whatever was exact in it has been folded away already ([`super::term`]); what is left is run again and again with
-//! twice the bits, until the question that was asked is settled or the precision limit is reached. That limit depends
-//! on nothing but the digits that were asked for, so every machine stops at the same place.
+//! [`super::term`] has already folded the exact subterms. Callers rerun the program at twice the precision
+//! until their question is decided or the precision limit is reached. The limit depends only on the requested
+//! digits, so every machine stops at the same precision.
 
 use expression::{BinaryOperator, Function, NamedConstant};
 use job::expressions::{Message, RefusalKind, Words};
@@ -14,29 +15,27 @@ use super::{
     work::{Stop, Work, bits, elementary_units, linear_units, product_units, refuse},
 };
 
-/// The first precision that is tried, in bits.
 const PRECISION_BITS_FIRST: u32 = 128;
 
-/// The last precision that is tried where sides are compared to `digits` significant digits, in bits: four times
-/// what those digits take, and room for 1,200 digits of cancellation.
+/// Returns the maximum precision for comparing sides to `digits` significant digits: four times the bits of
+/// those digits, plus room for 1,200 digits of cancellation.
 pub(super) fn precision_bits_max(digits: u32) -> u32 {
     4096 + 4 * (digits.saturating_mul(10) / 3 + 1)
 }
 
-/// One step of the program; operands are on a stack of intervals.
+/// A step of the program, which operates on a stack of intervals.
 #[derive(Debug)]
 pub(super) enum EnclosedStep {
-    /// Puts an exact value on the stack.
+    /// Pushes an exact value.
     Exact(Rational),
-    /// Puts a constant on the stack.
+    /// Pushes a constant.
     Constant(NamedConstant),
-    /// Puts zeta(n) on the stack.
+    /// Pushes zeta(n).
     Zeta(u32),
-    /// Unary minus.
     Negate,
-    /// A function of one value; the number is the degree of a root.
+    /// A unary function. The `u32` is the degree if the function is a root.
     Function(Function, u32),
-    /// An operator between the two topmost values.
+    /// An operator applied to the top two values.
     Binary(Operation),
     /// An operator with an exact left operand.
     ExactLeft(Operation, Rational),
@@ -44,7 +43,7 @@ pub(super) enum EnclosedStep {
     ExactRight(Operation, Rational),
 }
 
-/// What is done with two values.
+/// A binary operation on intervals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operation {
     Add,
@@ -52,12 +51,12 @@ pub(super) enum Operation {
     Multiply,
     Divide,
     Power,
-    /// The logarithm of the left operand to the base that is the right one.
+    /// The logarithm of the left operand, with the right operand as the base.
     Logarithm,
 }
 
 impl Operation {
-    /// The operation of an operator; `//` and `%` are made of others.
+    /// Maps `//` and `%` to `Divide`. The caller composes them from other operations.
     pub(super) fn of(operator: BinaryOperator) -> Self {
         match operator {
             BinaryOperator::Add => Self::Add,
@@ -89,15 +88,15 @@ impl Operation {
     }
 }
 
-/// What is known of a value at one precision.
+/// The result of evaluating a value at one precision.
 pub(super) enum Sight {
-    /// An interval that holds it.
+    /// An interval that contains the value.
     Within(Interval),
-    /// Not even whether it is defined, and what is unclear.
+    /// The precision is too low to show that the value is defined. Holds the reason.
     Unclear(Words),
 }
 
-/// Runs a program once.
+/// Runs the program at one precision.
 pub(super) fn enclose(
     work: &mut Work<'_>,
     steps: &[EnclosedStep],
@@ -120,7 +119,8 @@ pub(super) fn enclose(
     Ok(stack.pop().map_or(Sight::Unclear(Words::EmptyTerm), Sight::Within))
 }
 
-/// The price of a function at both ends of an interval, from measurements of MPFR at 10^2 to 10^5 bits.
+/// Returns the cost of evaluating a function at both ends of an interval. The factors were measured with MPFR
+/// at 10^2 to 10^5 bits.
 fn function_units(function: Function, precision_bits: u32) -> u64 {
     let factor = match function {
         Function::Tan => 18,
@@ -151,7 +151,7 @@ fn run_step(
             Ok(Interval::of_constant(precision_bits, *constant))
         }
         EnclosedStep::Zeta(argument) => {
-            // A sum of about 0.39 terms per bit, each a handful of passes over the number.
+            // The sum has about 0.39 terms per bit, and each term takes a few passes over the number.
             let terms = u64::from(precision_bits) * 2 / 5;
             work.charge(elementary + 5 * terms * (40 + u64::from(precision_bits) / 8))?;
             Ok(Interval::of_zeta(precision_bits, *argument))
@@ -184,7 +184,7 @@ fn run_step(
     })
 }
 
-/// The precisions that are tried one after another, the last one marked.
+/// Returns the precisions to try in order, each with a flag that marks the last one.
 pub(super) fn precisions(last_bits: u32) -> impl Iterator<Item = (u32, bool)> {
     let mut next = Some(PRECISION_BITS_FIRST.min(last_bits));
     std::iter::from_fn(move || {
@@ -194,7 +194,7 @@ pub(super) fn precisions(last_bits: u32) -> impl Iterator<Item = (u32, bool)> {
     })
 }
 
-/// The refusal of what even the last precision does not settle.
+/// Returns the refusal for a question that the maximum precision does not decide.
 pub(super) fn unsettled(what: impl Into<Message>, precision_bits: u32) -> Stop {
     refuse(RefusalKind::Undefined, Words::Unsettled.of([what.into(), Message::shown(precision_bits)]))
 }

@@ -1,31 +1,38 @@
-//! The checksum of the values behind an answer, which only those can know who have computed them.
+//! Computes the checksum of the values behind an answer. A worker can produce the checksum only by computing
+//! those values.
 //!
 //! # Definition
 //!
-//! The *sides* of an answer are the values that were compared, in the order in which they are met: the left side of a
-//! comparison, then its right side; comparisons from left to right, and none that `and` and `or` skip (the right side
-//! of `and` is skipped if the left is false, that of `or` if the left is true; a chain `a < b < c` is
-//! `a < b and b < c`). `is_prime(n)` has one side, n, followed by one byte: `P` if it is prime, `C` if not,
-//! and `Q` if it is only probably prime.
+//! The *sides* of an answer are the compared values in evaluation order. Comparisons are taken from left to
+//! right, each with its left side first. Comparisons that `and` and `or` skip are omitted: `and` skips its
+//! right operand if the left is false, and `or` if the left is true. A chain `a < b < c` is
+//! `a < b and b < c`. `is_prime(n)` has one side, n, followed by one byte: `P` if n is prime, `C` if not, and
+//! `Q` if it is only a probable prime.
 //!
-//! The bytes of a side are
-//! - of an exact value, `X`, then numerator and denominator in lowest terms, each as one sign byte (0 or 1 for
-//!   negative), its length in bytes as 8 bytes little-endian, and its magnitude in as many bytes, little-endian;
-//! - of an enclosed value, `D`, a sign character (`+` or `-`), its first 32 significant digits, truncated, and `e`
-//!   with the decimal exponent of 0.DIGITS, in decimal;
-//! - where the truncation sits on a boundary that the largest precision does not resolve, `B` in the place of `D` and
-//!   the boundary's digits; where the value is not told from zero, `Z` alone;
-//! - of a side that is known by its residues only (`residue`), `R`, then each prime and the residue modulo it, 8 bytes
-//!   each, little-endian. An answer has either both sides like that or none.
+//! A side is encoded as follows:
+//! - An exact value is `X`, then the numerator and the denominator in lowest terms. Each is a sign byte (1 if
+//!   negative, else 0), its byte length as 8 little-endian bytes, and its little-endian magnitude.
+//! - An enclosed value is `D`, a sign character (`+` or `-`), its first 32 significant digits, truncated,
+//!   then `e` and the exponent of 0.DIGITS in decimal.
+//! - If the value lies on a truncation boundary that the maximum precision does not resolve, `B` replaces `D`
+//!   and the digits are the boundary's. A value that is indistinguishable from zero is `Z` alone.
+//! - A side known only by its residues (`residue`) is `R`, then each prime and the residue modulo that prime,
+//!   as 8 little-endian bytes each. An answer encodes either both sides this way or neither.
 //!
-//! The checksum of one expression is the digest of the bytes of its sides in the domain of values, cut to 16 bytes.
+//! The checksum of one expression is the digest of its encoded sides in `Domain::Values`, truncated to 16
+//! bytes.
 //!
-//! A range mixes faster, and in any order. For each value n, a state h of 64 bits starts at 0 and takes in n and then
-//! every side, by `h = mix(h ^ low ^ rotate_left(high * 0x9e3779b97f4a7c15, 32)) + 0x9e3779b97f4a7c15`, where (low,
-//! high) are the halves of a 128-bit word: of an exact integer (and n), the value modulo 2^128 in two's complement; of
-//! any other side, the first 16 bytes, little-endian, of the digest of its bytes; of `P`, `C` and `Q`, 1, 0 and 2. `mix` is
-//! the finalizer of `SplitMix64`. The range's sum is that of `h * (h ^ 0xbf58476d1ce4e5b9)` (64 by 64 to 128 bits) over
-//! all n, modulo 2^128, and its checksum the digest of `range` and the sum's 16 bytes, little-endian, cut to 16 bytes.
+//! A range uses a faster checksum whose values can be processed in any order. For each value n, a 64-bit
+//! state h starts at 0 and absorbs n and then every side, by
+//! `h = mix(h ^ low ^ rotate_left(high * 0x9e3779b97f4a7c15, 32)) + 0x9e3779b97f4a7c15`. `mix` is the
+//! finalizer of `SplitMix64`, and (low, high) are the halves of a 128-bit word:
+//! - For n and for an exact integer, the word is the value modulo 2^128 in two's complement.
+//! - For any other side, it is the first 16 bytes, little-endian, of the digest of the encoded side.
+//! - For `P`, `C` and `Q`, it is 1, 0 and 2.
+//!
+//! The range's sum adds `h * (h ^ 0xbf58476d1ce4e5b9)` (a 64 by 64 to 128-bit product) over all n, modulo
+//! 2^128. The checksum is the digest of the string `"range"` and the sum's 16 little-endian bytes, truncated
+//! to 16 bytes.
 
 use job::expressions::Checksum;
 use rug::{Integer, Rational, integer::Order};
@@ -39,21 +46,21 @@ use super::{
 };
 use crate::residues::Modulus;
 
-/// Digits of an enclosed side that enter the checksum.
+/// The number of digits of an enclosed side that enter the checksum.
 const SIDE_DIGITS: u32 = 32;
 const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
 const MIX_FIRST: u64 = 0xbf58_476d_1ce4_e5b9;
 const MIX_SECOND: u64 = 0x94d0_49bb_1331_11eb;
 
-/// Takes in the sides of an answer as they are met.
+/// Absorbs the sides of an answer in evaluation order.
 pub(super) trait Evidence {
-    /// One side of a comparison, or the argument of a predicate.
+    /// Absorbs one side of a comparison, or the argument of `is_prime`.
     fn side(&mut self, work: &mut Work<'_>, value: &Value, precision_bits_max: u32) -> Result<(), Stop>;
-    /// What a predicate said.
+    /// Absorbs the result of `is_prime`.
     fn verdict(&mut self, primality: Primality);
 }
 
-/// The evidence of one expression.
+/// The checksum state of a single expression.
 #[derive(Debug)]
 pub(super) struct DigestEvidence(Hasher);
 
@@ -62,7 +69,7 @@ impl DigestEvidence {
         Self(Hasher::new(Domain::Values))
     }
 
-    /// Takes in a side that is known by its residues.
+    /// Absorbs a side that is known only by its residues.
     pub(super) fn residues(&mut self, primes: &[Modulus], residues: &[u64]) {
         self.0.update(b"R");
         for (prime, residue) in primes.iter().zip(residues) {
@@ -91,7 +98,7 @@ impl Evidence for DigestEvidence {
     }
 }
 
-/// The evidence of an expression at one value of a range's variable.
+/// The checksum state of a range body at one value of the variable.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MixedEvidence(u64);
 
@@ -102,12 +109,12 @@ impl MixedEvidence {
         evidence
     }
 
-    /// Takes in a side that is an integer.
+    /// Absorbs an integer side.
     pub(crate) fn integer(&mut self, value: i128) {
         self.word(value.cast_unsigned());
     }
 
-    /// Takes in what a predicate said.
+    /// Absorbs the result of `is_prime`.
     pub(crate) fn prime(&mut self, is_prime: bool) {
         self.word(u128::from(is_prime));
     }
@@ -117,7 +124,7 @@ impl MixedEvidence {
         self.0 = mix(self.0 ^ low ^ high.wrapping_mul(GOLDEN).rotate_left(32)).wrapping_add(GOLDEN);
     }
 
-    /// What this value adds to the range's sum.
+    /// Returns this value's contribution to the range's sum.
     pub(crate) fn term(self) -> u128 {
         u128::from(self.0) * u128::from(self.0 ^ MIX_FIRST)
     }
@@ -146,7 +153,6 @@ impl Evidence for MixedEvidence {
     }
 }
 
-/// The checksum of a range.
 pub(super) fn range_checksum(sum: u128) -> Checksum {
     let mut hasher = Hasher::new(Domain::Values);
     hasher.update(b"range");
@@ -154,7 +160,7 @@ pub(super) fn range_checksum(sum: u128) -> Checksum {
     Checksum::from_digest(hasher.finish())
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "the halves are what is asked for")]
+#[expect(clippy::cast_possible_truncation, reason = "truncation extracts the halves")]
 fn halves(word: u128) -> (u64, u64) {
     (word as u64, (word >> 64) as u64)
 }
@@ -191,9 +197,9 @@ fn exact_bytes(value: &Rational) -> Vec<u8> {
     bytes
 }
 
-/// The bytes of a side that is an integer of 128 bits, behind those that are there.
+/// Appends the encoding of a 128-bit integer side to `bytes`.
 pub(super) fn integer_bytes(value: i128, bytes: &mut Vec<u8>) {
-    /// The denominator: not negative, one byte long, 1.
+    /// The encoded denominator: sign byte 0, length 1, magnitude 1.
     const ONE: [u8; 10] = [0, 1, 0, 0, 0, 0, 0, 0, 0, 1];
     let magnitude = value.unsigned_abs();
     let length = (u128::BITS - magnitude.leading_zeros()).div_ceil(8);

@@ -1,9 +1,9 @@
-//! Exact arithmetic, without which no equation could be proven: what the operators make of rationals, refused before it grows
-//! too large.
+//! Applies the arithmetic operators exactly to rationals, and refuses results that would be too large.
+//! Equations can be proven only with exact values.
 //!
-//! Every function estimates the size of its result from above, refuses it where that is over the limit, pays for the
-//! work, and only then computes. `None` means that the result is no rational, or is not looked for: then it becomes an
-//! enclosure.
+//! Each function computes an upper bound on the size of its result, refuses if the bound exceeds the limit,
+//! charges the work, and only then computes. `None` means that the result is irrational or is not tested for
+//! being rational. The caller then uses an enclosure.
 
 use expression::BinaryOperator;
 use job::expressions::{Message, RefusalKind, Words};
@@ -14,7 +14,6 @@ use super::work::{
     Stop, Work, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse, shown,
 };
 
-/// Applies an operator.
 pub(super) fn binary(
     work: &mut Work<'_>,
     operator: BinaryOperator,
@@ -78,7 +77,7 @@ fn sum(
     })
 }
 
-/// A product, or a quotient by something that is not zero.
+/// Multiplies, or divides by a nonzero value.
 fn product(
     work: &mut Work<'_>,
     operator: BinaryOperator,
@@ -114,7 +113,7 @@ fn floor_quotient(
     Ok(numerator.div_rem_floor(denominator).0.into())
 }
 
-/// A power; `0^0` is 1.
+/// `0^0` is 1.
 fn power(work: &mut Work<'_>, base: &Rational, exponent: &Rational) -> Result<Option<Rational>, Stop> {
     let name = || named(BinaryOperator::Power, base, exponent);
     if exponent.is_zero() {
@@ -151,16 +150,17 @@ fn power(work: &mut Work<'_>, base: &Rational, exponent: &Rational) -> Result<Op
     let is_whole = is_integer(base) && *exponent > 0;
     check_bits(size, || if is_whole { Words::PowerForPowmod.of([name()]) } else { name() })?;
     let (Some(times), Ok(size)) = (magnitude.to_u32(), u64::try_from(size)) else {
-        // Only ones and zeros have such powers within the limit, and they were answered above.
+        // Only bases 0, 1 and -1 stay within the limit for such an exponent, and they are handled above.
         return Err(refuse(RefusalKind::Size, Words::TooLargePower.of([name()])));
     };
     work.charge(3 * product_units(size))?;
-    // Powers of coprime numbers are coprime: no common factor is looked for.
+    // Powers of coprime numbers are coprime, so no gcd is needed.
     let power = Rational::from(base.pow(times));
     Ok(Some(if *exponent < 0 { power.recip() } else { power }))
 }
 
-/// The size of a power from above: roughly where that fits the limit, by the logarithm where it may not.
+/// Returns an upper bound on the bits of `base^times`. Uses a rough bound if that is within the limit, and
+/// otherwise a tighter one from the logarithm.
 fn power_bits(base: &Integer, times: u128) -> u128 {
     const PRECISION_BITS: u32 = 128;
     if base.is_one_or_minus_one() {
@@ -186,7 +186,8 @@ impl Shape for Integer {
     }
 }
 
-/// The `degree`-th root of a number, where that is a rational; the number is not negative, or the degree is odd.
+/// Returns the `degree`-th root of `value` if it is rational. `value` must be non-negative unless `degree` is
+/// odd.
 pub(super) fn perfect_root(
     work: &mut Work<'_>,
     value: &Rational,
@@ -197,7 +198,7 @@ pub(super) fn perfect_root(
     }
     let largest = integer_bits(value.numer()).max(integer_bits(value.denom()));
     if u64::from(degree) >= largest && !(value.numer().is_one_or_minus_one() && is_integer(value)) {
-        // A root of at least two would make a number of more bits than that.
+        // A root of at least 2, raised to `degree`, would have more than `largest` bits.
         return Ok(None);
     }
     work.charge(8 * product_units(bits(value)) + gcd_units(bits(value) / u64::from(degree)))?;

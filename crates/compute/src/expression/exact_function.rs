@@ -1,5 +1,5 @@
-//! Functions of exact arguments: those of number theory, which are exact or nothing, and the special cases in which
-//! an elementary function has a rational value that people expect to see.
+//! Applies functions to exact arguments. Covers the number-theoretic functions, which are always exact, and
+//! the well-known cases in which an elementary function has a rational value.
 
 use expression::Function;
 use job::expressions::{Message, RefusalKind, Words};
@@ -13,7 +13,7 @@ use super::{
     },
 };
 
-/// Applies a function to exact arguments; `None` where the value is not a rational, or is not known to be one.
+/// Returns `None` if the result is irrational or not known to be rational.
 pub(super) fn call(
     work: &mut Work<'_>,
     function: Function,
@@ -53,12 +53,12 @@ pub(super) fn call(
         }
         (Function::Zeta, [n]) => zeta_argument(n).map(|_| None),
         (_, [x]) => special_value(function, x),
-        // The parser has counted the arguments.
+        // Unreachable in practice: the parser checks the number of arguments.
         _ => Err(refuse(RefusalKind::Type, Words::WrongArguments.of([function.name().into()]))),
     }
 }
 
-/// The integer that an argument must be.
+/// Returns the argument as an integer, or refuses with a type error.
 fn integer(function: Function, argument: &Rational) -> Result<&Integer, Stop> {
     if *argument.denom() == 1 {
         return Ok(argument.numer());
@@ -71,7 +71,7 @@ fn undefined(message: Message) -> Stop {
     refuse(RefusalKind::Undefined, message)
 }
 
-/// The degree of `root(x, n)`.
+/// Validates the degree of `root(x, n)`.
 pub(super) fn root_degree(degree: &Rational) -> Result<u32, Stop> {
     let degree = integer(Function::Root, degree)?;
     match degree.to_u32() {
@@ -80,7 +80,7 @@ pub(super) fn root_degree(degree: &Rational) -> Result<u32, Stop> {
     }
 }
 
-/// The argument of `zeta(n)`.
+/// Validates the argument of `zeta(n)`.
 pub(super) fn zeta_argument(n: &Rational) -> Result<u32, Stop> {
     match integer(Function::Zeta, n)?.to_u32() {
         Some(n) if n >= 2 => Ok(n),
@@ -104,7 +104,7 @@ fn root(
     perfect_root(work, x, degree)
 }
 
-/// A logarithm that is an integer: ln(1), log(1000), log(1/8, 2).
+/// Returns the logarithm if it is an integer, as in `ln(1)`, `log(1000)` and `log(1/8, 2)`.
 fn logarithm(
     work: &mut Work<'_>,
     function: Function,
@@ -128,7 +128,7 @@ fn logarithm(
         return Ok(None);
     }
     let base = base.cloned().unwrap_or_else(|| Rational::from(10));
-    // Both above 1: log(1/x) = -log(x), and a base below 1 turns the sign again.
+    // Normalize both to be above 1: log(1/x) = -log(x), and a base below 1 flips the sign again.
     let is_negative = (*x < 1) != (base < 1);
     let x = if *x < 1 { x.recip_ref().complete() } else { x.clone() };
     let base = if base < 1 { base.recip() } else { base };
@@ -137,8 +137,8 @@ fn logarithm(
     Ok(Some(if is_negative { -exponent } else { exponent }))
 }
 
-/// The k with base^k = x, both above 1, where there is one: the nearest integer to the quotient of the logarithms is
-/// the only candidate, and is tried exactly.
+/// Returns the k with base^k = x, if there is one. Both must be above 1. The only candidate is the integer
+/// nearest to the quotient of the logarithms, and it is tested exactly.
 fn integer_logarithm(work: &mut Work<'_>, x: &Rational, base: &Rational) -> Result<Option<u32>, Stop> {
     const PRECISION_BITS: u32 = 128;
     let quotient =
@@ -169,7 +169,7 @@ fn factorial(work: &mut Work<'_>, n: &Integer) -> Result<Integer, Stop> {
     if *n < 0 {
         return Err(undefined(Words::NotDefinedOfNegative.of([name()])));
     }
-    // n! < n^n / 2^n for n above 6, by Stirling; below that it is checked by hand.
+    // By Stirling's formula, n! < n^n / 2^n for n above 6. Smaller n can be checked directly.
     let digits = u128::from(integer_bits(n).max(1) - 1);
     let size = n.to_u64().map_or(u128::from(u64::MAX), |n| u128::from(n) * digits + 1);
     check_bits(size, name)?;
@@ -195,7 +195,7 @@ fn fibonacci(work: &mut Work<'_>, n: &Integer) -> Result<Integer, Stop> {
     Ok(Integer::fibonacci(n).complete())
 }
 
-/// Zero where k is above n, as for subsets.
+/// Returns zero if `k` exceeds `n`.
 fn binomial(work: &mut Work<'_>, n: &Integer, k: &Integer) -> Result<Integer, Stop> {
     let name = || Words::CallOfTwo.of(["binomial".into(), shown(&n.into()), shown(&k.into())]);
     if *n < 0 || *k < 0 {
@@ -223,7 +223,8 @@ fn binomial(work: &mut Work<'_>, n: &Integer, k: &Integer) -> Result<Integer, St
             work.charge(20 * u64::from(n) + 8 * product_units(size))?;
             Ok(Integer::binomial_u(n, k).complete())
         }
-        // A quotient of two products of k factors; GMP's way for two small numbers would be quadratic in them.
+        // Computed as a quotient of two products of k factors. GMP's routine for two word-sized arguments
+        // would take quadratic time.
         _ => {
             work.charge(1_000 * u64::from(k) + 12 * product_units(size))?;
             Ok(n.binomial_ref(k).complete())
@@ -251,7 +252,8 @@ fn power_modulo(
     }
 }
 
-/// The arguments at which an elementary function has a rational value: 0 for most, 1 for acos.
+/// Returns the rational value of an elementary function at its special argument, which is 1 for `acos` and 0
+/// for the others.
 fn special_value(function: Function, x: &Rational) -> Result<Option<Rational>, Stop> {
     if matches!(function, Function::Asin | Function::Acos) && x.cmp_abs(&Rational::from(1)).is_gt() {
         let message = Words::OutsideOne.of([function.name().into(), shown(x)]);

@@ -1,9 +1,9 @@
-//! The quick way through a range, which asks the same of millions of values: 128-bit integers, checked at every step, and no
-//! allocation.
+//! Evaluates the body of a range in checked 128-bit arithmetic without allocating. This is the fast path for
+//! ranges, which evaluate one body for millions of values.
 //!
-//! A body is compiled once to small programs over `i128`. Whatever does not fit (an overflow, a quotient that is no
-//! integer, a function that is not integer arithmetic, an operation that is undefined) gives no answer for that value
-//! of the variable, and the general way is taken for it; where there is an answer, it is the same as the general one.
+//! A body is compiled once to small programs over `i128`. A program gives up on a value of the variable if it
+//! meets an overflow, an inexact quotient, a non-integer function result or an undefined operation. The
+//! general evaluator then handles that value. Any answer from the fast path equals the general evaluator's.
 
 use expression::{BinaryOperator, Comparison, Expression, Function, Step, Term};
 
@@ -13,7 +13,7 @@ use super::{
     prime::is_prime_u64,
 };
 
-/// Terms that push more than this onto the stack are left to the general way.
+/// Terms that need a deeper stack are left to the general evaluator.
 const STACK_DEPTH: usize = 32;
 
 #[derive(Debug, Clone, Copy)]
@@ -39,12 +39,12 @@ enum FastQuestion {
 /// A body compiled to checked 128-bit arithmetic.
 #[derive(Debug)]
 pub(super) struct FastBody {
-    /// By formula; nothing where the formula is a connective.
+    /// Indexed by formula. `None` for a connective.
     questions: Vec<Option<FastQuestion>>,
 }
 
 impl FastBody {
-    /// Compiles a body; `None` where some operation in it is never integer arithmetic.
+    /// Returns `None` if the body has an operation that the fast path does not support.
     pub(super) fn compile(expression: &Expression, circuit: &Circuit) -> Option<Self> {
         let mut questions: Vec<Option<FastQuestion>> = Vec::new();
         questions.resize_with(expression.formulas().len(), || None);
@@ -60,7 +60,8 @@ impl FastBody {
         Some(Self { questions })
     }
 
-    /// The answer at one value of the variable and what it adds to the range's sum.
+    /// Returns the body's result at `variable` and its contribution to the range's sum, or `None` if the fast
+    /// path gives up.
     pub(super) fn answer(
         &self,
         circuit: &Circuit,
@@ -217,7 +218,7 @@ pub(super) fn binary(operator: BinaryOperator, left: i128, right: i128) -> Optio
     }
 }
 
-/// Quotient rounded down and remainder with the sign of the divisor.
+/// Returns the quotient rounded down and the remainder with the sign of the divisor.
 fn divide_floor(left: i128, right: i128) -> Option<(i128, i128)> {
     if let (Ok(left), Ok(right)) = (u64::try_from(left), u64::try_from(right)) {
         return Some((i128::from(left.checked_div(right)?), i128::from(left % right)));
@@ -274,7 +275,7 @@ fn gcd(mut a: u128, mut b: u128) -> u128 {
 }
 
 fn binomial(n: u64, k: u64) -> Option<i128> {
-    // With more factors than this the result, or a step towards it, is over 128 bits.
+    // With more factors, the result or an intermediate product overflows 128 bits.
     const FACTORS_MAX: u64 = 128;
     if k > n {
         return Some(0);
@@ -284,7 +285,7 @@ fn binomial(n: u64, k: u64) -> Option<i128> {
         return None;
     }
     (0..k).try_fold(1_i128, |product, index| {
-        // A product of consecutive numbers is divisible by as many factorials: every step is an integer.
+        // A product of j consecutive integers is divisible by j!, so every division is exact.
         Some(product.checked_mul(i128::from(n - index))? / i128::from(index + 1))
     })
 }
@@ -305,7 +306,7 @@ fn power_modulo(base: i128, exponent: i128, modulus: i128) -> Option<i128> {
     i128::try_from(power).ok()
 }
 
-/// A remainder; division of 64-bit numbers is several times faster.
+/// Uses 64-bit division when possible, which is several times faster.
 fn reduce(value: u128, modulus: u64) -> u128 {
     match u64::try_from(value) {
         Ok(value) => u128::from(value % modulus),

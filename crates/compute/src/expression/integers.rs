@@ -1,13 +1,13 @@
-//! The quick way through one expression: 128-bit integers, answered while the text is read, and no allocation for it.
+//! Answers a single integer expression in 128-bit arithmetic while parsing it, without allocating a parsed
+//! form. This is the fast path for single expressions.
 //!
-//! Most checks that people send in bulk are a handful of operations on small integers. They are answered here in one
-//! pass over the text ([`expression::read_integers`]), with nothing parsed into lists and nothing handed to
-//! GMP. Whatever does not fit (an overflow, a quotient that is no integer, an operation that is undefined, any name)
-//! gives no answer, and the general way is taken from the start; where there is an answer it is the general one, byte for
-//! byte, which tests hold equal.
+//! Most bulk checks are a few operations on small integers. They are answered in one pass over the input
+//! ([`expression::read_integers`]), without GMP. The fast path gives up on an overflow, an inexact quotient,
+//! an undefined operation or any name, and the general evaluator then starts from the beginning. Tests check
+//! that every answer of the fast path equals the general evaluator's, byte for byte.
 //!
-//! The general way also counts units of work, and refuses what needs too many. Nothing that is answered here could be:
-//! see [`STEP_UNITS_MAX`].
+//! The general evaluator also enforces a work budget. No expression answered here can exceed that budget: see
+//! [`STEP_UNITS_MAX`].
 
 use expression::{
     BinaryOperator, Comparison, Connective, Function, IntegerAlgebra, IntegerReading,
@@ -21,24 +21,25 @@ use wire::{
 
 use super::{evidence::integer_bytes, fast};
 
-/// Most units of work that the general way counts for one byte of a text whose values all are below 2^127: the dearest is a
-/// comparison that fails, whose digits are counted with two logarithms of 192 bits.
+/// An upper bound on the work units that the general evaluator charges per input byte if all values are below
+/// 2^127. The most expensive case is a false comparison, whose agreeing digits are counted with two 192-bit
+/// logarithms.
 const STEP_UNITS_MAX: u64 = 10_000;
 const _: () = assert!(
     STEP_UNITS_MAX * EXPRESSION_BYTES_MAX as u64 <= WORK_UNITS_MAX,
-    "what is answered the quick way is never refused for its work"
+    "an expression that the fast path answers must fit the work budget"
 );
 
-/// Answers expressions one after another, with one buffer for all of them.
+/// Answers a series of expressions, reusing one buffer.
 #[derive(Debug, Default)]
 pub(crate) struct IntegerAnswers {
     evidence: Vec<u8>,
-    /// How many right sides are open that `and` or `or` skips.
+    /// The number of enclosing right operands that `and` or `or` short-circuits.
     skipped: u32,
 }
 
 impl IntegerAnswers {
-    /// The answer to an expression, where the quick way has one.
+    /// Returns `None` if the fast path gives up.
     pub(crate) fn answer(&mut self, text: &str) -> Option<Answer> {
         self.evidence.clear();
         self.skipped = 0;
@@ -56,7 +57,8 @@ impl IntegerAnswers {
     }
 }
 
-/// Whether a formula is true, and the sides of the only comparison that it is made of, or that makes it false.
+/// The result of a formula. `sides` holds the operands of its only comparison, or of the comparison that
+/// makes it false.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Claim {
     is_true: bool,
@@ -64,7 +66,8 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    /// To how many digits the sides agree that make it false: the most k with `|a - b| * 10^k <= max(|a|, |b|)`.
+    /// Returns the number of digits to which the unequal sides agree: the largest k with
+    /// `|a - b| * 10^k <= max(|a|, |b|)`.
     fn parts_after(self) -> Option<u32> {
         let (left, right) = self.sides.filter(|(left, right)| left != right)?;
         let scale = if left == 0 || right == 0 { 1 } else { left.unsigned_abs().max(right.unsigned_abs()) };
@@ -125,7 +128,7 @@ impl IntegerAlgebra for IntegerAnswers {
     }
 }
 
-/// Whether the left side is already the whole answer.
+/// Returns whether the left operand short-circuits the connective.
 fn decides(connective: Connective, left: Claim) -> bool {
     left.is_true == (connective == Connective::Or)
 }

@@ -1,9 +1,9 @@
-//! Intervals that are proven to hold a real number: two floats, each rounded away from the other.
+//! Implements interval arithmetic on MPFR floats with outward rounding.
 //!
-//! Every operation returns an interval that holds the result for every choice of operands inside theirs; so the truth
-//! is never lost, the interval only grows, and a higher precision shrinks it again. What cannot be told at a precision
-//! (whether a divisor is zero, a logarithm's argument positive) is said ([`Trouble::Unclear`]) and tried again with
-//! more.
+//! Every operation returns an interval that contains the result for every choice of operands within the input
+//! intervals. The true value is therefore always enclosed, and a higher precision narrows the enclosure. If
+//! the precision cannot decide whether an operation is defined (a divisor is nonzero, a logarithm's argument
+//! is positive), the operation returns [`Trouble::Unclear`] and the caller retries at a higher precision.
 
 use std::cmp::Ordering;
 
@@ -16,42 +16,39 @@ use rug::{
 };
 use wire::limits::ENCLOSED_EXPONENT_MAX;
 
-/// Why an operation has no interval.
+/// The reason that an operation yields no interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trouble {
-    /// Not defined for any number in the operands.
+    /// The operation is undefined for every value of the operands.
     Undefined(Words),
-    /// Defined for some numbers in the operands and not for others: more precision may tell.
+    /// The operation is defined for only some values of the operands. A higher precision may decide.
     Unclear(Words),
-    /// A power of two beyond [`ENCLOSED_EXPONENT_MAX`], or an argument too large for its function.
+    /// The binary exponent exceeds [`ENCLOSED_EXPONENT_MAX`], or an argument is too large for its function.
     Huge(Words),
 }
 
-/// All real numbers from `low` to `high`.
+/// The closed interval from `low` to `high`.
 #[derive(Debug, Clone)]
 pub(super) struct Interval {
     pub(super) low: Float,
     pub(super) high: Float,
 }
 
-/// Where an interval lies.
+/// The position of an interval relative to zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Side {
-    /// All of it is below zero.
     Negative,
-    /// It holds zero.
+    /// The interval contains zero.
     AroundZero,
-    /// All of it is above zero.
     Positive,
 }
 
 impl Interval {
-    /// Computes both ends with the rounding that each needs.
+    /// Computes the lower end rounded down and the upper end rounded up.
     fn ends(mut end: impl FnMut(Round) -> Float) -> Self {
         Self { low: end(Round::Down), high: end(Round::Up) }
     }
 
-    /// An exact value at this precision.
     pub(super) fn of_rational(bits: u32, value: &Rational) -> Self {
         Self::ends(|round| {
             if *value.denom() == 1 {
@@ -62,7 +59,6 @@ impl Interval {
         })
     }
 
-    /// A named constant at this precision.
     pub(super) fn of_constant(bits: u32, constant: NamedConstant) -> Self {
         let cached = |constant: Constant| Self::ends(|round| Float::with_val_round(bits, constant, round).0);
         match constant {
@@ -84,7 +80,6 @@ impl Interval {
         }
     }
 
-    /// Riemann's zeta function at an integer.
     pub(super) fn of_zeta(bits: u32, argument: u32) -> Self {
         Self::ends(|round| Float::with_val_round(bits, Float::zeta_u(argument), round).0)
     }
@@ -103,8 +98,8 @@ impl Interval {
         }
     }
 
-    /// Refuses an interval of which every number has an exponent beyond the limit. Where only some have, because the
-    /// interval is wide, more precision may tell.
+    /// Checks the exponents against the limit. Returns `Huge` if the whole interval is beyond the limit, and
+    /// `Unclear` if only part of a wide interval is.
     pub(super) fn checked(self) -> Result<Self, Trouble> {
         let exponent =
             |end: &Float| if end.is_zero() { None } else { Some(end.get_exp().unwrap_or(i32::MAX)) };
@@ -122,14 +117,14 @@ impl Interval {
         Err(Trouble::Unclear(Words::SizeOpen))
     }
 
-    /// The exponent above which every number inside is, as far as the interval says: the smaller one of its ends, and 0
-    /// where it holds a number below 1.
+    /// Returns a lower bound on the binary exponent of every number in the interval: the smaller exponent of
+    /// the two ends, or 0 if the interval contains a magnitude below 1.
     pub(super) fn least_exponent(&self) -> u32 {
         let exponent = |end: &Float| end.get_exp().unwrap_or(0).max(0).unsigned_abs();
         if self.side() == Side::AroundZero { 0 } else { exponent(&self.low).min(exponent(&self.high)) }
     }
 
-    /// Whether no number inside has more than this many bits before its point.
+    /// Returns whether the integer part of every number in the interval fits in `bits` bits.
     pub(super) fn is_within_bits(&self, bits: u32) -> bool {
         [&self.low, &self.high]
             .into_iter()
@@ -180,7 +175,8 @@ impl Interval {
         Ok(self.corners(other, |a, b, round| Float::with_val_round(a.prec(), a / b, round).0))
     }
 
-    /// The hull of an operation that is monotone in each operand: its extremes are at the corners.
+    /// Returns the hull of an operation that is monotone in each operand, so that its extremes are at the
+    /// corners.
     fn corners(&self, other: &Self, operation: impl Fn(&Float, &Float, Round) -> Float) -> Self {
         let pairs = [
             (&self.low, &other.low),
@@ -201,7 +197,6 @@ impl Interval {
         Self { low: extreme(Round::Down, Ordering::Less), high: extreme(Round::Up, Ordering::Greater) }
     }
 
-    /// A power with an integer exponent.
     pub(super) fn integer_power(self, exponent: &Integer) -> Result<Self, Trouble> {
         let bits = self.bits();
         if exponent.is_zero() {
@@ -221,7 +216,7 @@ impl Interval {
         })
     }
 
-    /// The integer that is the floor of every number inside, if it is one.
+    /// Returns the floor if it is the same for every number in the interval.
     pub(super) fn floor(&self) -> Option<Integer> {
         let (low, _) = self.low.to_integer_round(Round::Down)?;
         let (high, _) = self.high.to_integer_round(Round::Down)?;

@@ -1,7 +1,7 @@
-//! The elementary functions of intervals.
+//! Applies the elementary functions to intervals.
 //!
-//! Monotone functions take their ends to ends. Sine and cosine take the middle, and widen it by the radius: neither
-//! changes faster than its argument.
+//! A monotone function is evaluated at both ends. Sine and cosine are evaluated at the midpoint and widened
+//! by the radius, which is valid because their slope is at most 1.
 
 use expression::Function;
 use job::expressions::Words;
@@ -12,7 +12,7 @@ use super::interval::{Interval, Side, Trouble};
 
 type Result<T> = std::result::Result<T, Trouble>;
 
-/// Applies a function of one argument; `degree` is that of a root.
+/// Applies a unary function. `degree` is used only for roots.
 pub(super) fn apply(function: Function, degree: u32, x: Interval) -> Result<Interval> {
     match function {
         Function::Abs => Ok(x.absolute()),
@@ -48,13 +48,12 @@ pub(super) fn apply(function: Function, degree: u32, x: Interval) -> Result<Inte
     }
 }
 
-/// A power with any exponent, of a positive base.
+/// Raises a positive base to any exponent.
 pub(super) fn power(base: Interval, exponent: &Interval) -> Result<Interval> {
     let logarithm = apply(Function::Ln, 0, base)?.checked()?;
     apply(Function::Exp, 0, logarithm.product(exponent).checked()?)
 }
 
-/// A logarithm to a base.
 pub(super) fn logarithm(x: Interval, base: Interval) -> Result<Interval> {
     apply(Function::Ln, 0, x)?.quotient(&apply(Function::Ln, 0, base)?)
 }
@@ -157,7 +156,7 @@ mod tests {
     const BITS: u32 = 64;
     const MANY_BITS: u32 = 400;
 
-    /// Every function, with the value that MPFR has for it to many more digits, rounded to nearest.
+    /// Computes the reference value with MPFR at the precision of `x`, rounded to nearest.
     fn reference(function: Function, x: &Float) -> Float {
         let x = x.clone();
         match function {

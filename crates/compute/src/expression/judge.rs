@@ -1,5 +1,5 @@
-//! Judges single comparisons, exactly or by enclosures, for any expression: the general way, which everything else
-//! must agree with.
+//! Evaluates the comparisons of any expression, exactly or with enclosures. This is the general evaluator,
+//! with which every fast path must agree.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ use super::{
     work::{Stop, Work, refuse},
 };
 
-/// Evaluates one expression, at one value of the variable where it has one.
+/// Evaluates one expression, at one value of its variable if it has one.
 pub(super) struct Judge<'e, 'c, E> {
     expression: &'e Expression,
     variable: Option<i128>,
@@ -29,7 +29,7 @@ pub(super) struct Judge<'e, 'c, E> {
     precision_bits_max: u32,
     work: Work<'c>,
     evidence: E,
-    /// Where wanted: after how many digits the sides of a comparison part.
+    /// If enabled, maps the index of a comparison to the number of digits after which its sides differ.
     parts_after: Option<BTreeMap<u32, u32>>,
 }
 
@@ -45,29 +45,28 @@ impl<'e, 'c, E: Evidence> Judge<'e, 'c, E> {
         Self { expression, variable, rules, precision_bits_max, work, evidence, parts_after: None }
     }
 
-    /// Also counts the digits after which the sides of a failing comparison part.
+    /// Enables counting the digits after which the sides of a false comparison differ.
     pub(super) fn with_parts(mut self) -> Self {
         self.parts_after = Some(BTreeMap::new());
         self
     }
 
-    /// Runs the whole formula.
     pub(super) fn run(&mut self, circuit: &Circuit, stack: &mut Vec<Truth>) -> Result<Truth, Stop> {
         circuit.run(stack, |formula, question| self.judge(formula, question))
     }
 
-    /// The text of an expression that is a value, and whether it is the whole value.
+    /// Formats the value of a numeric expression. Also returns whether the string is exact.
     pub(super) fn value(&mut self) -> Result<(String, bool), Stop> {
         let value = self.evaluate(self.expression.steps())?;
         super::digits::value_text(&mut self.work, &value, self.rules.digits(), self.precision_bits_max)
     }
 
-    /// What was taken in.
     pub(super) fn evidence(&self) -> &E {
         &self.evidence
     }
 
-    /// After how many digits the sides of this comparison part, if it was judged and they do.
+    /// Returns the number of digits after which the sides of comparison `formula` differ, if that was
+    /// recorded.
     pub(super) fn parts_after(&self, formula: u32) -> Option<u32> {
         self.parts_after.as_ref()?.get(&formula).copied()
     }
@@ -112,7 +111,8 @@ impl<'e, 'c, E: Evidence> Judge<'e, 'c, E> {
         let (work, bits_max) = (&mut self.work, self.precision_bits_max);
         match relate(work, left, right, self.rules.digits(), bits_max)? {
             Relation::Agree if self.rules.answers > Version::First => {
-                // Most sides that are said to be equal are, and nothing would come of looking for longer.
+                // Most sides that are claimed to be equal are equal, so more precision would be wasted on an
+                // equation.
                 let is_equation = operator == Comparison::Equal;
                 tell_apart(work, left, right, if is_equation { bits_max } else { SETTLED_BITS_MAX })
             }
@@ -126,14 +126,15 @@ impl<'e, 'c, E: Evidence> Judge<'e, 'c, E> {
         evaluate(&mut self.work, steps, self.variable, (self.precision_bits_max, settled_bits_max))
     }
 
-    /// Evaluates a side and takes it in as evidence.
+    /// Evaluates a side and adds it to the evidence.
     fn side(&mut self, term: expression::Term) -> Result<Value, Stop> {
         let value = self.evaluate(self.expression.term(term))?;
         self.evidence.side(&mut self.work, &value, self.precision_bits_max)?;
         Ok(value)
     }
 
-    /// Counts the digits to which two different sides agree, where this comparison may decide a "false".
+    /// Records the number of digits to which two unequal sides agree, if this comparison can make the answer
+    /// false.
     fn note_parts(
         &mut self,
         formula: u32,

@@ -1,9 +1,10 @@
-//! Answers to expressions: proven where the arithmetic is exact, honest where it is not.
+//! Evaluates expressions. An equality is proven only if both sides are exact. Otherwise the sides are either
+//! proven to differ or reported to agree to a number of digits.
 //!
-//! A text is parsed ([`expression`]), its terms are evaluated exactly as far as they are rational and become
-//! programs for enclosures where they are not (`term`, `enclosed`), and two sides are compared until they are told
-//! apart or agree to as many digits as were asked for (`relation`). What is *exact* is part of the language, because
-//! checksums depend on it:
+//! The input is parsed by [`expression`]. Rational terms are evaluated exactly, and other terms are compiled
+//! to programs that compute enclosures (`term`, `enclosed`). Two sides are compared until they are proven to
+//! differ or agree to the requested number of digits (`relation`). Checksums depend on which values are
+//! *exact*, so this list is part of the language:
 //!
 //! - numbers as they are written, and `+ - * / // %` and unary minus of exact values;
 //! - `x ^ y` with an integer y, and with a fraction y where x is not negative and the root is rational; `0^0` is 1;
@@ -12,30 +13,33 @@
 //! - abs, floor, ceil, gcd, lcm, factorial, binomial, powmod and fib of exact values;
 //! - floor, ceil and `//` of any value, once an enclosure leaves only one integer.
 //!
-//! Everything else is *enclosed*: constants, zeta, and whatever is computed from an enclosed value, with MPFR and
-//! outward rounding, at 128 bits first and twice as many each time up to `4096 + 4 * (10 * D / 3 + 1)` bits for D
-//! digits. Exact sides give true or false. Other sides are proven to differ, and then part after k < D digits, or
-//! agree to D digits, which is never "true". A value that cannot be told from what makes an operation undefined (a
-//! divisor from zero) at the last precision is refused.
+//! Everything else is *enclosed* in an interval: constants, zeta, and any value computed from an enclosed
+//! value. Enclosures use MPFR with outward rounding. The precision starts at 128 bits and doubles up to
+//! `4096 + 4 * (10 * D / 3 + 1)` bits for D digits. Exact sides compare as true or false. Other sides are
+//! either proven to differ after k < D digits, or agree to D digits, which is never reported as "true". An
+//! operation is refused if the maximum precision cannot show that it is defined, for example that a divisor
+//! is nonzero.
 //!
-//! Two sides agree to k digits where k is the floor of `-log10(|a - b| / max(|a|, |b|))`, not below 0, or of
-//! `-log10(|a - b|)` where one side is exactly zero. Enclosed sides that cannot be told from zero at the last precision
-//! agree if they are nearer to each other than `10^-D`.
+//! Two sides agree to k digits, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0. If
+//! one side is exactly zero, k is the floor of `-log10(|a - b|)`. Enclosed sides that are indistinguishable
+//! from zero at the maximum precision agree if they differ by less than `10^-D`.
 //!
-//! Bounds stop what would cost too much before it costs anything, with the same refusal on every machine (`work`).
+//! A work budget refuses an expensive operation before it runs, with the same refusal on every machine
+//! (`work`).
 //!
-//! A text is parsed into one tree, which is evaluated in several ways. Where two of them have an answer, it is the same:
+//! There is one parsed form and several evaluators. Any two evaluators that produce an answer produce the
+//! same one:
 //!
-//! | way | why it is there |
+//! | evaluator | purpose |
 //! |---|---|
-//! | `exact` | only exact sides are ever proven equal |
-//! | `enclosed` | what is no rational can only be held between two numbers |
-//! | `residue` | an equation of integers that fit no memory may still be proven false, through primes |
-//! | `fast` | a range asks the same of millions of values |
-//! | [`crate::range_check`] | a GPU needs integers of fixed width |
-//! | `integers` | most checks are short: their answer takes less time than to build the tree, so none is built |
+//! | `exact` | only exact sides can be proven equal |
+//! | `enclosed` | irrational values can only be bounded by intervals |
+//! | `residue` | an integer equation too large for memory may still be disproven modulo primes |
+//! | `fast` | a range evaluates the same body for millions of values |
+//! | [`crate::range_check`] | a GPU needs fixed-width integers |
+//! | `integers` | most checks are short, and evaluating them while parsing is faster than building the parsed form |
 //!
-//! The checksum of the values behind an answer is defined at the head of `evidence`.
+//! The module comment of `evidence` defines the checksum of the values behind an answer.
 
 pub(crate) mod circuit;
 mod digits;
@@ -73,23 +77,23 @@ use crate::control::{Cancelled, Control};
 pub use self::range::{End, Stretch, Walk};
 pub(crate) use self::{evidence::MixedEvidence, integers::IntegerAnswers, work::Stop};
 
-/// How expressions are answered, as their task says.
+/// The evaluation settings of a task.
 #[derive(Debug, Clone, Copy)]
 pub struct Rules {
-    /// To how many significant digits sides that are not exact are compared: at least 1, at most [`AGREE_DIGITS_MAX`].
+    /// The number of significant digits to which inexact sides are compared, from 1 to [`AGREE_DIGITS_MAX`].
     pub agree_digits: u32,
-    /// What was answered otherwise in earlier versions is answered so again.
+    /// The answer version. A task of an earlier version gets the answers of that version.
     pub answers: Version,
 }
 
 impl Rules {
-    /// Those of whatever is submitted today.
+    /// Returns the rules for newly submitted tasks.
     #[must_use]
     pub fn newest(agree_digits: u32) -> Self {
         Self { agree_digits, answers: Version::NEWEST }
     }
 
-    /// A refusal as it is voted on.
+    /// Returns the refusal in the form that workers vote on in this answer version.
     fn voted(self, refusal: Refusal) -> Refusal {
         if self.answers.is_first() { refusal.in_words() } else { refusal }
     }
@@ -101,10 +105,10 @@ impl Rules {
 
 /// Answers one expression.
 ///
-/// A text that is itself a range is answered as one expression, if it has at most [`TASK_RANGE_VALUES_MAX`] values.
+/// A range statement is answered as one expression if it has at most [`TASK_RANGE_VALUES_MAX`] values.
 ///
 /// # Errors
-/// [`Cancelled`] when it was asked to stop. Everything else, a text that is no expression included, is an answer.
+/// Returns [`Cancelled`] if the task is cancelled. Any other failure, including a parse error, is an answer.
 pub fn answer(text: &str, rules: Rules, control: &Control) -> Result<Answer, Cancelled> {
     control.check()?;
     if let Some(answer) = IntegerAnswers::default().answer(text) {
@@ -113,7 +117,7 @@ pub fn answer(text: &str, rules: Rules, control: &Control) -> Result<Answer, Can
     answer_generally(text, rules, control)
 }
 
-/// As [`answer`], without the look for the quick way, which must make no difference.
+/// Like [`answer`], but skips the integer fast path. The result must be the same.
 pub(crate) fn answer_generally(text: &str, rules: Rules, control: &Control) -> Result<Answer, Cancelled> {
     let outcome = match parse(text) {
         Ok(Statement::Plain(expression)) => match answer_plain(&expression, rules, control) {
@@ -175,15 +179,16 @@ fn answer_statement(
     })
 }
 
-/// Answers `body` for every value of its variable from `first` to `last`, both included, on the rayon pool of the
-/// caller: true for all, or the first value at which it is false or refused, or the first at which it only agrees.
-/// An empty range is true.
+/// Evaluates `body` for every value of its variable in `first..=last`, on the caller's rayon pool. The answer
+/// is that the body is true for all values, or the first value at which it is false or refused, or else the
+/// first value at which it only agrees. An empty range is true.
 ///
-/// A range may be cut anywhere: the answer of the whole is the first part's answer that ends the walk
-/// ([`RangeAnswer::Counterexample`], [`RangeAnswer::Refused`]), else the first that is [`RangeAnswer::Unsettled`].
+/// A range may be split anywhere. The answer for the whole range is that of the first part that ends the scan
+/// ([`RangeAnswer::Counterexample`], [`RangeAnswer::Refused`]), or else that of the first part that is
+/// [`RangeAnswer::Unsettled`].
 ///
 /// # Errors
-/// [`Cancelled`] when it was asked to stop.
+/// Returns [`Cancelled`] if the task is cancelled.
 pub fn answer_range(
     body: &RangeBody,
     first: i128,

@@ -1,10 +1,12 @@
-//! Whether an integer is prime: proven, one way or the other, or said to be open.
+//! Tests integers for primality. The result is a proof of either answer, or "probably prime" if no proof is
+//! found.
 //!
-//! Up to 2^64 the Miller-Rabin test with seven bases decides ([`crate::residues::is_prime`]); up to 3.3 * 10^24 the
-//! first thirteen primes as bases do (Sorenson and Webster, "Strong pseudoprimes to twelve prime bases", 2015). Above,
-//! a failed test still proves that a number is composite; that it is prime is proven by Lucas and Lehmer's test for
-//! Mersenne numbers, and by prime factors of n - 1 and n + 1 ([`proof`]) as far as a part of the work allows. What passes every
-//! quick test and is not proven is only "probably prime".
+//! Up to 2^64, the Miller-Rabin test with seven bases is deterministic ([`crate::residues::is_prime`]). Up to
+//! 3.3 * 10^24, the first thirteen primes suffice as bases (Sorenson and Webster, "Strong pseudoprimes to
+//! twelve prime bases", 2015). Above that, a failed test still proves a number composite. Primality is then
+//! proven by the Lucas-Lehmer test for Mersenne numbers, or from prime factors of n - 1 and n + 1 ([`proof`])
+//! within a share of the work budget. A number that passes every quick test but has no proof is only
+//! "probably prime".
 
 mod curve;
 mod proof;
@@ -16,19 +18,18 @@ use wire::limits::PRIME_BITS_MAX;
 use super::work::{Stop, Work, integer_bits, product_units, refuse};
 pub(super) use crate::residues::is_prime as is_prime_u64;
 
-/// Bases that decide every odd number below [`DECIDED_BELOW`].
+/// Miller-Rabin bases that are deterministic for every odd number below [`DECIDED_BELOW`].
 const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
 /// The smallest strong pseudoprime to all of [`BASES_WIDE`].
 const DECIDED_BELOW: u128 = 3_317_044_064_679_887_385_961_981;
-/// Primes up to which n - 1 is factored by trial for Pocklington's criterion.
+/// The trial division bound for factoring n - 1 in Pocklington's criterion.
 const TRIAL_LIMIT: u32 = 1 << 16;
 
-/// What is known of an integer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Primality {
     Prime,
     Composite,
-    /// It passes every quick test, and no proof was found.
+    /// Passes every quick test, but no proof was found.
     Probable,
 }
 
@@ -38,12 +39,12 @@ impl From<bool> for Primality {
     }
 }
 
-/// Whether an integer is prime. A proof may take half of the work that is left.
+/// Tests `n` for primality. A proof may use half of the remaining work budget.
 pub(super) fn primality(work: &mut Work<'_>, n: &Integer) -> Result<Primality, Stop> {
     primality_within(work, n, 2)
 }
 
-/// Whether an integer is prime, where a proof may take one of so many shares of the work that is left.
+/// Tests `n` for primality. A proof may use `1 / shares` of the remaining work budget.
 fn primality_within(work: &mut Work<'_>, n: &Integer, shares: u64) -> Result<Primality, Stop> {
     if let Some(is_prime) = quickly(work, n)? {
         return Ok(is_prime.into());
@@ -52,7 +53,7 @@ fn primality_within(work: &mut Work<'_>, n: &Integer, shares: u64) -> Result<Pri
     Ok(proven.unwrap_or(Primality::Probable))
 }
 
-/// Whether an integer is prime, where quick tests tell.
+/// Returns whether `n` is prime, or `None` if the quick tests prove neither answer.
 fn quickly(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
     if *n < 2 {
         return Ok(Some(false));
@@ -78,11 +79,12 @@ fn quickly(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
         return Ok(Some(is_mersenne_prime(n)));
     }
     work.charge(4 * power_units(bits))?;
-    // The Baillie-PSW test; its "no" is a proof.
+    // The Baillie-PSW test. A negative result proves that n is composite.
     Ok(if n.is_probably_prime(24) == IsPrime::No { Some(false) } else { None })
 }
 
-/// As [`primality`], by the first version of answers, which refuses what it cannot prove, and proves less.
+/// The [`primality`] test of the first answer version, which proves fewer primes and refuses a number that it
+/// cannot prove.
 pub(super) fn first_primality(work: &mut Work<'_>, n: &Integer) -> Result<bool, Stop> {
     if let Some(is_prime) = quickly(work, n)? {
         return Ok(is_prime);
@@ -100,7 +102,7 @@ pub(super) fn first_primality(work: &mut Work<'_>, n: &Integer) -> Result<bool, 
     }
 }
 
-/// The price of a power modulo a number of this size.
+/// Returns the cost of a modular exponentiation with a modulus of `bits` bits.
 fn power_units(bits: u64) -> u64 {
     3 * bits * product_units(bits)
 }
@@ -122,7 +124,7 @@ fn is_strong_probable_prime(n: &Integer, base: u32) -> bool {
     false
 }
 
-/// Lucas and Lehmer's test of 2^p - 1.
+/// The Lucas-Lehmer test for n = 2^p - 1.
 fn is_mersenne_prime(n: &Integer) -> bool {
     let exponent = n.significant_bits();
     if !is_prime_u64(u64::from(exponent)) {
@@ -138,8 +140,9 @@ fn is_mersenne_prime(n: &Integer) -> bool {
     state.is_zero()
 }
 
-/// Pocklington's criterion: where the factored part of n - 1 is above the root of n, and each prime q in it has an a
-/// with a^(n-1) = 1 and gcd(a^((n-1)/q) - 1, n) = 1 modulo n, then n is prime. `None` where it does not decide.
+/// Applies Pocklington's criterion: n is prime if the factored part of n - 1 exceeds sqrt(n) and each of its
+/// primes q has a base a with a^(n-1) = 1 modulo n and gcd(a^((n-1)/q) - 1, n) = 1. Returns `None` if the
+/// criterion is inconclusive.
 fn pocklington(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
     let before = Integer::from(n - 1u32);
     let bits = integer_bits(n);
@@ -155,7 +158,7 @@ fn pocklington(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
     }
     if factored.square_ref().complete() <= *n && rest.to_u64().is_none() {
         work.charge(4 * power_units(bits))?;
-        // What is left may be a large prime, to be proven in the same way; it has fewer bits.
+        // The cofactor may be a large prime. It is smaller than n, so it can be proven recursively.
         if rest.is_probably_prime(24) == IsPrime::No || !first_primality(work, &rest)? {
             return Ok(None);
         }
@@ -191,7 +194,7 @@ fn pocklington(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
     Ok(Some(true))
 }
 
-/// The small prime factors of a number, each once, and what is left without them.
+/// Returns the distinct small prime factors of `number` and the remaining cofactor.
 fn trial_factors(number: &Integer) -> (Vec<Integer>, Integer) {
     let mut primes = Vec::new();
     let mut rest = number.clone();

@@ -1,8 +1,10 @@
-//! One expression for every integer of a range, on all cores, with one answer that no schedule can change.
+//! Evaluates an expression for every integer of a range, on all cores. The answer does not depend on thread
+//! scheduling.
 //!
-//! The range is walked upwards: the first value for which the expression is false, or is refused, ends it; values for
-//! which it only agrees are remembered, and the first of them is named if nothing ends it. Chunks are computed in any
-//! order and put together in theirs, and the sum behind the checksum commutes, so neither threads nor chunks show.
+//! The scan goes upwards and ends at the first value for which the expression is false or refused. If nothing
+//! ends the scan, the answer names the first value that is neither proven nor disproven. Chunks are computed
+//! in any order and merged in range order, and the checksum's sum is commutative, so neither the thread count
+//! nor the chunk size affects the answer.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -21,12 +23,12 @@ use super::{
 };
 use crate::control::{Cancelled, Control};
 
-/// Values that one thread takes at a time.
+/// The number of values that a thread takes at a time.
 const CHUNK_VALUES: u64 = 1 << 12;
-/// Chunks that are spread over the threads at a time; progress is told after each such wave.
+/// The number of chunks distributed over the threads at a time. Progress is reported after each such wave.
 const WAVE_CHUNKS: u64 = 256;
 
-/// A body and a range for it.
+/// A compiled body that can be evaluated over ranges.
 #[derive(Debug)]
 pub struct Walk<'e> {
     expression: &'e Expression,
@@ -36,7 +38,7 @@ pub struct Walk<'e> {
     control: &'e Control,
 }
 
-/// What a stretch of the range came to.
+/// The result of scanning a segment of a range.
 #[derive(Debug, Default)]
 pub struct Stretch {
     pub sum: u128,
@@ -44,7 +46,7 @@ pub struct Stretch {
     pub end: Option<(i128, End)>,
 }
 
-/// Why a walk ends before the range does.
+/// The reason that a scan stops early.
 #[derive(Debug)]
 pub enum End {
     False,
@@ -58,22 +60,21 @@ impl<'e> Walk<'e> {
         Self { expression, circuit, fast, rules, control }
     }
 
-    /// The same walk without the quick way, which must make no difference.
+    /// Disables the fast path, which must not change the answer.
     #[cfg(test)]
     pub(super) fn without_fast(mut self) -> Self {
         self.fast = None;
         self
     }
 
-    /// Answers for every value from `first` to `last`, both included.
     pub(super) fn answer(&self, first: i128, last: i128) -> Result<RangeAnswer, Cancelled> {
         Ok(self.stretch(first, last)?.answer(self.rules))
     }
 
-    /// Walks from `first` to `last`, both included, or to where the walk ends.
+    /// Scans `first..=last` in parallel, stopping early at a false or refused value.
     ///
     /// # Errors
-    /// When nobody waits for it any more.
+    /// Returns [`Cancelled`] if the task is cancelled.
     pub fn stretch(&self, first: i128, last: i128) -> Result<Stretch, Cancelled> {
         let mut total = Stretch::default();
         let mut next = Some(first).filter(|first| *first <= last);
@@ -89,13 +90,13 @@ impl<'e> Walk<'e> {
     }
 
     fn tell_progress(&self, first: i128, done: i128, last: i128) {
-        // Halved before they are subtracted, so that no range is too wide; a thousandth needs no better.
+        // Halving before subtracting avoids an overflow, and is precise enough for permille.
         let (width, part) = ((last / 2 - first / 2).unsigned_abs(), (done / 2 - first / 2).unsigned_abs());
         let permille = part / (width / 1000).max(1);
         self.control.set_permille(u16::try_from(permille).unwrap_or(1000));
     }
 
-    /// A part of the range that is spread over the threads.
+    /// Scans one wave of chunks in parallel.
     fn wave(&self, first: i128, last: i128) -> Result<Stretch, Cancelled> {
         let chunks = u64::try_from((last - first) / i128::from(CHUNK_VALUES)).unwrap_or(0) + 1;
         let lowest_end = AtomicU64::new(u64::MAX);
@@ -103,7 +104,7 @@ impl<'e> Walk<'e> {
             .into_par_iter()
             .map(|chunk| {
                 if chunk > lowest_end.load(Ordering::Relaxed) {
-                    // Nobody will look at it: an earlier chunk has ended the walk.
+                    // An earlier chunk has ended the scan, so this result would be discarded.
                     return Ok(Stretch::default());
                 }
                 let start = first + i128::from(chunk * CHUNK_VALUES);
@@ -122,10 +123,10 @@ impl<'e> Walk<'e> {
         Ok(total)
     }
 
-    /// A stretch that is computed in one go, on the thread of the caller.
+    /// Scans `first..=last` on the calling thread.
     ///
     /// # Errors
-    /// When nobody waits for it any more.
+    /// Returns [`Cancelled`] if the task is cancelled.
     pub fn chunk(&self, first: i128, last: i128) -> Result<Stretch, Cancelled> {
         self.control.check()?;
         let mut stretch = Stretch::default();
@@ -165,7 +166,7 @@ impl<'e> Walk<'e> {
 }
 
 impl Stretch {
-    /// What a range is that this stretch is the whole of.
+    /// Returns the answer for a range that consists of this segment alone.
     pub fn answer(self, rules: Rules) -> RangeAnswer {
         let checksum = range_checksum(self.sum);
         match (self.end, self.open_at) {
@@ -181,7 +182,7 @@ impl Stretch {
         }
     }
 
-    /// Puts the stretch that follows behind this one, unless this one has ended the walk.
+    /// Merges in the segment that follows this one, unless this one has ended the scan.
     pub fn append(&mut self, next: Self) {
         if self.end.is_none() {
             self.sum = self.sum.wrapping_add(next.sum);
@@ -201,7 +202,7 @@ mod tests {
 
     const RULES: Rules = Rules { agree_digits: 20, answers: Version::NEWEST };
 
-    /// Random terms over a variable, of all that the quick way knows and some that it does not.
+    /// Generates random terms over `n` with every operation of the fast path and some unsupported values.
     fn term() -> impl Strategy<Value = String> {
         let leaf = prop_oneof![
             4 => Just("n".to_owned()),

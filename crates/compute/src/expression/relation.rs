@@ -1,8 +1,9 @@
-//! How two values stand to each other: ordered, or agreeing as far as was asked.
+//! Compares two values. They are either ordered, or agree to the requested number of digits.
 //!
-//! Two sides *agree to k digits* where k is the floor of `-log10(|a - b| / max(|a|, |b|))`, and not below 0; where one
-//! side is exactly zero, of `-log10(|a - b|)`. Exact sides are always told apart or proven equal. Enclosed ones part
-//! after k digits if k is proven to be below the digits that were asked for, and otherwise agree to those.
+//! Two sides *agree to k digits*, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0.
+//! If one side is exactly zero, k is the floor of `-log10(|a - b|)`. Exact sides are always proven equal or
+//! unequal. Enclosed sides differ after k digits if k is proven to be below the requested digits, and
+//! otherwise agree to the requested digits.
 
 use std::cmp::Ordering;
 
@@ -18,17 +19,19 @@ use super::{
     work::{Stop, Work, bits, elementary_units, linear_units, product_units},
 };
 
-/// The precision of the logarithm that counts digits: a ratio nearer than 2^-180 to a power of ten is taken to be it.
+/// The precision of the logarithm that counts digits. A ratio within 2^-180 of a power of ten is treated as
+/// that power.
 const COUNT_BITS: u32 = 192;
 
-/// How two values stand to each other.
+/// The result of comparing two values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// Both are exact, and this is their order.
+    /// Both values are exact.
     Exact(Ordering),
-    /// At least one is enclosed; they are proven to differ in this direction, after so many digits.
+    /// At least one value is enclosed. The values are proven to have this ordering and to differ after
+    /// `parts_after` digits.
     Apart { ordering: Ordering, parts_after: u32 },
-    /// They agree to the digits that were asked for. Whether they can be told apart, [`tell_apart`] says.
+    /// The values agree to the requested digits. [`tell_apart`] may still be able to order them.
     Agree,
 }
 
@@ -62,7 +65,8 @@ pub(super) fn relate(
         if fewest >= i64::from(digits) {
             return Ok(Relation::Agree);
         }
-        // At the end a count that is one of two neighbours sits on the boundary between them.
+        // At the last precision, two adjacent candidate counts mean that the ratio lies on the boundary
+        // between them.
         if let Some(ordering) = distance.ordering
             && (fewest == most || (is_last && most == fewest + 1))
         {
@@ -78,7 +82,7 @@ pub(super) fn relate(
     Err(unsettled(trouble, precision_bits_max))
 }
 
-/// Which of two values that agree is the larger one, if they can be told apart within a part of the work that is left.
+/// Tries to order two values that agree, using up to a quarter of the remaining work budget.
 pub(super) fn tell_apart(
     work: &mut Work<'_>,
     left: &Value,
@@ -98,7 +102,7 @@ pub(super) fn tell_apart(
             let Some(ordering) = distance.ordering else { continue };
             work.charge(2 * elementary_units(u64::from(COUNT_BITS)))?;
             let (fewest, most) = distance.agreement();
-            // One of two neighbours that are not told apart sits on the boundary between them.
+            // If two adjacent counts remain possible, the ratio lies on the boundary between them.
             let parts_after = u32::try_from(most.min(fewest.saturating_add(1))).unwrap_or(u32::MAX);
             relation = Relation::Apart { ordering, parts_after };
             if fewest == most {
@@ -114,9 +118,9 @@ fn is_zero(value: &Value) -> bool {
     matches!(value, Value::Exact(value) if value.is_zero())
 }
 
-/// How far apart two sides are, and what that is measured by.
+/// The absolute difference of two sides, and the scale that it is measured against.
 struct Distance {
-    /// None where they are not told apart.
+    /// `None` if the intervals overlap.
     ordering: Option<Ordering>,
     difference: Interval,
     scale: Interval,
@@ -134,7 +138,7 @@ impl Distance {
         Self { ordering, difference: difference.absolute(), scale }
     }
 
-    /// The fewest and the most digits to which the sides can agree.
+    /// Returns the lower and upper bound on the number of agreeing digits.
     fn agreement(&self) -> (i64, i64) {
         agreement(&self.difference, &self.scale)
     }
@@ -144,7 +148,7 @@ fn one(precision_bits: u32) -> Interval {
     Interval::of_rational(precision_bits, &Rational::from(1))
 }
 
-/// What is known of a value at a precision.
+/// Encloses a value at the given precision.
 pub(super) fn see(work: &mut Work<'_>, value: &Value, precision_bits: u32) -> Result<Sight, Stop> {
     match value {
         Value::Exact(value) => {
@@ -155,13 +159,13 @@ pub(super) fn see(work: &mut Work<'_>, value: &Value, precision_bits: u32) -> Re
     }
 }
 
-/// The larger of two magnitudes.
+/// Encloses `max(|left|, |right|)`.
 fn larger(left: Interval, right: Interval) -> Interval {
     let (left, right) = (left.absolute(), right.absolute());
     Interval { low: left.low.max(&right.low), high: left.high.max(&right.high) }
 }
 
-/// The fewest and the most digits to which two sides can agree that are this far apart, at this scale.
+/// Returns the lower and upper bound on the number of agreeing digits for this difference and scale.
 fn agreement(difference: &Interval, scale: &Interval) -> (i64, i64) {
     let least = Float::with_val_round(COUNT_BITS, &difference.low / &scale.high, Round::Down).0;
     let fewest = if difference.high.is_zero() {
@@ -176,14 +180,14 @@ fn agreement(difference: &Interval, scale: &Interval) -> (i64, i64) {
     (fewest, most)
 }
 
-/// The floor of `-log10(ratio)`, not below 0, with the logarithm rounded in this direction.
+/// Returns the floor of `-log10(ratio)`, at least 0. The logarithm is rounded in the direction `round`.
 fn digits_of(mut ratio: Float, round: Round) -> i64 {
     ratio.log10_round(round);
     let digits = (-ratio).to_integer_round(Round::Down).and_then(|(digits, _)| digits.to_i64());
     digits.unwrap_or(i64::MAX).max(0)
 }
 
-/// To how many digits two different exact numbers agree.
+/// Returns the number of digits to which two unequal exact numbers agree.
 pub(super) fn exact_parts_after(work: &mut Work<'_>, left: &Rational, right: &Rational) -> Result<u32, Stop> {
     let difference = exact::binary(work, BinaryOperator::Subtract, left, right)?.unwrap_or_default();
     let difference = difference.abs();
@@ -205,7 +209,7 @@ pub(super) fn exact_parts_after(work: &mut Work<'_>, left: &Rational, right: &Ra
     if fewest == most {
         return Ok(most);
     }
-    // The logarithm is too near to an integer to tell: count exactly.
+    // The logarithm is too close to an integer to decide, so count exactly.
     let size = bits(&difference) + bits(&scale) + 4 * u64::from(most);
     work.charge(6 * product_units(size))?;
     let shifted = difference * Rational::from(Integer::from(10).pow(most));

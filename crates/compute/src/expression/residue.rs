@@ -1,13 +1,15 @@
-//! A second look at equations whose sides are too large to write down: through primes, where they may be told apart.
+//! Tries to disprove an equation whose sides are too large to compute, by comparing them modulo random
+//! primes.
 //!
-//! `2^(10^15) + 1 == 3^(10^14)` fits no memory, but both sides have residues of one word modulo any prime. If any of
-//! them differ, the sides differ, which is a proof. If all agree, nothing is proven, and the refusal stays. So there is a
-//! certain "false" (and a certain `!=`) beyond the bounds of exact arithmetic, and never a "true" for an equation.
+//! The sides of `2^(10^15) + 1 == 3^(10^14)` do not fit in memory, but their residues modulo a prime fit in
+//! one word. If any residues differ, the sides are proven to differ. If all agree, nothing is proven and the
+//! refusal stands. This check can therefore prove `==` false and `!=` true beyond the limits of exact
+//! arithmetic, but never proves an equation true.
 //!
-//! It serves a single `==` or `!=` whose sides are made of integers with `+ - *`, unary minus, and `^` with exponents
-//! that are integers not below zero and small enough to be written down ([`EXPONENT_BITS_MAX`] bits). The primes
-//! follow from the text of the expression ([`random_primes`] of `expression:` and the text), so that all workers use
-//! the same, and nobody can look for a false equation that passes without trying as many texts as it takes.
+//! The check supports a single `==` or `!=` whose sides consist of integers, `+ - *`, unary minus and `^`.
+//! Exponents must be non-negative integers of at most [`EXPONENT_BITS_MAX`] bits. The primes are derived from
+//! the source ([`random_primes`] seeded with `expression:` and the source). All workers therefore use the
+//! same primes, and a false equation that passes can be found only by brute force.
 
 use expression::{BinaryOperator, Comparison, Expression, Formula, Number, Step};
 use job::expressions::{Answer, Message, Refusal, RefusalKind, Words};
@@ -23,16 +25,17 @@ use crate::{
     residues::{self, Program, RANDOM_PRIME_BITS, random_primes, residues_side_by_side},
 };
 
-/// How many primes an equation is looked at through.
+/// The number of primes used for one equation.
 const PRIMES: usize = 8;
-/// Most bits of an exponent, and of an integer that is computed on the way to one.
+/// The maximum size of an exponent, and of every intermediate value that an exponent is computed from.
 const EXPONENT_BITS_MAX: u32 = 4096;
-/// The price of one product modulo each of the primes.
+/// The cost of one multiplication modulo all of the primes.
 const PRODUCT_UNITS: u64 = 4 * PRIMES as u64;
-/// The price of drawing the primes.
+/// The cost of generating the primes.
 const PRIMES_UNITS: u64 = 400_000;
 
-/// What becomes of an expression that was refused with `first` for being too large or too much work.
+/// Retries an expression whose refusal `first` is for size or work. Returns the refusal if the residues prove
+/// nothing.
 pub(super) fn second_look(
     text: &str,
     expression: &Expression,
@@ -78,11 +81,11 @@ pub(super) fn second_look(
     })
 }
 
-/// Why a side has no program.
+/// The reason that a side cannot be compiled to a residue program.
 enum NoProgram {
-    /// Something in it is not for residues.
+    /// The side uses an unsupported operation.
     Foreign,
-    /// It costs too much, or nobody waits.
+    /// The work budget is exhausted, or the task is cancelled.
     Stop(Stop),
 }
 
@@ -92,7 +95,7 @@ impl From<Stop> for NoProgram {
     }
 }
 
-/// A side as a program.
+/// Compiles a side to a residue program.
 fn program(work: &mut Work<'_>, steps: &[Step]) -> Result<Program, NoProgram> {
     let mut writer = Writer { steps: Vec::new(), starts: Vec::new() };
     for step in steps {
@@ -108,10 +111,10 @@ fn program(work: &mut Work<'_>, steps: &[Step]) -> Result<Program, NoProgram> {
     Program::new(writer.steps).map_err(|_| NoProgram::Foreign)
 }
 
-/// Writes a program, and computes on the spot what is small.
+/// Emits a residue program and folds small constants.
 struct Writer {
     steps: Vec<residues::Step>,
-    /// Where the steps of each value on the stack begin.
+    /// The index of the first step of each value on the stack.
     starts: Vec<usize>,
 }
 
@@ -122,7 +125,7 @@ impl Writer {
     }
 
     fn number(&mut self, work: &mut Work<'_>, number: &Number) -> Result<(), NoProgram> {
-        // An exponent at the end of its type may have been larger.
+        // A saturated exponent may stand for a larger one.
         let exponent = u64::try_from(number.exponent).map_err(|_| NoProgram::Foreign)?;
         if number.exponent == i64::MAX {
             return Err(NoProgram::Foreign);
@@ -147,7 +150,7 @@ impl Writer {
         Ok(())
     }
 
-    /// The value whose steps begin there and reach to `end`, if it is one small number.
+    /// Returns the value of `steps[start..end]` if it is a single small constant.
     fn small(&self, start: usize, end: usize) -> Option<&Integer> {
         match self.steps.get(start..end)? {
             [residues::Step::Constant(value)] if value.significant_bits() <= EXPONENT_BITS_MAX => Some(value),
@@ -204,9 +207,9 @@ impl Writer {
     }
 }
 
-/// A power of at most [`EXPONENT_BITS_MAX`] bits.
+/// Returns the power if it has at most [`EXPONENT_BITS_MAX`] bits.
 fn small_power(base: &Integer, exponent: &Integer) -> Option<Integer> {
-    // |base| >= 2^(bits - 1), so more than this is too long, and what is left is at most twice as long.
+    // |base| >= 2^(bits - 1), so a larger exponent gives a result that is too long. Any result that passes has at most twice the limit of bits.
     let least = u64::from(base.significant_bits().saturating_sub(1));
     let times =
         exponent.to_u32().filter(|times| least * u64::from(*times) <= u64::from(EXPONENT_BITS_MAX))?;

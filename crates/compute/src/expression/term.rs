@@ -1,9 +1,9 @@
-//! What a term becomes before it is compared: one exact number, or a program for an enclosure of it.
+//! Evaluates a term to either an exact number or a program that encloses it.
 //!
-//! The postfix steps are run on a stack whose items are either exact or open. Exact operands give exact results
-//! wherever the result is rational and is found to be; otherwise an item is opened, and from there on every operation
-//! on it is written down instead of done. `floor`, `ceil`, `//` and `%` of an open item are settled on the spot, by
-//! enclosing it until only one integer is left.
+//! The postfix steps run on a stack whose items are either exact or deferred. Exact operands give an exact
+//! result if it is found to be rational. Otherwise the item becomes deferred, and every later operation on it
+//! is appended to the program instead of executed. `floor`, `ceil`, `//` and `%` of a deferred item are
+//! resolved immediately, by narrowing its enclosure until only one integer is possible.
 
 use expression::{BinaryOperator, Function, Number, Step};
 use job::expressions::{Message, RefusalKind, Words};
@@ -17,24 +17,22 @@ use super::{
     work::{Stop, Work, bits, check_bits, product_units, refuse},
 };
 
-/// The value of a term.
 #[derive(Debug)]
 pub(super) enum Value {
-    /// It is this number.
     Exact(Rational),
-    /// It is the number that this program encloses.
+    /// A program that encloses the value.
     Enclosed(Vec<EnclosedStep>),
 }
 
-/// An operand: an exact number, or the steps from `start` to the next operand's.
+/// An operand: an exact number, or the program steps from `start` up to the next operand's.
 enum Item {
     Exact(Rational),
     Open { start: usize },
 }
 
-/// Evaluates a term, with a value for the variable where it has one. Whatever has to be an integer is enclosed by at most
-/// `precision_bits_max` bits; where that does not settle it, a part of the work that is left is spent on more, up to
-/// `settled_bits_max`.
+/// Evaluates a term at the given value of the variable. A value that must be rounded to an integer is
+/// enclosed with up to `precision_bits_max` bits. If that does not determine the integer, a share of the
+/// remaining work budget is spent on up to `settled_bits_max` bits.
 pub(super) fn evaluate(
     work: &mut Work<'_>,
     steps: &[Step],
@@ -65,9 +63,9 @@ pub(super) fn evaluate(
     }
 }
 
-/// A number as it was written.
+/// Converts a numeric literal to a rational.
 fn literal(work: &mut Work<'_>, number: &Number) -> Result<Rational, Stop> {
-    // Four bits for each digit, and ten is below 2^(10/3).
+    // A digit takes at most four bits, and ten is below 2^(10/3).
     let size = number.digits.len() as u128 * 4 + u128::from(number.exponent.unsigned_abs()) * 10 / 3;
     check_bits(size, || Words::Exponent.of([Message::shown(number.exponent)]))?;
     work.charge(4 * product_units(u64::try_from(size).unwrap_or(EXACT_BITS_MAX)))?;
@@ -88,13 +86,13 @@ struct Folder<'w, 'c> {
 }
 
 impl Folder<'_, '_> {
-    /// Begins an open item with its first step.
+    /// Pushes a deferred item that starts with `step`.
     fn open(&mut self, step: EnclosedStep) {
         self.items.push(Item::Open { start: self.program.len() });
         self.program.push(step);
     }
 
-    /// Accounts for an exact value that the program keeps.
+    /// Counts an exact value that the program retains against `EXACT_HELD_BITS_MAX`.
     fn hold(&mut self, value: Rational) -> Result<Rational, Stop> {
         self.held_bits += bits(&value);
         if self.held_bits > EXACT_HELD_BITS_MAX {
@@ -105,7 +103,7 @@ impl Folder<'_, '_> {
     }
 
     fn pop(&mut self) -> Result<Item, Stop> {
-        // The parser writes only steps that find their operands.
+        // The parser never emits a step whose operands are missing.
         self.items.pop().ok_or_else(|| refuse(RefusalKind::Syntax, Words::Malformed))
     }
 
@@ -131,7 +129,7 @@ impl Folder<'_, '_> {
         self.operate(Operation::of(operator), left, right)
     }
 
-    /// Writes down an operation of which at least one operand, or the result, is not exact.
+    /// Appends an operation that has an inexact operand or result.
     fn operate(&mut self, operation: Operation, left: Item, right: Item) -> Result<(), Stop> {
         match (left, right) {
             (Item::Exact(left), Item::Exact(right)) => {
@@ -163,8 +161,8 @@ impl Folder<'_, '_> {
         Ok(())
     }
 
-    /// `a // b` and `a % b` where one of them is open: the quotient's floor is an exact integer q, and the remainder
-    /// is `a - b * q`.
+    /// Computes `a // b` or `a % b` when an operand is deferred. The floor of the quotient is an exact
+    /// integer q, and the remainder is `a - b * q`.
     fn floor_division(&mut self, operator: BinaryOperator, left: Item, right: Item) -> Result<(), Stop> {
         let is_modulo = operator == BinaryOperator::Modulo;
         let exact_left = if let Item::Exact(left) = &left { Some(left.clone()) } else { None };
@@ -251,7 +249,7 @@ impl Folder<'_, '_> {
         }
     }
 
-    /// Writes down a function of one argument.
+    /// Appends a unary function.
     fn apply(&mut self, function: Function, degree: u32, argument: Item) -> Result<(), Stop> {
         match argument {
             Item::Exact(value) => {
@@ -264,7 +262,7 @@ impl Folder<'_, '_> {
         Ok(())
     }
 
-    /// The floor (or ceiling) of the open item whose steps begin at `start`.
+    /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
     fn settle(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, Stop> {
         let program = &self.program[start..];
         let (bits_max, settled_bits_max) = (self.precision_bits_max, self.settled_bits_max);
@@ -283,13 +281,14 @@ impl Folder<'_, '_> {
     }
 }
 
-/// What is known of a value that has to become an integer.
+/// The result of trying to round an enclosed value to an integer.
 enum Settled {
     Integer(Integer),
     Open { trouble: Words, last_bits: u32 },
 }
 
-/// The floor (or ceiling) of a value, with more than `bits` bits, and at most `bits_max` behind its point.
+/// Tries to determine the floor (or ceiling) of a value. The precision starts above `bits` and grows to at
+/// most `bits_max` fractional bits.
 fn settle_within(
     work: &mut Work<'_>,
     program: &[EnclosedStep],
@@ -299,7 +298,7 @@ fn settle_within(
     let mut last_bits = bits_max;
     let mut trouble = Words::NearInteger;
     while bits < last_bits {
-        // As `precisions`, but a large value moves the end away once its size is known.
+        // Follows `precisions`, except that the limit rises once a large value's magnitude is known.
         bits = precisions(last_bits).map(|(next, _)| next).find(|next| *next > bits).unwrap_or(last_bits);
         let interval = match enclose(work, program, bits)? {
             Sight::Within(interval) => interval,
@@ -309,7 +308,7 @@ fn settle_within(
             }
         };
         let interval = if is_ceiling { interval.negated() } else { interval };
-        // A wide interval may reach far beyond the value: only what the value surely needs counts.
+        // A wide interval may extend far beyond the value, so use the lower bound on its magnitude.
         let exponent = interval.least_exponent();
         check_bits(u128::from(exponent), || Words::IntegerOf.of([name.into()]))?;
         last_bits = last_bits.max(bits_max + exponent);

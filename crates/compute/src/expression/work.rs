@@ -1,8 +1,9 @@
-//! The budget that keeps an expression from costing more than it should, and the ways an evaluation can stop.
+//! Defines the work budget that bounds the cost of an expression, and the ways an evaluation can stop.
 //!
-//! Every operation is paid for *before* it runs, in units that are a pure function of the sizes of its operands. So a
-//! bomb is refused in the moment it is met, and by every machine at the same place with the same words; nothing here
-//! measures time. A unit is about a nanosecond on one core of an ordinary machine, but only the count matters.
+//! Every operation is charged *before* it runs, in units that are a pure function of its operand sizes. An
+//! expensive operation is therefore refused without running, and every machine refuses at the same step with
+//! the same message. Nothing here measures time. A unit is about a nanosecond on one core of a typical
+//! machine, but only the count matters.
 
 use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::{Integer, Rational};
@@ -10,12 +11,11 @@ use wire::limits::EXACT_BITS_MAX;
 
 use crate::control::{Cancelled, Control};
 
-/// Why an evaluation ends without a value.
+/// The reason that an evaluation ends without a value.
 #[derive(Debug)]
 pub(crate) enum Stop {
-    /// The expression has no answer; the same everywhere.
+    /// The expression is refused, identically on every machine.
     Refused(Box<Refusal>),
-    /// Nobody waits for the answer any more.
     Cancelled(Cancelled),
 }
 
@@ -25,12 +25,11 @@ impl From<Cancelled> for Stop {
     }
 }
 
-/// Stops with a refusal.
 pub(super) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> Stop {
     Stop::Refused(Box::new(Refusal { kind, message: message.into() }))
 }
 
-/// What an evaluation may still spend.
+/// The remaining work budget of an evaluation.
 #[derive(Debug)]
 pub(super) struct Work<'c> {
     control: &'c Control,
@@ -39,12 +38,12 @@ pub(super) struct Work<'c> {
 }
 
 impl<'c> Work<'c> {
-    /// A budget of `limit` units that also listens for a cancellation.
+    /// Creates a budget of `limit` units. Every charge also checks `control` for cancellation.
     pub(super) fn new(limit: u64, control: &'c Control) -> Self {
         Self { control, limit, left: limit }
     }
 
-    /// Pays for an operation that is about to run.
+    /// Charges for an operation that is about to run.
     pub(super) fn charge(&mut self, units: u64) -> Result<(), Stop> {
         self.control.check()?;
         match self.left.checked_sub(units) {
@@ -56,8 +55,8 @@ impl<'c> Work<'c> {
         }
     }
 
-    /// Tries something without which there is an answer, too. It may take one of so many shares of what is left: then nothing came
-    /// of it, as where it is refused for anything else.
+    /// Runs an optional computation with `1 / shares` of the remaining budget. Returns `None` if the
+    /// computation exhausts that share or is refused for any other reason.
     pub(super) fn attempt<T>(
         &mut self,
         shares: u64,
@@ -75,7 +74,8 @@ impl<'c> Work<'c> {
     }
 }
 
-/// Refuses a value that could need more than the limit of bits; `what` names the operation and its operands.
+/// Refuses a value whose size bound exceeds `EXACT_BITS_MAX`. `what` describes the operation and its
+/// operands.
 pub(super) fn check_bits(bits: u128, what: impl FnOnce() -> Message) -> Result<(), Stop> {
     if bits <= u128::from(EXACT_BITS_MAX) {
         return Ok(());
@@ -84,7 +84,7 @@ pub(super) fn check_bits(bits: u128, what: impl FnOnce() -> Message) -> Result<(
     Err(refuse(RefusalKind::Size, message))
 }
 
-/// A count for a message; estimates stop counting at 64 bits.
+/// Formats a bit count for a message. Size estimates saturate at 64 bits.
 fn rounded(bits: u128) -> Message {
     if bits < 1_000_000_000_000 {
         Message::shown(bits)
@@ -95,12 +95,12 @@ fn rounded(bits: u128) -> Message {
     }
 }
 
-/// The size of an integer in bits, without its sign.
+/// Returns the bit length of the magnitude.
 pub(super) fn integer_bits(value: &Integer) -> u64 {
     u64::from(value.significant_bits())
 }
 
-/// The size of a rational in bits.
+/// Returns the combined bit length of the numerator and the denominator.
 pub(super) fn bits(value: &Rational) -> u64 {
     integer_bits(value.numer()) + integer_bits(value.denom())
 }
@@ -109,29 +109,29 @@ fn limbs(bits: u64) -> u64 {
     bits / 64 + 1
 }
 
-/// The price of touching every bit once or twice.
+/// Returns the cost of one or two passes over a number of this size.
 pub(super) fn linear_units(bits: u64) -> u64 {
     10 + limbs(bits)
 }
 
-/// The price of multiplying or dividing numbers of this size.
+/// Returns the cost of multiplying or dividing numbers of this size.
 pub(super) fn product_units(bits: u64) -> u64 {
     let limbs = limbs(bits);
     20 + 10 * limbs * u64::from(limbs.ilog2())
 }
 
-/// The price of a greatest common divisor of numbers of this size.
+/// Returns the cost of a gcd of numbers of this size.
 pub(super) fn gcd_units(bits: u64) -> u64 {
     40 + product_units(bits).saturating_mul(u64::from(limbs(bits).ilog2() + 1))
 }
 
-/// The price of an elementary function or a constant to this many bits.
+/// Returns the cost of an elementary function or a constant at this precision.
 pub(super) fn elementary_units(bits: u64) -> u64 {
     let limbs = limbs(bits);
     2_000 + product_units(bits).saturating_mul(8 + 3 * u64::from(limbs.ilog2()))
 }
 
-/// A number for a message: whole where it is short, described where it is long.
+/// Formats a number for a message. A long number is described by its size instead.
 pub(super) fn shown(value: &Rational) -> Message {
     const BITS_WHOLE: u64 = 100;
     if bits(value) <= BITS_WHOLE {

@@ -1,17 +1,16 @@
-//! From a body in postfix order to a program, in one pass over its formulas.
+//! Compiles the body of a range to a kernel program, in one pass over its formulas.
 
 use expression::{BinaryOperator, Comparison, Expression, Function, Step};
 
 use super::program::{ConstantDivisor, Instruction, Operation, Program, STACK_MAX, Source};
 use crate::expression::circuit::{Circuit, Instruction as Gate, Question};
 
-/// A power with a constant exponent up to this, modulo a constant, is computed modulo that constant from the start. The
-/// general way refuses no such power of a 256-bit number for its size, so neither need this one.
+/// The largest constant exponent for which `x^e % m` with a constant m is fused into a modular power. The
+/// general evaluator never refuses such a power of a 256-bit number for its size, so the answers match.
 const FUSED_EXPONENT_MAX: i128 = 64;
 
 impl Program {
-    /// Compiles a body; none where an operation in it is not the kernel's
-    /// ([`Expression::has_kernel`]).
+    /// Returns `None` if the kernel does not support the body ([`Expression::has_kernel`]).
     pub fn compile(expression: &Expression) -> Option<Self> {
         if !expression.has_kernel() {
             return None;
@@ -36,7 +35,8 @@ impl Program {
                 Gate::Not { .. } => program.instructions.push(Instruction::Not),
                 Gate::And => program.instructions.push(Instruction::And),
                 Gate::Or => program.instructions.push(Instruction::Or),
-                // Targets count the circuit's instructions here, the program's below.
+                // These targets index the circuit's instructions. They are translated to program indices
+                // below.
                 Gate::SkipIfFalse { target } => {
                     program.instructions.push(Instruction::SkipIfFalse { target });
                 }
@@ -52,7 +52,8 @@ impl Program {
         (program.stack_used()? <= STACK_MAX).then_some(program)
     }
 
-    /// Appends what leaves a term's value in the accumulator; `is_held` where that holds something to keep.
+    /// Appends instructions that leave the term's value in the accumulator. `is_held` means that the
+    /// accumulator's current value must be saved on the stack.
     fn term(&mut self, steps: &[Step], mut is_held: bool) -> Option<()> {
         for step in steps {
             match step {
@@ -67,7 +68,7 @@ impl Program {
                 Step::Binary(operator) => self.binary(operation(*operator)),
                 Step::Call(Function::Gcd) => self.binary(Operation::Gcd),
                 Step::Call(Function::Abs) => self.instructions.push(Instruction::Absolute),
-                // Every value is an integer.
+                // No-ops, because every value is an integer.
                 Step::Call(Function::Floor | Function::Ceil) => {}
                 Step::Call(Function::PowMod) => self.instructions.push(Instruction::PowerModulo),
                 Step::Call(_) | Step::Constant(_) => return None,
@@ -83,7 +84,7 @@ impl Program {
         self.instructions.push(Instruction::Binary { operation: Operation::Load, source, keep });
     }
 
-    /// Appends an operation; a right operand that was only just loaded becomes its own.
+    /// Appends a binary operation. If the previous instruction loaded the right operand, the two are fused.
     fn binary(&mut self, operation: Operation) {
         let Some(Instruction::Binary { operation: Operation::Load, source, keep: true }) =
             self.instructions.last().copied()
@@ -103,7 +104,7 @@ impl Program {
             self.instructions.push(Instruction::Binary { operation, source, keep: false });
             return;
         };
-        // The constant was the last one.
+        // The divisor is the most recently added constant.
         self.constants.pop();
         let divisor = self.divisors.len();
         let exponent = if operation == Operation::Modulo { self.take_fused_exponent() } else { None };
@@ -115,7 +116,8 @@ impl Program {
         });
     }
 
-    /// Takes off a power with a small constant exponent that comes last.
+    /// Removes the last instruction if it is a power with a small constant exponent, and returns the
+    /// exponent.
     fn take_fused_exponent(&mut self) -> Option<u32> {
         let Some(Instruction::Binary {
             operation: Operation::Power,
@@ -129,12 +131,12 @@ impl Program {
             self.constants.get(*index).filter(|value| (0..=FUSED_EXPONENT_MAX).contains(*value))?;
         let exponent = u32::try_from(*exponent).ok()?;
         self.instructions.pop();
-        // Its exponent was the last constant.
+        // The exponent is the most recently added constant.
         self.constants.pop();
         Some(exponent)
     }
 
-    /// The most values on the stack; none where a program would take from an empty one.
+    /// Returns the maximum stack depth, or `None` if the program would pop an empty stack.
     fn stack_used(&self) -> Option<usize> {
         let (mut height, mut most) = (0_usize, 0);
         for instruction in &self.instructions {
@@ -163,7 +165,7 @@ fn operation(operator: BinaryOperator) -> Operation {
     }
 }
 
-/// Bit 0, 1 or 2 for less, equal and greater.
+/// Returns the mask of accepted orderings: bit 0 for less, bit 1 for equal, bit 2 for greater.
 fn accepted(operator: Comparison) -> u32 {
     use std::cmp::Ordering::{Equal, Greater, Less};
     let orders = [(Less, 1), (Equal, 2), (Greater, 4)];

@@ -1,24 +1,26 @@
-//! The body of a range as a small program on integers of fixed width, as a GPU needs it, and the CPU twin of the kernel that runs
-//! it.
+//! Compiles the body of a range to a small program on fixed-width integers for the GPU, and provides the CPU
+//! reference of the kernel that runs it.
 //!
-//! [`Program::compile`] turns the body of `for n in A..=B: BODY` into instructions for an accumulator and a stack.
-//! Which bodies have a kernel is a pure function of the text
-//! ([`Expression::has_kernel`](expression::Expression::has_kernel)), so plan, dispatch and worker agree.
+//! [`Program::compile`] turns the body of `for n in A..=B: BODY` into instructions for an accumulator and a
+//! stack. Whether the kernel supports a body is a pure function of the expression
+//! ([`Expression::has_kernel`](expression::Expression::has_kernel)), so the planner, the dispatcher and the
+//! worker agree.
 //!
-//! Running a program at one value of the variable gives truth and the value's part of the checksum, exactly as
-//! [`crate::expression`] does. Or it *leaves* the value to that module, where
+//! Running a program at one value of the variable yields the boolean result and the value's contribution to
+//! the checksum, exactly as [`crate::expression`] does. The program instead *defers* the value to that module
+//! if:
 //!
-//! - an integer has no room in the width, 64, 128 or 256 bits;
-//! - an operation is undefined, or `/` does not come out whole;
-//! - an operand is out of bounds: a divisor or an argument of `is_prime` of 2^64 or more, an exponent outside 0 to
-//!   2^32 - 1, a modulus of `powmod` outside 1 to 2^63 - 1.
+//! - an integer overflows the width of 64, 128 or 256 bits;
+//! - an operation is undefined, or `/` has a remainder;
+//! - an operand is out of bounds: a divisor or an argument of `is_prime` of 2^64 or more, an exponent outside
+//!   0 to 2^32 - 1, or a modulus of `powmod` outside 1 to 2^63 - 1.
 //!
-//! Nothing is rounded or wrapped, so which values are left depends only on body and value, and costs speed but never
-//! changes the answer. A power with a constant exponent up to 64 that is reduced by a constant is computed modulo
-//! that constant from the start: `x^e` may be too long for 256 bits, but only the remainder is compared.
+//! Nothing is rounded or wrapped, so whether a value is deferred depends only on the body and the value.
+//! Deferring costs time but never changes the answer. A power with a constant exponent up to 64, reduced by a
+//! constant, is computed as a modular power: `x^e` may overflow 256 bits, but only the remainder is compared.
 //!
-//! Skips jump over the right side of `and` and `or` as `crate::expression` does, so the same sides enter the
-//! checksum. They go forwards, so a program ends after at most as many steps as it has instructions.
+//! `and` and `or` short-circuit as in `crate::expression`, so the same sides enter the checksum. All jumps go
+//! forwards, so a program runs each instruction at most once.
 //!
 //! The kernel is `shaders/range_check.wgsl`.
 

@@ -1,24 +1,24 @@
-//! Programs for one accumulator and a stack, and how they are handed to the kernel.
+//! Defines the kernel's programs, which use one accumulator and a stack, and their encoding for the GPU.
 //!
-//! The left operand stands in the accumulator; the right one is a constant, the variable, or the accumulator itself, in
-//! which case the left one comes from the stack. So a body such as `n^5 % 30 == n % 30` never touches the stack but to
-//! hold the left side of its comparison.
+//! The left operand is in the accumulator, and the right one is a constant or the variable. Alternatively,
+//! the right operand is in the accumulator and the left one is popped from the stack. A body such as
+//! `n^5 % 30 == n % 30` therefore uses the stack only to hold the left side of its comparison.
 
 use super::wide::{Wide, Width};
 
-/// Values that the stack of the kernel holds.
+/// The capacity of the kernel's stack.
 pub(super) const STACK_MAX: usize = 8;
-/// Places of values that a workgroup of the kernel lists at most.
+/// The maximum number of deferred values whose offsets a workgroup reports.
 pub const LISTED_MAX: usize = 10;
 
 fn magnitude_bits(value: i128) -> u64 {
     u64::from(u128::BITS - value.unsigned_abs().leading_zeros())
 }
 
-/// What two operands become.
+/// A binary operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operation {
-    /// The right one.
+    /// Yields the right operand.
     Load,
     Add,
     Subtract,
@@ -30,46 +30,45 @@ pub(super) enum Operation {
     Gcd,
 }
 
-/// Where the right operand is.
+/// The location of the right operand.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Source {
-    /// In the accumulator; the left one is taken from the stack.
+    /// The right operand is in the accumulator, and the left one is popped from the stack.
     Stack,
-    /// Among the constants.
+    /// An index into the program's constants.
     Constant(usize),
-    /// The variable.
     Variable,
 }
 
-/// One step of a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Instruction {
-    /// Of two operands; `keep` puts the accumulator onto the stack before.
+    /// If `keep` is set, the accumulator is first pushed onto the stack.
     Binary {
         operation: Operation,
         source: Source,
         keep: bool,
     },
-    /// A quotient or a remainder by one of the divisors; `operation` is one of the three.
+    /// Divides by a constant divisor. `operation` is `Divide`, `FloorDivide` or `Modulo`.
     DivideBy {
         operation: Operation,
         divisor: usize,
     },
-    /// The accumulator to the power of the divisor's exponent, modulo it.
+    /// Raises the accumulator to the divisor's `exponent`, modulo its `value`.
     PowerModuloBy {
         divisor: usize,
     },
-    /// powmod: base and exponent from the stack, the modulus in the accumulator.
+    /// `powmod`, with the base and exponent on the stack and the modulus in the accumulator.
     PowerModulo,
     Negate,
     Absolute,
-    /// The accumulator enters the checksum.
+    /// Adds the accumulator to the checksum.
     Side,
-    /// Left side from the stack, right side in the accumulator. Bit 0, 1 or 2 for less, equal and greater.
+    /// Compares the top of the stack (left) with the accumulator (right). Bits 0, 1 and 2 of `accepted`
+    /// accept less, equal and greater.
     Compare {
         accepted: u32,
     },
-    /// Whether the accumulator is prime, which enters the checksum.
+    /// Tests the accumulator for primality and adds the result to the checksum.
     IsPrime,
     Not,
     And,
@@ -86,11 +85,11 @@ pub(super) enum Instruction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ConstantDivisor {
     pub(super) value: u64,
-    /// Of [`Instruction::PowerModuloBy`].
+    /// Used only by [`Instruction::PowerModuloBy`].
     pub(super) exponent: u32,
 }
 
-/// The body of a range, compiled.
+/// The compiled body of a range.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Program {
     pub(super) instructions: Vec<Instruction>,
@@ -98,12 +97,12 @@ pub struct Program {
     pub(super) divisors: Vec<ConstantDivisor>,
 }
 
-/// How long a number can be that is nowhere known to be shorter.
+/// The bit length assumed for a value that has no known bound.
 const UNBOUNDED_BITS: u64 = 1 << 32;
 
 impl Program {
-    /// Whether it needs more than sums, products, powers, and division by constants: a kernel without the rest is
-    /// smaller.
+    /// Returns whether the program needs more than sums, products, powers and division by constants. The
+    /// kernel is smaller without the other operations.
     pub fn uses_number_theory(&self) -> bool {
         self.instructions.iter().any(|instruction| {
             matches!(
@@ -121,21 +120,22 @@ impl Program {
         })
     }
 
-    /// The narrowest width in which every value has room, for variables from `first` to `last`; the widest where none
-    /// is known to do.
+    /// Returns the narrowest width that is known to fit every intermediate value for a variable in
+    /// `first..=last`, or else the widest.
     pub fn width(&self, first: i128, last: i128) -> Width {
         let bits = self.magnitude_bits(magnitude_bits(first).max(magnitude_bits(last)));
         Width::of_bits(bits).max(self.least_width(first, last))
     }
 
-    /// The narrowest width that has room for the constants and the variables from `first` to `last`: none below it may be
-    /// run.
+    /// Returns the narrowest width that fits the constants and a variable in `first..=last`. The program must
+    /// not run at a narrower width.
     pub fn least_width(&self, first: i128, last: i128) -> Width {
         let numbers = self.constants.iter().copied().chain([first, last]);
         Width::of_bits(numbers.map(magnitude_bits).max().unwrap_or(0))
     }
 
-    /// A bound for the length in bits of the magnitude of every value, for variables of at most `variable_bits`.
+    /// Returns an upper bound on the bit length of every value's magnitude, for a variable of at most
+    /// `variable_bits` bits.
     fn magnitude_bits(&self, variable_bits: u64) -> u64 {
         let mut most = variable_bits;
         let (mut accumulator, mut stack) = (0, Vec::new());
@@ -154,10 +154,10 @@ impl Program {
                         Operation::Load | Operation::Modulo => right,
                         Operation::Add | Operation::Subtract => left.max(right) + 1,
                         Operation::Multiply => left + right,
-                        // Rounding down adds one to a magnitude.
+                        // Rounding down can increase the magnitude by one.
                         Operation::Divide | Operation::FloorDivide => left + 1,
                         Operation::Gcd => left.max(right),
-                        // A power is at least 1.
+                        // A zero exponent gives 1, which takes one bit.
                         Operation::Power => left.saturating_mul(self.largest(source)).max(1),
                     }
                 }
@@ -187,7 +187,7 @@ impl Program {
         magnitude_bits(self.constants.get(index).copied().unwrap_or(i128::MAX))
     }
 
-    /// A bound for an exponent.
+    /// Returns an upper bound on an exponent.
     fn largest(&self, source: Source) -> u64 {
         match source {
             Source::Constant(index) => {
@@ -198,12 +198,11 @@ impl Program {
         }
     }
 
-    /// How many instructions it has.
     pub fn instruction_count(&self) -> u32 {
         u32::try_from(self.instructions.len()).unwrap_or(u32::MAX)
     }
 
-    /// Instructions, then constants, then divisors, as the kernel reads them.
+    /// Encodes the program for the kernel: instructions, then constants, then divisors.
     pub fn to_words(&self) -> Vec<u32> {
         let mut words = Vec::with_capacity(2 * self.instructions.len() + 8 * self.constants.len());
         for instruction in &self.instructions {
@@ -222,7 +221,7 @@ impl Program {
         words
     }
 
-    /// The numbers are those of the constants in `range_check.wgsl`.
+    /// The opcodes must match the constants in `range_check.wgsl`.
     fn encoded(&self, instruction: &Instruction) -> [u32; 2] {
         let place = |index: usize| u32::try_from(index).unwrap_or(u32::MAX);
         let divisor = |index: usize| place(self.constants.len() + index);
@@ -268,7 +267,7 @@ impl Operation {
     }
 }
 
-/// floor((2^128 - 1) / normal) - 2^64, for a divisor with its top bit set.
+/// Returns floor((2^128 - 1) / normal) - 2^64. The top bit of `normal` must be set.
 pub fn reciprocal(normal: u64) -> u64 {
     let quotient = u128::MAX.checked_div(u128::from(normal)).unwrap_or(0);
     u64::try_from(quotient & u128::from(u64::MAX)).unwrap_or(0)

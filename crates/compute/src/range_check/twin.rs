@@ -1,4 +1,5 @@
-//! The twin of the kernel `range_check`: a program at one value of the variable, on the processor.
+//! Runs a range program at one value of the variable on the CPU. This is the reference implementation
+//! ("twin") of the `range_check` kernel.
 
 use super::{
     program::{Instruction, Operation, Program, STACK_MAX, Source},
@@ -6,22 +7,22 @@ use super::{
 };
 use crate::{expression::MixedEvidence, residues::is_prime as is_prime_u64};
 
-/// Largest modulus of powmod.
+/// The largest modulus of `powmod`.
 const MODULUS_MAX: u64 = u64::MAX >> 1;
 
-/// What runs.
 struct Machine {
     width: Width,
     accumulator: Wide,
     stack: [Wide; STACK_MAX],
     top: usize,
-    /// The topmost in bit 0.
+    /// A stack of booleans, with the top in bit 0.
     truths: u32,
     evidence: MixedEvidence,
 }
 
-/// Whether the body holds at a value, and what the value adds to the sum of the range; none where it is left to the
-/// general way. The width must be at least [`Program::least_width`] for the value.
+/// Returns whether the body holds at `variable`, and the value's contribution to the range's sum. Returns
+/// `None` if the value is deferred to the general evaluator. `width` must be at least
+/// [`Program::least_width`] for the value.
 pub fn range_check(program: &Program, width: Width, variable: i128) -> Option<(bool, u128)> {
     let mut machine = Machine {
         width,
@@ -131,7 +132,7 @@ fn binary(operation: Operation, left: Wide, right: Wide) -> Option<Wide> {
     }
 }
 
-/// A quotient that must be whole, one rounded down, or a remainder with the sign of the divisor.
+/// Computes an exact quotient, a quotient rounded down, or a remainder with the sign of the divisor.
 fn divided(operation: Operation, left: Wide, divisor: u64, is_negative: bool) -> Option<Wide> {
     let (quotient, remainder) = left.floor_divide(divisor, is_negative)?;
     match operation {

@@ -1,22 +1,22 @@
-//! Signed integers of 256 bits, exact or nothing, in the plainest way: the twin of `shaders/shared/integer.wgsl`.
+//! Implements checked 256-bit signed integers as simply as possible. This is the CPU reference of
+//! `shaders/shared/integer.wgsl`.
 //!
-//! Numbers are in two's complement. Every operation knows whether its result is the true one, and what does not fit
-//! is `None`:
+//! Numbers are in two's complement. Every operation detects overflow and then returns `None`:
 //!
-//! - A sum of two numbers of one sign, or a difference of two of different signs, is wrong exactly where its sign is
-//!   not that of the first operand.
-//! - Products are made of magnitudes. Every partial product above the highest word must be zero, and nothing may be
-//!   carried out of that word; as all terms are non-negative, that holds exactly where the product fits without its
-//!   sign. With its sign it must then have the sign that it should have, or be zero.
-//! - A power is made from the highest bit of the exponent down, so each step is a power of the base with a smaller
-//!   exponent: where the result has room, every step has.
-//! - Division is by magnitudes. Where the signs differ and there is a remainder, the quotient's magnitude grows by
-//!   one and the remainder is taken from the divisor: `//` rounds down, and `%` has the sign of the divisor. Only the
-//!   least number by -1 has no room.
+//! - A sum of operands with the same sign, or a difference of operands with different signs, overflows
+//!   exactly if its sign differs from the first operand's.
+//! - Multiplication works on magnitudes. Every partial product above the highest word must be zero, and there
+//!   must be no carry out of that word. All terms are non-negative, so this holds exactly if the magnitude
+//!   fits. The signed result must then be zero or have the expected sign.
+//! - A power is computed from the highest exponent bit down, so every intermediate value is a lower power of
+//!   the base. If the result fits, every intermediate value does.
+//! - Division works on magnitudes. If the signs differ and there is a remainder, the quotient's magnitude
+//!   grows by one and the remainder is subtracted from the divisor: `//` rounds down, and `%` has the sign of
+//!   the divisor. Only the minimum value divided by -1 overflows.
 
 use std::cmp::Ordering;
 
-/// How wide integers are while a program runs.
+/// The integer width at which a program runs, named by its number of 64-bit words.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Width {
     /// 64 bits.
@@ -28,10 +28,10 @@ pub enum Width {
 }
 
 impl Width {
-    /// All, the narrowest first.
+    /// Ordered from narrowest to widest.
     pub const ALL: [Self; 3] = [Self::One, Self::Two, Self::Four];
 
-    /// How many 64-bit words that is.
+    /// Returns the number of 64-bit words.
     pub fn words(self) -> usize {
         match self {
             Self::One => 1,
@@ -40,7 +40,7 @@ impl Width {
         }
     }
 
-    /// The narrowest in which every magnitude of so many bits has room with its sign.
+    /// Returns the narrowest width that fits a magnitude of `bits` bits plus a sign, or else the widest.
     pub(super) fn of_bits(bits: u64) -> Self {
         match bits {
             0..=63 => Self::One,
@@ -50,10 +50,10 @@ impl Width {
     }
 }
 
-/// 64-bit words in a number.
+/// The number of 64-bit words in a [`Wide`].
 const WORDS: usize = 4;
 
-/// A signed integer of 256 bits in two's complement, the least significant word first.
+/// A 256-bit signed integer in two's complement, least significant word first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wide(pub [u64; WORDS]);
 
@@ -74,40 +74,37 @@ impl From<u64> for Wide {
 impl Wide {
     pub const ZERO: Self = Self([0; WORDS]);
 
-    /// Whether it is below zero.
     pub fn is_negative(self) -> bool {
         self.0[WORDS - 1] >> 63 == 1
     }
 
-    /// The value modulo 2^128, which is what enters a checksum.
+    /// Returns the value modulo 2^128, as used in checksums.
     pub fn low_bits(self) -> u128 {
         u128::from(self.0[0]) | u128::from(self.0[1]) << 64
     }
 
-    /// The value as one word, where it is one.
+    /// Returns `None` if the value is negative or at least 2^64.
     pub fn to_word(self) -> Option<u64> {
         (self.0[1..] == [0; WORDS - 1]).then_some(self.0[0])
     }
 
-    /// Whether it has room in a width.
     pub fn fits(self, width: Width) -> bool {
         let words = width.words();
         let fill = if self.0[words - 1] >> 63 == 1 { u64::MAX } else { 0 };
         self.0[words..].iter().all(|word| *word == fill)
     }
 
-    /// Without its sign; that of the least number is right without one.
+    /// Returns the absolute value as an unsigned number, which is correct even for the minimum value.
     pub fn magnitude(self) -> [u64; WORDS] {
         if self.is_negative() { subtract([0; WORDS], self.0).0 } else { self.0 }
     }
 
-    /// The number of this magnitude and sign.
+    /// Returns the number with this magnitude and sign, or `None` if it does not fit.
     pub fn signed(magnitude: [u64; WORDS], is_negative: bool) -> Option<Self> {
         let value = if is_negative { Self(subtract([0; WORDS], magnitude).0) } else { Self(magnitude) };
         (magnitude == [0; WORDS] || value.is_negative() == is_negative).then_some(value)
     }
 
-    /// The order of two numbers.
     pub fn order(self, other: Self) -> Ordering {
         let words = |number: Self| number.0.into_iter().rev();
         other.is_negative().cmp(&self.is_negative()).then_with(|| words(self).cmp(words(other)))
@@ -130,7 +127,7 @@ impl Wide {
         Self::signed(product, self.is_negative() != other.is_negative())
     }
 
-    /// The power; 0^0 is 1.
+    /// `0^0` is 1.
     pub fn power(self, exponent: u32) -> Option<Self> {
         let base = self.magnitude();
         let mut power = Self::from(1_u64).0;
@@ -143,8 +140,9 @@ impl Wide {
         Self::signed(power, self.is_negative() && exponent % 2 == 1)
     }
 
-    /// The quotient rounded down by a divisor of one word and a sign, and the remainder without its sign, which is the
-    /// divisor's. None for the divisor 0, too.
+    /// Divides by a divisor given as a one-word magnitude and a sign. Returns the quotient rounded down
+    /// (`None` on overflow) and the magnitude of the remainder, whose sign is the divisor's. Returns `None`
+    /// if the divisor is 0.
     pub fn floor_divide(self, divisor: u64, divisor_is_negative: bool) -> Option<(Option<Self>, u64)> {
         let signs_differ = self.is_negative() != divisor_is_negative;
         let (mut quotient, mut rest) = ([0; WORDS], 0);
@@ -159,7 +157,7 @@ impl Wide {
         Some((Self::signed(quotient, signs_differ), rest))
     }
 
-    /// The greatest common divisor, without a sign; that of 0 and 0 is 0.
+    /// Returns the unsigned greatest common divisor. `gcd(0, 0)` is 0.
     pub fn gcd(self, other: Self) -> [u64; WORDS] {
         let (mut a, mut b) = (self.magnitude(), other.magnitude());
         if a == [0; WORDS] || b == [0; WORDS] {
@@ -181,7 +179,7 @@ impl Wide {
     }
 }
 
-/// Wraps.
+/// Wraps on overflow.
 fn add(a: [u64; WORDS], b: [u64; WORDS]) -> [u64; WORDS] {
     let mut carry = false;
     std::array::from_fn(|place| {
@@ -192,7 +190,7 @@ fn add(a: [u64; WORDS], b: [u64; WORDS]) -> [u64; WORDS] {
     })
 }
 
-/// Wraps, and says so.
+/// Wraps on underflow, and also returns the borrow.
 fn subtract(a: [u64; WORDS], b: [u64; WORDS]) -> ([u64; WORDS], bool) {
     let mut borrow = false;
     let difference = std::array::from_fn(|place| {
@@ -237,7 +235,7 @@ fn trailing_zeros(a: [u64; WORDS]) -> u32 {
     zeros
 }
 
-/// By less than 256 bits; zeros come in.
+/// Logical shift. `count` must be below 256.
 pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
     let (skipped, part) = ((count / 64) as usize, count % 64);
     let word = |place: usize| a.get(place).copied().unwrap_or(0);
@@ -247,7 +245,7 @@ pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
     })
 }
 
-/// By less than 256 bits; what leaves at the top is lost.
+/// Discards the bits shifted out. `count` must be below 256.
 pub fn shift_left(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
     let (skipped, part) = ((count / 64) as usize, count % 64);
     let word = |place: Option<usize>| place.map_or(0, |place| a[place]);
@@ -259,7 +257,7 @@ pub fn shift_left(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
     })
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "the low half is what is asked for")]
+#[expect(clippy::cast_possible_truncation, reason = "truncation extracts the low half")]
 fn low(value: u128) -> u64 {
     value as u64
 }

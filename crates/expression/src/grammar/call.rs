@@ -1,4 +1,4 @@
-//! Functions: which names there are, how many arguments each takes, and what a call becomes.
+//! Parses function calls: resolves the name, checks the number of arguments and emits the steps.
 
 use crate::{
     ErrorKind, Formula, Function, Step, Term,
@@ -6,20 +6,20 @@ use crate::{
     grammar::{Operand, OperandKind, any_expression, enter, leave},
 };
 
-/// A name that is followed by arguments.
+/// A resolved function name.
 pub(crate) struct Callee {
     name: &'static str,
     kind: CalleeKind,
 }
 
 enum CalleeKind {
-    /// Exactly as many arguments as the function takes.
+    /// Takes exactly [`Function::arity`] arguments.
     Fixed(Function),
-    /// Two or more arguments, combined from the left.
+    /// Takes two or more arguments, folded from the left.
     Folded(Function),
-    /// One argument, or two for the second function.
+    /// Calls the first function for one argument and the second for two.
     Either(Function, Function),
-    /// One argument; a formula.
+    /// Takes one argument and yields a boolean.
     IsPrime,
 }
 

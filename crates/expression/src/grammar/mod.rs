@@ -1,8 +1,8 @@
-//! The grammar: winnow's Pratt parser over our operands, writing postfix steps as it folds.
+//! Implements the full grammar with winnow's Pratt parser, which emits postfix steps as it folds.
 //!
-//! The parser folds operands before operators, which is the postfix order; so building an expression is pushing onto
-//! two lists. Only nesting recurses (parentheses, prefix operators, `^` to the right), and each of those counts
-//! towards [`EXPRESSION_DEPTH_MAX`]; chains to the left are loops.
+//! The parser folds operands before operators, which is postfix order, so it builds an expression by pushing
+//! onto two lists. Only nesting recurses (parentheses, prefix operators and the right-associative `^`), and
+//! each level counts towards [`EXPRESSION_DEPTH_MAX`]. Left-associative chains are parsed in a loop.
 
 mod call;
 mod operator;
@@ -23,28 +23,27 @@ use self::{
 use super::{ErrorKind, Expression, Formula, NamedConstant, Step, Term};
 use crate::limits::EXPRESSION_DEPTH_MAX;
 
-/// What an operand may begin with, for messages.
+/// The tokens that can start an operand, for error messages.
 pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
 
-/// What has been built so far.
+/// The parser state, which accumulates the expression.
 #[derive(Debug)]
 pub(super) struct Builder<'t> {
-    /// The name of the variable, where the expression has one.
+    /// The range variable in scope, if any.
     pub(super) variable: Option<&'t str>,
     depth: usize,
-    /// Where the last token that was read ends, white space after it left out.
+    /// The end offset of the last token, excluding trailing white space.
     pub(super) token_end: usize,
     pub(super) steps: Vec<Step>,
     formulas: Vec<Formula>,
 }
 
 impl<'t> Builder<'t> {
-    /// Nothing yet, with the name of the variable where the expression has one.
     pub(super) fn new(variable: Option<&'t str>) -> Self {
         Self { variable, depth: 0, token_end: 0, steps: Vec::new(), formulas: Vec::new() }
     }
 
-    /// Forgets what was built and goes on with a variable.
+    /// Returns the expression built so far and starts a new one with `variable` in scope.
     pub(super) fn restart(&mut self, variable: Option<&'t str>) -> Expression {
         let built = std::mem::replace(self, Self::new(variable));
         Expression { steps: built.steps, formulas: built.formulas }
@@ -60,12 +59,13 @@ impl<'t> Builder<'t> {
     }
 }
 
-/// Each entry comes of at least one byte of a text that is far shorter than 2^32.
+/// Never saturates: each list entry takes at least one byte of input, and the input is far shorter than 2^32
+/// bytes.
 fn index(length: usize) -> u32 {
     u32::try_from(length).unwrap_or(u32::MAX)
 }
 
-/// An operand of the Pratt parser: where its steps or its formula are, and where it stands in the text.
+/// An operand of the Pratt parser: its steps or formula, and its byte range in the source.
 #[derive(Debug, Clone)]
 pub(super) struct Operand {
     pub(super) kind: OperandKind,
@@ -76,7 +76,8 @@ pub(super) struct Operand {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum OperandKind {
     Number(Term),
-    /// A formula; `tail` is the right side of the last comparison, while a chain may still go on from it.
+    /// A boolean operand. `tail` is the right operand of the last comparison, as long as a chain can continue
+    /// from it.
     Truth {
         formula: u32,
         tail: Option<Term>,
@@ -84,7 +85,6 @@ pub(super) enum OperandKind {
 }
 
 impl Operand {
-    /// Where it stands in the text.
     pub(super) fn span(&self) -> Range<usize> {
         self.start..self.end
     }
@@ -112,19 +112,19 @@ impl Operand {
     }
 }
 
-/// Parses as much of the input as is an expression.
+/// Parses the longest prefix of the input that is an expression.
 pub(super) fn any_expression(input: &mut Input<'_>) -> Parsed<Operand> {
     expression(operand).prefix(prefix).postfix(postfix).infix(infix).parse_next(input)
 }
 
-/// Parses as much of the input as is a value, and says where it stands.
+/// Parses a numeric expression and returns its span.
 pub(super) fn value(input: &mut Input<'_>) -> Parsed<Range<usize>> {
     let operand = any_expression(input)?;
     operand.number()?;
     Ok(operand.span())
 }
 
-/// Whether the operand is a formula; its place is for a message that says it should be one.
+/// Fails with a type error unless the operand is boolean.
 pub(super) fn require_truth(operand: &Operand) -> Parsed<()> {
     operand.truth().map(|_| ())
 }
@@ -158,7 +158,7 @@ fn operand(input: &mut Input<'_>) -> Parsed<Operand> {
     }
 }
 
-/// A step that takes nothing from the stack.
+/// Pushes a step that has no operands.
 fn push_value(input: &mut Input<'_>, step: Step, start: usize) -> Operand {
     let first = input.state.steps_len();
     input.state.steps.push(step);
@@ -201,7 +201,7 @@ fn named(input: &mut Input<'_>, start: usize) -> Parsed<Operand> {
     fail(ErrorKind::Syntax, span, message)
 }
 
-/// Whether a variable may have this name: a word that means nothing yet.
+/// Returns whether `name` is a keyword, a constant or a function.
 pub(super) fn is_reserved(name: &str) -> bool {
     ["and", "or", "not", "for", "in"].contains(&name)
         || NamedConstant::ALL.iter().any(|constant| constant.name() == name)

@@ -1,4 +1,4 @@
-//! Operators: how each is written, how tightly it binds, and which step or formula it becomes.
+//! Parses prefix, postfix and infix operators, and emits their steps or formulas.
 //!
 //! The binding powers are 10 for `or`, 20 `and`, 30 `not`, 40 comparisons, 50 sums, 60 products, 70 unary minus,
 //! 80 powers and 90 the factorial.
@@ -37,7 +37,7 @@ pub(crate) fn prefix<'t>(input: &mut Input<'t>) -> Parsed<Prefix<Input<'t>, Oper
 }
 
 pub(crate) fn postfix<'t>(input: &mut Input<'t>) -> Parsed<Postfix<Input<'t>, Operand, Error>> {
-    // `5 != 3` compares; in `5!==120` the first sign is the factorial's.
+    // The `!` is a factorial in `5!==120`, but not in `5 != 3`.
     let bytes = rest(input).as_bytes();
     if bytes.first() != Some(&b'!') || (bytes.get(1) == Some(&b'=') && bytes.get(2) != Some(&b'=')) {
         return no_match();
@@ -98,7 +98,7 @@ pub(crate) fn infix<'t>(input: &mut Input<'t>) -> Parsed<Infix<Input<'t>, Operan
     Ok(operator)
 }
 
-/// The operand made of steps from `first` to the newest.
+/// Returns a numeric operand that covers the steps from `first` to the last one emitted.
 fn arithmetic(input: &Input<'_>, first: Term, left: &Operand, right: &Operand) -> Operand {
     let term = Term { first: first.first, end: input.state.steps_len() };
     Operand { kind: OperandKind::Number(term), start: left.start, end: right.end }
@@ -131,7 +131,7 @@ fn either(input: &mut Input<'_>, left: &Operand, right: &Operand) -> Parsed<Oper
     Ok(logic(input, formula, left, right))
 }
 
-/// One comparison, or the next link of a chain: `a < b < c` is `a < b and b < c`.
+/// Emits a comparison, which may be the next link of a chain: `a < b < c` is `a < b and b < c`.
 fn compare(input: &mut Input<'_>, operator: Comparison, left: &Operand, right: &Operand) -> Parsed<Operand> {
     let right_term = right.number()?;
     let formula = if let OperandKind::Truth { formula, tail: Some(tail) } = left.kind {

@@ -1,4 +1,4 @@
-//! The smallest pieces of the language: white space, numbers, names and operator signs.
+//! Parses the tokens of the language: white space, numbers, names and operator symbols.
 
 use winnow::{
     LocatingSlice,
@@ -8,10 +8,10 @@ use winnow::{
 
 use crate::{ErrorKind, Number, ParseError, Step, grammar::Builder};
 
-/// The text, the place in it, and what has been built so far.
+/// The source, the position in it, and the expression built so far.
 pub(crate) type Input<'t> = Stateful<LocatingSlice<&'t str>, Builder<'t>>;
 
-/// An error on its way up: nothing, as long as another alternative may fit.
+/// The parser's internal error. Holds `None` while another alternative may still match.
 #[derive(Debug)]
 pub(crate) struct Failure(pub(crate) Option<Box<ParseError>>);
 
@@ -29,17 +29,17 @@ impl<'t> ParserError<Input<'t>> for Failure {
 
 pub(crate) type Parsed<T> = Result<T, ErrMode<Failure>>;
 
-/// "This alternative does not fit here; try another."
+/// Backtracks, so that the caller tries the next alternative.
 pub(crate) fn no_match<T>() -> Parsed<T> {
     Err(ErrMode::Backtrack(Failure(None)))
 }
 
-/// "The text is wrong here, whatever else is tried."
+/// Fails without backtracking.
 pub(crate) fn fail<T>(kind: ErrorKind, span: std::ops::Range<usize>, message: String) -> Parsed<T> {
     Err(ErrMode::Cut(Failure(Some(Box::new(ParseError { kind, span, message })))))
 }
 
-/// Fails at the current place: says what was expected and what stands there.
+/// Fails at the current position with "expected ..., found ...".
 pub(crate) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
     let start = input.current_token_start();
     let rest = rest(input);
@@ -48,7 +48,7 @@ pub(crate) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
         Some(first) if first.is_ascii_alphanumeric() || first == '_' => {
             format!("`{}`", shortened(&rest[..word_bytes(rest)]))
         }
-        // Quotation marks are shown as they are; what would not be seen, as its number.
+        // Only invisible characters are escaped. Quotation marks are shown as they are.
         Some(first) if first.is_control() || first.is_whitespace() => format!("`{}`", first.escape_unicode()),
         Some(first) => format!("`{first}`"),
     };
@@ -56,12 +56,12 @@ pub(crate) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
     fail(ErrorKind::Syntax, span, format!("expected {what}, found {found}"))
 }
 
-/// What is not read yet.
+/// Returns the unparsed input.
 pub(crate) fn rest<'t>(input: &Input<'t>) -> &'t str {
     input.input.as_ref()
 }
 
-/// How many bytes of `rest` a caret points at: a word, or one character.
+/// Returns the byte length of the word or single character at the start of `rest`, which the caret marks.
 fn place_bytes(rest: &str) -> usize {
     word_bytes(rest).max(rest.chars().next().map_or(0, char::len_utf8))
 }
@@ -74,7 +74,7 @@ fn is_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_'
 }
 
-/// The first characters of a text that may be long, on one line.
+/// Truncates `text` for a message and replaces its control characters with spaces.
 pub(crate) fn shortened(text: &str) -> String {
     const CHARS: usize = 32;
     let shown = |character: char| if character.is_control() { ' ' } else { character };
@@ -85,20 +85,19 @@ pub(crate) fn shortened(text: &str) -> String {
     short
 }
 
-/// Skips white space.
 pub(crate) fn space(input: &mut Input<'_>) {
     let bytes = rest(input).bytes().take_while(u8::is_ascii_whitespace).count();
     let _ = input.next_slice(bytes);
 }
 
-/// Takes a token of `bytes` bytes and the white space after it.
+/// Consumes a token of `bytes` bytes and the white space after it.
 pub(crate) fn take_sign(input: &mut Input<'_>, bytes: usize) {
     let _ = input.next_slice(bytes);
     input.state.token_end = input.current_token_start();
     space(input);
 }
 
-/// A sign of one character, or an error that says what was expected.
+/// Consumes `sign`, or fails with a message that `what` was expected.
 pub(crate) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<()> {
     if rest(input).starts_with(sign) {
         take_sign(input, sign.len());
@@ -108,7 +107,7 @@ pub(crate) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<(
     }
 }
 
-/// A name or keyword with its place; white space after it is skipped.
+/// Consumes a name or keyword and the white space after it. Returns the word and its span.
 pub(crate) fn word<'t>(input: &mut Input<'t>) -> Parsed<(&'t str, std::ops::Range<usize>)> {
     match rest(input).bytes().next() {
         Some(first) if first.is_ascii_alphabetic() || first == b'_' => {}
@@ -120,13 +119,13 @@ pub(crate) fn word<'t>(input: &mut Input<'t>) -> Parsed<(&'t str, std::ops::Rang
     Ok((word, start..start + word.len()))
 }
 
-/// Whether the next word is `keyword` and nothing longer.
+/// Returns whether the next word is exactly `keyword`.
 pub(crate) fn at_keyword(input: &Input<'_>, keyword: &str) -> bool {
     let rest = rest(input);
     rest.starts_with(keyword) && rest.as_bytes().get(keyword.len()).is_none_or(|&byte| !is_word(byte))
 }
 
-/// A number: `12`, `1_000_000`, `1.5`, `2.5e-9`; white space after it is skipped.
+/// Consumes a number such as `12`, `1_000_000`, `1.5` or `2.5e-9`, and the white space after it.
 pub(crate) fn number(input: &mut Input<'_>) -> Parsed<Step> {
     let text = rest(input);
     let bytes = text.as_bytes();
@@ -155,7 +154,8 @@ fn digits_end(bytes: &[u8], start: usize) -> usize {
     start + bytes[start..].iter().take_while(|&&byte| byte.is_ascii_digit() || byte == b'_').count()
 }
 
-/// The power of ten that is written at `start`, if one is, and where it ends.
+/// Parses an optional exponent at `start`. Returns its value and end offset, or `(0, start)` if there is
+/// none.
 fn exponent(bytes: &[u8], start: usize) -> (i64, usize) {
     if !matches!(bytes.get(start), Some(b'e' | b'E')) {
         return (0, start);
@@ -194,7 +194,7 @@ fn step_of(whole: &str, fraction: &str, exponent: i64) -> Step {
     if digits.is_empty() {
         digits.push('0');
     }
-    // A text is far shorter than 2^63 characters.
+    // The input is far shorter than 2^63 characters.
     let decimals = i64::try_from(decimals).unwrap_or(i64::MAX);
     Step::Number(Box::new(Number { digits, exponent: exponent.saturating_sub(decimals) }))
 }

@@ -1,4 +1,4 @@
-//! Names: those that functions, constants and operators have in other programs.
+//! Suggests corrections for the names that other programs use for functions, constants and operators.
 
 use std::ops::Range;
 
@@ -7,7 +7,7 @@ use super::{
     CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, is_after_operand, is_header,
 };
 
-/// Names with blanks between them, in lowercase, and what to do about each.
+/// Each entry holds space-separated lowercase names and their remedy.
 const NAMES: &[(&str, &str)] = &[
     ("log10 lg", "write `log(x)`, which is to base 10"),
     ("log2 lb ld", "write `log(x, 2)`"),
@@ -88,7 +88,7 @@ const NAMES: &[(&str, &str)] = &[
 
 const TOTIENT: &str = "`phi` is the golden ratio, and Euler's totient function is not available";
 
-/// Words between two operands.
+/// Words used as infix operators, in the same format as `NAMES`.
 const OPERATORS: &[(&str, &str)] = &[
     ("mod rem modulo", "write `%`"),
     ("div idiv quot", "write `//`"),
@@ -106,17 +106,18 @@ const OPERATORS: &[(&str, &str)] = &[
     ("or", "write `or`"),
 ];
 
-/// No word that is longer is near to a known one, and the distance costs the product of lengths.
+/// A longer word is not close to any known word, and computing the edit distance costs the product of the
+/// lengths.
 const WORD_BYTES_MAX: usize = 64;
 
-/// "did you mean `x`?" where a known word is near, else the list of the known words.
+/// Returns "did you mean `x`?" if a known word is close to `word`, and otherwise lists the known words.
 #[must_use]
 pub fn did_you_mean(word: &str, known: &[&str]) -> String {
     let listed = || format!("known are {}", listed(known));
     nearest(word, known).map_or_else(listed, |near| format!("did you mean `{near}`?"))
 }
 
-/// The known word nearest to `word`, where one is near enough to be meant.
+/// Returns the known word closest to `word`, if it is close enough to be a typo.
 #[must_use]
 pub fn nearest<'k>(word: &str, known: &[&'k str]) -> Option<&'k str> {
     if word.len() > WORD_BYTES_MAX {
@@ -127,7 +128,7 @@ pub fn nearest<'k>(word: &str, known: &[&'k str]) -> Option<&'k str> {
     let reach = |candidate: &str| (candidate.len() / 3).min(3);
     known
         .iter()
-        // Words are at least as far apart as their lengths.
+        // The edit distance is at least the difference of the lengths.
         .filter(|candidate| length.abs_diff(candidate.len()) <= reach(candidate))
         .map(|candidate| (strsim::damerau_levenshtein(&lower, candidate), *candidate))
         .filter(|(distance, candidate)| *distance <= reach(candidate))
@@ -144,7 +145,7 @@ fn listed(words: &[&str]) -> String {
     }
 }
 
-/// What has a name: functions, constants, and the variable where there is one.
+/// Returns the names of all functions and constants, and of the variable if there is one.
 fn known(variable: Option<&str>) -> Vec<&str> {
     let mut names: Vec<&str> = Function::ALL.map(Function::name).into();
     names.push("is_prime");
@@ -159,7 +160,7 @@ fn entry(table: &[(&str, &'static str)], word: &str) -> Option<&'static str> {
     table.iter().find(|(names, _)| is_in(names)).map(|(_, remedy)| *remedy)
 }
 
-/// The word that begins at a place.
+/// Returns the word that starts at `place`.
 fn word_at(text: &str, place: usize) -> Option<&str> {
     let rest = &text[place..];
     let end = rest.find(|character: char| !character.is_ascii_alphanumeric() && character != '_');
@@ -167,7 +168,7 @@ fn word_at(text: &str, place: usize) -> Option<&str> {
     word.starts_with(|first: char| first.is_ascii_alphabetic()).then_some(word)
 }
 
-/// What to write for a name that means nothing here.
+/// Returns the remedy for an unknown name.
 pub(super) fn unknown(text: &str, variable: Option<&str>, span: &Range<usize>) -> Option<String> {
     let word = word_at(text, span.start).filter(|word| word.len() == span.len())?;
     let known = known(variable);
@@ -193,7 +194,7 @@ pub(super) fn unknown(text: &str, variable: Option<&str>, span: &Range<usize>) -
     near.or_else(|| needs_range.then(|| format!("a variable needs a range, as in `for {word} in 1..=10: …`")))
 }
 
-/// What to write where a word or a parenthesis stands right behind an operand.
+/// Returns a hint for a word or parenthesis that directly follows an operand.
 pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<Hint> {
     if !is_after_operand(text, place) {
         return None;
@@ -208,7 +209,8 @@ pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<H
         if known(None).contains(&operand) && text[end..].trim_start().starts_with(')') {
             return Some(Hint { span: start..end, remedy: format!("write `{operand}` without parentheses") });
         }
-        // A name before a parenthesis is meant as a function. A product would give a wrong answer.
+        // A constant before a parenthesis is meant as a function call. Suggesting a product would lead to a
+        // wrong answer.
         let function = match operand {
             "phi" => Some(TOTIENT),
             "pi" => Some("`pi` is 3.14…, and the prime-counting function is not available"),
@@ -232,7 +234,7 @@ pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<H
             .len()..];
         return Some(Hint { span, remedy: format!("write `{angle} * pi / 180`: angles are in radians") });
     }
-    // `x` stands for a product only between two operands.
+    // `x` means multiplication only between two operands.
     let is_between = text[span.end..]
         .trim_start()
         .starts_with(|first: char| first.is_ascii_digit() || first == '(' && before.len() < place);
@@ -265,7 +267,7 @@ pub(super) fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
     let names = NAMES
         .iter()
         .flat_map(|(names, remedy)| names.split(' ').map(move |name| (format!("1 + {name}(2)"), *remedy)));
-    // In lowercase some of them are the language's own.
+    // Uppercased, because some of these words are keywords in lowercase.
     let operators = OPERATORS.iter().flat_map(|(words, remedy)| {
         words.split(' ').map(move |word| (format!("5 {} 5", word.to_uppercase()), *remedy))
     });

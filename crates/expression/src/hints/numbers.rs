@@ -1,16 +1,16 @@
-//! Numbers as they are written elsewhere: with a decimal comma, or in groups of three digits.
+//! Suggests corrections for numbers written with a decimal comma or thousands separators.
 
 use std::ops::Range;
 
 use super::{Hint, ParseError};
 
-/// What people put between groups of digits.
+/// Characters used between groups of digits.
 const SEPARATORS: [char; 7] = [',', '.', '\'', '’', '´', ' ', '_'];
 
-/// What to write for the number at the place of a mistake, where it is written as elsewhere.
+/// Returns a hint if the error lies in a number with unsupported separators.
 pub(super) fn hint(text: &str, error: &ParseError) -> Option<Hint> {
     let Range { start, end } = error.span;
-    // Where one argument is due, a comma was meant for a point.
+    // In a call that takes one argument, a comma was meant as a decimal point.
     let has_too_many = error.message.contains("takes one argument");
     let comma =
         if has_too_many { text[start..end].find(',').map_or(start, |comma| start + comma) } else { start };
@@ -19,7 +19,8 @@ pub(super) fn hint(text: &str, error: &ParseError) -> Option<Hint> {
     Some(Hint { span, remedy })
 }
 
-/// The digits and separators around a place, if they are more than one stretch of digits.
+/// Returns the span of the digits and separators around `place`, or `None` if there is no separator between
+/// digits.
 fn number_at(text: &str, place: usize) -> Option<Range<usize>> {
     let is_digit = |character: char| character.is_ascii_digit();
     let ends_in_digit = |text: &str| text.ends_with(is_digit);
@@ -65,8 +66,8 @@ fn remedy(number: &str) -> Option<String> {
     Some(format!("write `{whole}.{fraction}`"))
 }
 
-/// A whole number as people write it elsewhere: `1 000`, `1'000`, `1,000`, `1.000.000`, `10^3`, `1e3`. None for any other text,
-/// and for a number of more than 64 bits.
+/// Parses an integer in a foreign notation: `1 000`, `1'000`, `1,000`, `1.000.000`, `10^3` or `1e3`. Returns
+/// `None` for any other input and for a number that does not fit in 64 bits.
 pub(super) fn whole_number(text: &str) -> Option<u64> {
     let text = text.trim();
     if let Some((base, exponent)) = text.split_once("**").or_else(|| text.split_once('^')) {

@@ -1,20 +1,20 @@
-//! Signs: those of other languages, of word processors, and of pages and books.
+//! Suggests corrections for symbols from other programming languages, word processors, web pages and books.
 
 use super::{CALCULUS, Hint, PRODUCT, SUM, is_after_operand};
 
-/// Where a sign means what its entry says.
+/// The position in which an entry of `SIGNS` applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Place {
-    /// At the very start.
+    /// At the start of the input.
     Start,
-    /// Where an operand is due, the start included.
+    /// Where an operand is expected, including the start.
     Operand,
-    /// Where an operator is due.
+    /// Where an operator is expected.
     Operator,
     Anywhere,
 }
 
-/// Signs with blanks between them, and what to do about each.
+/// Each entry holds a position, space-separated symbols and their remedy.
 const SIGNS: &[(Place, &str, &str)] = &[
     (Place::Start, "=", "remove it: no formula begins with it here"),
     (Place::Start, "* • ‣ ◦ ▪ ● ·", "remove the sign of the list"),
@@ -90,14 +90,15 @@ const SIGNS: &[(Place, &str, &str)] = &[
 
 const PERCENT: &str = "it is the remainder; write `50/100` for 50 percent";
 
-/// What the catalogue knows of the sign at a place, which may have begun before it: in `1 /= 2` the mistake shows at the `=`.
+/// Returns a hint for the symbol at `place`. The symbol may start earlier: in `1 /= 2` the parser fails at
+/// the `=`.
 pub(super) fn hint(text: &str, place: usize) -> Option<Hint> {
     let start_of = |sign: &str| {
         let starts =
             (place.saturating_sub(sign.len() - 1)..=place).filter(|start| text.is_char_boundary(*start));
         starts.into_iter().find(|start| text[*start..].starts_with(sign))
     };
-    // Whatever sign it is, it has the character at the place.
+    // Any matching symbol contains the character at the error.
     let here = text[place..].chars().next().filter(|here| *here != ' ');
     let with_it = SIGNS.iter().filter(|(_, signs, _)| here.is_some_and(|here| signs.contains(here)));
     let entries = with_it.flat_map(|(due, signs, remedy)| {
@@ -109,7 +110,7 @@ pub(super) fn hint(text: &str, place: usize) -> Option<Hint> {
         Place::Operator => is_after_operand(text, *start),
         Place::Anywhere => true,
     });
-    // Of entries that are equally long the first is the narrowest.
+    // Among equally long matches, the first entry is the most specific.
     let longest = fitting.reduce(|best, next| if next.1.len() > best.1.len() { next } else { best });
     if let Some((start, sign, _, remedy)) = longest {
         return Some(Hint { span: start..start + sign.len(), remedy: remedy.to_owned() });

@@ -1,11 +1,11 @@
-//! Lines in the files of jobs and settings, which are TOML.
+//! Suggests corrections for invalid TOML lines in job files and settings files.
 
 use super::numbers::whole_number;
 
-/// Marks that a word processor puts where a quotation mark was typed.
+/// Characters that word processors substitute for a straight quotation mark.
 const QUOTATION_MARKS: [char; 7] = ['“', '”', '„', '‟', '«', '»', '＂'];
 
-/// What to write in a file of TOML on a line that is none.
+/// Returns the remedy for a line that is not valid TOML.
 #[must_use]
 pub fn toml_line(line: &str) -> Option<String> {
     let line = line.trim();
@@ -42,7 +42,7 @@ fn toml_value(value: &str) -> Option<String> {
     }
 }
 
-/// As job files have long numbers: `1_000`.
+/// Formats a number with `_` between groups of digits, as in `1_000`.
 fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(2 * digits.len());

@@ -1,5 +1,5 @@
-//! The language of expressions, through the parser's public face: what binds how, what is refused and how the place is
-//! shown, and that no text is too nested to be read and dropped on a small stack.
+//! Tests the parser through its public API: precedence, errors and their rendering, and bounded stack use for
+//! deeply nested input.
 
 use expression::{
     BinaryOperator, Comparison, ErrorKind, Expression, Formula, Function, NamedConstant, ParseError,
@@ -20,7 +20,7 @@ fn error(text: &str) -> ParseError {
     parse(text).expect_err(text)
 }
 
-/// The steps as text, in postfix order.
+/// Formats the steps of `text` in postfix order.
 fn postfix(text: &str) -> String {
     let words: Vec<String> = plain(text).steps().iter().map(step_text).collect();
     words.join(" ")
@@ -296,7 +296,7 @@ fn a_peer_cannot_pass_a_variable_that_is_no_name() {
     assert_eq!(parse_body("k + 1", "k").unwrap_err().kind, ErrorKind::Type);
 }
 
-/// A random term as text and as the postfix that it must become.
+/// Generates a random term and its expected postfix form.
 fn term() -> impl Strategy<Value = (String, String)> {
     let leaf = prop_oneof![
         (0_u64..1000).prop_map(|value| (value.to_string(), value.to_string())),

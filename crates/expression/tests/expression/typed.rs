@@ -1,5 +1,5 @@
-//! Expressions as people bring them: each custom from elsewhere gets the sentence that helps, what can be read in two ways is
-//! asked, and what is plain is never held up.
+//! Tests the handling of typed and pasted input: foreign notation gets a hint, ambiguous input is reported,
+//! and ordinary input passes.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ fn message(text: &str) -> String {
     parse(text).expect_err(text).message
 }
 
-/// What stands in backquotes.
+/// Returns the parts of `text` that are in backticks.
 fn quoted(text: &str) -> impl Iterator<Item = &str> {
     text.split('`').skip(1).step_by(2)
 }
@@ -26,7 +26,7 @@ fn every_hint_is_earned_by_an_input_and_what_it_says_to_write_is_read() {
         let Some(written) = remedy.strip_prefix("write ").and_then(|written| quoted(written).next()) else {
             continue;
         };
-        // Names stand for any number, and a sign for itself.
+        // Substitute a number for each placeholder letter, and keep symbols as they are.
         let letters = ["a", "b", "k", "m", "n", "x", "y"];
         let words = written.split_inclusive(|character: char| !character.is_ascii_alphanumeric());
         let numbers: String = words
@@ -45,7 +45,7 @@ fn every_hint_is_earned_by_an_input_and_what_it_says_to_write_is_read() {
             format!("{numbers}5)"),
             format!("(5{numbers}"),
         ];
-        assert!(forms.iter().any(|form| parse(form).is_ok()), "`{written}` is nothing to write: {remedy}");
+        assert!(forms.iter().any(|form| parse(form).is_ok()), "`{written}` does not parse: {remedy}");
     }
 }
 
@@ -98,7 +98,7 @@ fn what_other_programs_write_is_answered_with_what_to_write_here() {
         let told = message(text);
         assert!(told.contains(says), "{text}: {told}");
     }
-    assert!(parse_body("3N > 2", "n").expect_err("no expression").message.contains("expected an operator"));
+    assert!(parse_body("3N > 2", "n").expect_err("a parse error").message.contains("expected an operator"));
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn what_can_be_read_in_two_ways_is_asked_and_nothing_else() {
         ("2 - 5    -3", ["blanks before `-3`", "two columns"]),
     ] {
         let ParseError { message, span, .. } =
-            question(text).unwrap_or_else(|| panic!("{text} is not asked"));
+            question(text).unwrap_or_else(|| panic!("{text} is not reported as ambiguous"));
         assert!(ways.iter().all(|way| message.contains(way)), "{text}: {message}");
         assert!(text.get(span).is_some_and(|place| !place.is_empty()), "{text}");
     }
@@ -144,7 +144,7 @@ fn a_question_about_a_long_text_is_short() {
         format!("{long},{long}"),
         format!("{long}pi"),
     ] {
-        let told = question(&text).or_else(|| parse(&text).err()).expect("something is wrong");
+        let told = question(&text).or_else(|| parse(&text).err()).expect("an ambiguity or a parse error");
         assert!(told.message.len() < 400, "{}", told.message);
     }
 }
@@ -172,7 +172,7 @@ fn blanks_and_breaks_that_only_look_otherwise_are_plain() {
     assert_eq!(plain("2 + 2\t== 4\r\n"), "2 + 2\t== 4\r\n");
 }
 
-/// An expression as it is printed: fully in parentheses, or with as few as it needs.
+/// Generates a well-formed expression with every binary operation in parentheses.
 fn printed() -> impl Strategy<Value = String> {
     let leaf = prop_oneof![
         (0_u64..100_000).prop_map(|number| number.to_string()),

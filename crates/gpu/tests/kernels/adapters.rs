@@ -1,17 +1,18 @@
-//! The adapters that the tests run on.
+//! Opens the adapters that the tests run on.
 
 use std::sync::LazyLock;
 
 use gpu::{GpuAdapter, GpuEngine, Variant};
 
-/// Every adapter in every variant that it has. All tests share them: a software adapter takes seconds to make its kernels.
+/// Returns an engine for every adapter and variant. The tests share them, because a software adapter takes
+/// seconds to compile its kernels.
 pub(crate) fn engines() -> &'static [GpuEngine] {
     static ENGINES: LazyLock<Vec<GpuEngine>> = LazyLock::new(opened);
     &ENGINES
 }
 
-/// The same for a test that spoils them; the names are printed. None only where `QUORATE_GPU_TESTS=skip` says that there
-/// may be none.
+/// Opens new engines, for a test that puts them out of service, and prints their names. The result is empty
+/// only if `QUORATE_GPU_TESTS=skip` is set.
 pub(crate) fn opened() -> Vec<GpuEngine> {
     let adapters = GpuAdapter::all();
     if adapters.is_empty() {
@@ -27,7 +28,7 @@ pub(crate) fn opened() -> Vec<GpuEngine> {
     for adapter in adapters {
         for variant in adapter.variants() {
             println!("adapter {}: {} ({variant})", adapter.index(), adapter.device_name());
-            engines.push(GpuEngine::open_variant(&adapter, *variant).expect("the known answers"));
+            engines.push(GpuEngine::open_variant(&adapter, *variant).expect("the known-answer tests pass"));
         }
     }
     engines

@@ -1,4 +1,5 @@
-//! Level 3 for the shared arithmetic: kernel = twin = GMP, over edge values and drawn ones, in sizes around a workgroup.
+//! Checks that the word arithmetic kernel, its CPU reference and GMP agree on edge cases and random operands,
+//! and at sizes around one workgroup.
 
 use gpu::{
     WORKGROUP_INVOCATIONS,
@@ -13,7 +14,8 @@ use rug::Integer;
 
 use crate::adapters::engines;
 
-/// Words of every length, near both ends of it: uniform ones would all be long.
+/// Generates words of every bit length, including values near powers of two. Uniform words would almost all
+/// be long.
 fn words() -> impl Strategy<Value = u64> {
     (0_u32..64, any::<u64>(), 0_u8..4).prop_map(|(shift, drawn, shape)| match shape {
         0 => drawn >> shift,
@@ -30,7 +32,7 @@ fn operands() -> impl Strategy<Value = Operands> {
     })
 }
 
-/// `count` operands, the same in every run.
+/// Returns `count` random operands from a fixed seed.
 fn drawn(count: usize) -> Vec<Operands> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
@@ -38,12 +40,12 @@ fn drawn(count: usize) -> Vec<Operands> {
     tree.current()
 }
 
-/// The lowest word.
+/// Returns the low 64 bits.
 fn word(value: Integer) -> u64 {
     value.keep_bits(64).to_u64().unwrap_or(0)
 }
 
-/// The definitions, in GMP's integers.
+/// Computes the expected results with GMP.
 fn by_gmp(operands: &Operands) -> Vec<u64> {
     let [a, b, modulus, c, d] =
         [operands.a, operands.b, operands.modulus, operands.c, operands.d].map(Integer::from);

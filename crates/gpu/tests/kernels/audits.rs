@@ -1,4 +1,4 @@
-//! Audits whose series are summed by a kernel: they find what the processor finds.
+//! Checks that an audit whose series are summed on the GPU has the same result as one on the CPU.
 
 use std::ops::Range;
 
@@ -44,7 +44,7 @@ fn an_audit_by_a_gpu_finds_what_one_by_the_processor_finds() {
             let (outcome, witness) =
                 run_on_cpu_with_witness(&task, formula, &Control::default()).expect("computed");
             let Outcome::Digits(text) = outcome else { panic!("{outcome:?}") };
-            let witness = witness.expect("a sum of series has one");
+            let witness = witness.expect("a series formula yields a witness");
             let (whole, pieces) = (witness.to_bytes(), witness.pieces());
             let changed =
                 format!("{}{}", &text[..text.len() - 1], if text.ends_with('1') { "2" } else { "1" });

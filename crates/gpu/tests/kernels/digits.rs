@@ -1,4 +1,5 @@
-//! Levels 2 and 3 for digit extraction: kernel = CPU = long division, for every series, width and odd size.
+//! Checks the digit extraction kernel against the CPU's long division, for every series, every width and
+//! unusual sizes.
 
 use compute::{control::Control, digit_extraction::reference_sum};
 use gpu::{GpuEngine, GpuError, SENTINEL, WORKGROUP_INVOCATIONS, sum_in_one_dispatch};
@@ -127,7 +128,7 @@ fn tasks() -> impl Strategy<Value = HexTerms> {
         |(components, bits_per_term, after, place, terms, limbs)| {
             let series = DigitSeries { bits_per_term, components };
             let fraction_bits = 64 * limbs;
-            // Anywhere in the series, its end included.
+            // Start anywhere in the series, including at its end.
             let last = series.terms(after, fraction_bits);
             let first_term = u64::try_from(u128::from(last) * u128::from(place) / 999).unwrap_or(0);
             HexTerms { series, after, first_term, end_term: first_term + terms, fraction_bits }
@@ -163,7 +164,7 @@ fn every_workgroup_writes_its_sum_whatever_the_size() {
             let words = sum_in_one_dispatch(engine, &task, &component, terms).expect("the device works");
             assert_eq!(words.len(), terms.div_ceil(group).max(1) as usize * 8);
             for sum in words.chunks(8) {
-                assert_eq!(sum[4..], [0; 4], "the limbs that are not asked for are zero");
+                assert_eq!(sum[4..], [0; 4], "unused limbs are zero");
                 assert!(!sum.contains(&SENTINEL), "a limb was not written");
             }
             if terms == 0 {

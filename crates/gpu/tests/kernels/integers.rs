@@ -1,4 +1,5 @@
-//! Level 3 for the wide integers: kernel = twin = GMP in every width, over edge values and drawn ones.
+//! Checks that the wide integer kernel, its CPU reference and GMP agree at every width, on edge cases and
+//! random operands.
 
 use compute::range_check::{Wide, Width};
 use gpu::integer_arithmetic::{IntegerOperands, IntegerResults, integer_arithmetic, integer_edge_cases};
@@ -15,7 +16,7 @@ use rug::{
 
 use crate::adapters::engines;
 
-/// Numbers of every length, near both ends of it, of both signs.
+/// Generates numbers of both signs and every bit length, including values near powers of two.
 fn wides(width: Width) -> impl Strategy<Value = Wide> {
     let bits = u32::try_from(64 * width.words()).expect("small");
     (0..bits, any::<[u64; 4]>(), 0_u8..4, any::<bool>()).prop_map(move |(shift, drawn, shape, negative)| {
@@ -45,7 +46,7 @@ fn operands(width: Width) -> impl Strategy<Value = IntegerOperands> {
     )
 }
 
-/// `count` operands, the same in every run.
+/// Returns `count` random operands from a fixed seed.
 fn drawn(width: Width, count: usize) -> Vec<IntegerOperands> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[13; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
@@ -58,13 +59,13 @@ fn to_gmp(number: Wide) -> Integer {
     if number.is_negative() { unsigned - (Integer::from(1) << 256) } else { unsigned }
 }
 
-/// Modulo 2^256.
+/// Converts modulo 2^256.
 fn from_gmp(number: &Integer) -> Wide {
     let digits = Integer::from(number.keep_bits_ref(256)).to_digits::<u64>(Order::Lsf);
     Wide(std::array::from_fn(|place| digits.get(place).copied().unwrap_or(0)))
 }
 
-/// The definitions, in GMP's integers.
+/// Computes the expected results with GMP.
 fn by_gmp(operands: &IntegerOperands, width: Width) -> IntegerResults {
     let bits = u32::try_from(64 * width.words()).expect("small");
     let (a, b) = (to_gmp(operands.a), to_gmp(operands.b));

@@ -1,7 +1,8 @@
-//! The GPU engine, level by level: shaders without any adapter; then, on every adapter of this machine and in both
-//! variants, known answers, odd sizes, and equality of kernel, CPU twin and arbitrary-precision arithmetic.
+//! Tests the GPU engine. The shaders are validated without an adapter (level 1). Every adapter of the machine
+//! then runs both variants on known answers and unusual sizes (level 2), and is compared with the CPU
+//! reference and arbitrary-precision arithmetic (level 3).
 //!
-//! `QUORATE_GPU_TESTS=skip` lets the levels that need an adapter pass without one; otherwise a missing one fails.
+//! A missing adapter fails the tests that need one, unless `QUORATE_GPU_TESTS=skip` is set.
 
 mod adapters;
 mod arithmetic;

@@ -1,4 +1,5 @@
-//! Whole windows and far stretches on every adapter in every variant, against the processor.
+//! Compares complete digit windows and segments at large positions with the CPU, on every adapter and
+//! variant.
 
 use compute::{
     control::Control,
@@ -20,7 +21,8 @@ fn on_gpu(engine: &GpuEngine, task: &HexTerms) -> Fraction {
     }
 }
 
-/// The 16 digits of pi after so many, by both formulas on the processor and on every adapter in every variant.
+/// Asserts that both formulas give the same 16 digits of pi after position `after`, on the CPU and on every
+/// adapter and variant.
 fn assert_all_agree(after: u64) {
     let engines = engines();
     let mut known = None;

@@ -1,4 +1,4 @@
-//! Long products on every adapter against GMP's.
+//! Compares long products on every adapter with GMP's.
 
 use gpu::GpuEngine;
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
@@ -13,7 +13,7 @@ fn by_gmp(a: &[u64], b: &[u64]) -> Vec<u64> {
     words
 }
 
-/// `a b`, or `a^2` without b.
+/// Returns `a * b`, or `a^2` if `b` is `None`.
 fn by_gpu(engine: &GpuEngine, a: &[u64], b: Option<&[u64]>) -> Option<Vec<u64>> {
     let products = engine.long_products_in_turn([a], b).expect("the adapter works");
     products.map(|[product]| product)
@@ -62,7 +62,7 @@ fn a_number_that_stays_on_the_device_for_two_products_gives_both_exactly() {
 #[test]
 fn the_longest_transforms_go_over_the_far_levels_in_several_steps() {
     for engine in engines().iter().take(1) {
-        // Two steps from 2^21 points on.
+        // From 2^21 points on, the levels with large strides take two dispatches.
         let number: Vec<u64> =
             (1..=(1_u64 << 19) + 1).map(|word| word.wrapping_mul(0x9e37_79b9_7f4a_7c15)).collect();
         let other = [u64::MAX, 1, u64::MAX];
@@ -75,7 +75,7 @@ fn the_longest_transforms_go_over_the_far_levels_in_several_steps() {
 #[ignore = "long: products up to the longest that the adapter has memory for"]
 fn every_length_up_to_the_longest_is_multiplied_exactly() {
     for engine in engines() {
-        let longest = engine.product_words_max().expect("it multiplies").ilog2() - 1;
+        let longest = engine.product_words_max().expect("the adapter supports long products").ilog2() - 1;
         for length_log2 in 15..=longest {
             let full = vec![u64::MAX; 1 << length_log2];
             let Some(product) = by_gpu(engine, &full, None) else {
@@ -104,7 +104,7 @@ fn numbers_at_random_are_multiplied_as_gmp_does() {
     let mut runner = TestRunner::deterministic();
     for engine in engines() {
         for _ in 0..10 {
-            let (a, b) = pairs.new_tree(&mut runner).expect("drawn").current();
+            let (a, b) = pairs.new_tree(&mut runner).expect("no filter").current();
             assert_right(engine, &a, &b);
         }
     }

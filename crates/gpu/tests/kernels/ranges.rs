@@ -1,4 +1,5 @@
-//! Levels 2 and 3 for ranges: kernel = twin for every width and odd size, and the engine's answers = the general way's.
+//! Checks the `range_check` kernel against its CPU reference at every width and at unusual sizes, and the
+//! engine's answers against the general evaluator.
 
 use compute::{
     control::Control,
@@ -36,7 +37,7 @@ fn range(body: &str, first: i128, last: i128) -> Task {
     })
 }
 
-/// The engine's answer; none where it gives the task up, as too many values have no room in the kernel.
+/// Returns the engine's answer, or `None` if the engine gives up because the kernel defers too many values.
 fn on_gpu(engine: &GpuEngine, task: &Task) -> Option<RangeAnswer> {
     match engine.run(task, &Control::default()) {
         Ok(Outcome::Range(answer)) => Some(answer),
@@ -52,7 +53,7 @@ fn on_cpu(task: &Task) -> RangeAnswer {
     }
 }
 
-/// The kernel against its twin, value by value.
+/// Compares one dispatch of the kernel with the CPU reference.
 fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u32) {
     let program = program(body);
     let found = check_in_one_dispatch(engine, &program, width, first, values).expect("the device works");
@@ -74,7 +75,7 @@ fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u3
     assert!(found.listed.iter().all(|value| left.contains(value)), "{said}: {:?}", found.listed);
 }
 
-/// Random terms over a variable, of all that the kernel knows.
+/// Generates random terms over `n` with every operation of the kernel.
 fn term() -> impl Strategy<Value = String> {
     let leaf = prop_oneof![
         4 => Just("n".to_owned()),
@@ -124,7 +125,7 @@ fn firsts() -> impl Strategy<Value = i128> {
     ]
 }
 
-/// The same bodies in every run.
+/// Returns random bodies that the kernel supports, each with a first value, from a fixed seed.
 fn drawn(count: usize) -> Vec<(String, i128)> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[17; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
@@ -152,7 +153,7 @@ fn the_twin_gives_the_answer_of_the_general_way_or_none() {
                 assert!(if is_true { answered } else { refuted }, "{body} at {value}: {known:?}");
                 sums.push(term);
             }
-            // The checksum of the general way is compared through the engine, whose sums are these.
+            // The engine tests compare these sums with the general evaluator's checksum.
             assert!(sums.windows(2).all(|pair| pair[0] == pair[1]), "{body} at {value}: {sums:?}");
         }
     }
@@ -164,7 +165,7 @@ fn every_kernel_gives_what_its_twin_gives() {
     let bodies = drawn(150);
     for engine in engines() {
         for (body, first) in &bodies {
-            let last = first.checked_add(70).expect("room");
+            let last = first.checked_add(70).expect("no overflow");
             let narrowest = program(body).least_width(*first, last);
             for width in Width::ALL.into_iter().filter(|width| *width >= narrowest) {
                 compare(engine, body, width, *first, 70);
@@ -210,11 +211,11 @@ fn long_ranges_end_where_the_general_way_ends_and_sum_what_it_sums() {
         range("is_prime(n^2 + n + 41)", 0, 5000),
         range("n % (n - 31337) >= n - n or n < 31337", 1, 60_000),
         range("gcd(n^5 - 5, (n + 1)^5 - 5) == 1", 1, 3000),
-        // To the last number that a range has.
+        // Ranges at the limits of `i128`.
         range("n > 0", i128::MAX - 5000, i128::MAX),
         range("n != 170141183460469231731687303715884105727", i128::MAX - 50, i128::MAX),
         range("n^2 > n or 7 // (n + 1) < 8", i128::MIN, i128::MIN + 50),
-        // Some values without room in 256 bits, and one that is refused.
+        // A body with some values that overflow 256 bits, and a body with a refused value.
         range("n % 10000 != 0 or n^40 > n", 1, 70_000),
         range("n // (70000 - n) > -100000", 1, 90_000),
     ];

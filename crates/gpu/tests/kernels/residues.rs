@@ -1,4 +1,5 @@
-//! Levels 2 and 3 for `residues` and `series_residues`: kernel = CPU twin = GMP, at the edges and in odd sizes.
+//! Checks that the `residues` and `series_residues` kernels, their CPU references and GMP agree on edge cases
+//! and at unusual sizes.
 
 use compute::{
     control::Control,
@@ -17,14 +18,14 @@ use rug::{Integer, integer::Order};
 
 use crate::adapters::engines;
 
-/// The same draws in every run.
+/// Generates one value from a fixed seed.
 fn drawn<T: std::fmt::Debug>(strategy: impl Strategy<Value = T>) -> T {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[11; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     strategy.new_tree(&mut runner).expect("no filter").current()
 }
 
-/// Numbers of every length up to `words` words, and their edges.
+/// Generates integers of up to `words` words, including edge cases.
 fn integers(words: usize) -> impl Strategy<Value = Integer> {
     let drawn = proptest::collection::vec(any::<u64>(), 0..=words);
     let magnitude = prop_oneof![
@@ -35,7 +36,8 @@ fn integers(words: usize) -> impl Strategy<Value = Integer> {
         .prop_map(|(magnitude, is_negative)| if is_negative { -magnitude } else { magnitude })
 }
 
-/// Programs of random shape: steps that find too few operands are left out, and what is left over is added up.
+/// Generates random programs. Steps without enough operands are dropped, and the values left on the stack are
+/// added up.
 fn programs() -> impl Strategy<Value = Program> {
     let step = prop_oneof![
         3 => integers(4).prop_map(Step::Constant),

@@ -1,4 +1,5 @@
-//! A GPU that breaks leaves service, says why and what to do, and never hands out a result of doubtful worth.
+//! Checks that a failing GPU goes out of service, reports the cause and a remedy, and returns no further
+//! results.
 
 use compute::{control::Control, digit_extraction::reference_sum};
 use gpu::{GpuAdapter, GpuEngine, GpuError};
@@ -38,14 +39,14 @@ fn an_adapter_whose_device_was_lost_can_be_opened_again_and_passes_its_known_ans
     let task = short_task();
     let known = reference_sum(&task).expect("in bounds");
     for adapter in GpuAdapter::all() {
-        let engine = GpuEngine::open(&adapter).expect("the known answers");
+        let engine = GpuEngine::open(&adapter).expect("the known-answer tests pass");
         engine.destroy();
         let error = engine.run(&Task::HexTerms(task.clone()), &Control::default()).expect_err("it is gone");
         assert!(error.may_pass(), "{error}");
-        let again = GpuEngine::open(&adapter).expect("the known answers");
+        let again = GpuEngine::open(&adapter).expect("the known-answer tests pass");
         let sum = again.run(&Task::HexTerms(task.clone()), &Control::default());
         assert_eq!(sum, Ok(Outcome::HexSum(known.clone())));
-        assert!(!engine.in_service(), "the lost one stays lost");
+        assert!(!engine.in_service(), "the old engine stays out of service");
     }
 }
 
@@ -66,7 +67,7 @@ fn a_turned_bit_is_one_bit_and_the_known_answers_would_see_it() {
     for engine in opened() {
         let engine = engine.with_bit_flip();
         let Ok(Outcome::HexSum(sum)) = engine.run(&Task::HexTerms(task.clone()), &Control::default()) else {
-            panic!("the drill computes")
+            panic!("the drill must still return a sum")
         };
         assert_ne!(sum, known);
         let error = engine.check_known_answers().expect_err("a wrong answer");
@@ -80,7 +81,7 @@ fn a_turned_bit_is_one_bit_and_the_known_answers_would_see_it() {
 fn opening_is_given_up_when_its_time_is_over() {
     for adapter in GpuAdapter::all() {
         let error = GpuEngine::open_within(&adapter, adapter.variants()[0], std::time::Duration::ZERO)
-            .expect_err("no time");
+            .expect_err("a zero timeout expires");
         assert!(matches!(error, GpuError::SlowCompiler { .. }) && !error.may_pass(), "{error}");
     }
 }

@@ -1,5 +1,5 @@
-//! Level 1, without an adapter: every shader is valid in every variant, computes without floats, and lays its data out
-//! as the Rust side does.
+//! Checks without an adapter that every shader is valid in every variant, uses no floats, and has the same
+//! data layout as the Rust code.
 
 use gpu::{Shader, Variant, WORKGROUP_INVOCATIONS};
 use naga::{
@@ -9,7 +9,7 @@ use naga::{
 
 fn parsed(shader: Shader, variant: Variant) -> Module {
     let source = shader.source(variant);
-    assert!(!source.contains("//!include"), "{}: an include that nothing answers", shader.name());
+    assert!(!source.contains("//!include"), "{}: unresolved include", shader.name());
     naga::front::wgsl::parse_str(&source)
         .unwrap_or_else(|error| panic!("{} ({variant}): {}", shader.name(), error.emit_to_string(&source)))
 }
@@ -49,7 +49,7 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
         let module = parsed(shader, variant);
         let [entry] = &module.entry_points[..] else { panic!("{}: one entry point", shader.name()) };
         assert_eq!(entry.name, "main");
-        // Transforms keep many numbers close, and read several buffers.
+        // The long product kernels use larger workgroups and more buffers.
         let is_transform =
             [Shader::ProductColumns, Shader::ProductRows, Shader::ProductCarry].contains(&shader);
         let invocations = if is_transform { 256 } else { WORKGROUP_INVOCATIONS };
@@ -60,7 +60,7 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
             let access = match variable.space {
                 AddressSpace::Storage { access } => access,
                 AddressSpace::Uniform if is_transform => naga::StorageAccess::LOAD,
-                _ => panic!("{}: a binding that is no storage buffer", shader.name()),
+                _ => panic!("{}: a binding is not a storage buffer", shader.name()),
             };
             bindings.push((binding.group, binding.binding, access.contains(naga::StorageAccess::STORE)));
         }
@@ -78,7 +78,7 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
     }
 }
 
-/// The size of a struct and the offsets of its members, in bytes.
+/// Returns the size of a struct and the offsets of its members, in bytes.
 fn layout(module: &Module, name: &str) -> (u32, Vec<(String, u32)>) {
     let found = module.types.iter().find_map(|(_, kind)| match &kind.inner {
         TypeInner::Struct { members, span } if kind.name.as_deref() == Some(name) => {

@@ -1,20 +1,22 @@
-//! Factors of an integer by elliptic curves, as Lenstra found them: the multiple k * P of a point is nothing modulo a prime p that
-//! divides n, and not modulo n, if the order of the curve modulo p divides k. Each curve has another order.
+//! Finds factors of an integer with Lenstra's elliptic curve method (ECM). If the order of a curve modulo a
+//! prime factor p of n divides k, then k * P is the point at infinity modulo p, but usually not modulo n.
+//! Each curve has a different order.
 //!
-//! The curves are Montgomery's, b * y^2 = x^3 + a * x^2 + x, of which only x = X / Z is needed, and Suyama's choice of them, whose
-//! orders are multiples of 12. k is the product of all prime powers up to a bound; then one more prime up to a hundred times the
-//! bound is tried. Whichever curve it is, what is found divides n; so nothing here needs to be trusted.
+//! The curves are in Montgomery form, b * y^2 = x^3 + a * x^2 + x, where only x = X / Z is needed. Suyama's
+//! parametrization makes their orders multiples of 12. In stage 1, k is the product of all prime powers up to
+//! a bound. Stage 2 tries one more prime, up to a hundred times the bound. Every result is a gcd with n, so a
+//! bug here cannot produce a false factor.
 
 use rug::{Complete, Integer};
 
 use super::super::work::{Stop, Work, gcd_units, integer_bits, product_units};
 
-/// How much further the last prime may be than the others.
+/// The ratio of the stage 2 bound to the stage 1 bound.
 const BEYOND: usize = 100;
-/// The last prime is looked for at distances from multiples of this.
+/// The giant step of stage 2, which writes each prime as an offset from a multiple of this.
 const STRIDE: usize = 210;
 
-/// A point, by the quotient X / Z.
+/// A point in projective form, with x = X / Z.
 #[derive(Debug, Clone)]
 struct Point {
     x: Integer,
@@ -28,7 +30,8 @@ struct Curve<'n> {
     coefficient: Integer,
 }
 
-/// A divisor of n that is neither 1 nor n, if the curve with this number (from 6 up) has one. `bound` is that of the prime powers.
+/// Returns a nontrivial divisor of `n` if the curve with Suyama parameter `number` (at least 6) finds one.
+/// `bound` is the stage 1 bound.
 pub(super) fn divisor(
     work: &mut Work<'_>,
     n: &Integer,
@@ -36,7 +39,8 @@ pub(super) fn divisor(
     bound: usize,
 ) -> Result<Option<Integer>, Stop> {
     let size = integer_bits(n);
-    // About 1.44 bits a prime power, each of eleven products; and three for each of the last primes.
+    // Stage 1 takes about 1.44 * bound ladder steps of eleven multiplications each. Stage 2 takes three
+    // multiplications per prime.
     let products = 16 * bound as u64 + 3 * (BEYOND * bound / 8) as u64 + 1_000;
     work.charge(products * (150 + 2 * product_units(size)) + 4 * gcd_units(size))?;
     let (curve, start) = match Curve::new(n, number) {
@@ -64,7 +68,7 @@ fn proper(divisor: &Integer, n: &Integer) -> Option<Integer> {
     (*divisor > 1 && divisor < n).then(|| divisor.clone())
 }
 
-/// The primes up to an end, by the sieve of Eratosthenes.
+/// Returns the primes up to `end`, using the sieve of Eratosthenes.
 fn primes_to(end: usize) -> Vec<usize> {
     let mut is_composite = vec![false; end + 1];
     let mut primes = Vec::new();
@@ -81,7 +85,8 @@ fn primes_to(end: usize) -> Vec<usize> {
 }
 
 impl<'n> Curve<'n> {
-    /// Suyama's curve with this number and a point on it, or a divisor of n where a number has no inverse.
+    /// Returns Suyama's curve with parameter `number` and a point on it, or a divisor of `n` if an inversion
+    /// fails.
     fn new(n: &'n Integer, number: u32) -> Result<(Self, Point), Integer> {
         let u = Integer::from(number).square() - 5_u32;
         let v = Integer::from(number) * 4_u32;
@@ -111,7 +116,7 @@ impl<'n> Curve<'n> {
         Point { x: self.product(&sum, &difference), z: self.product(&four, &rest) }
     }
 
-    /// The sum of two points whose difference is the third.
+    /// Differential addition: returns `a + b`, given `difference = a - b`.
     fn sum(&self, a: &Point, b: &Point, difference: &Point) -> Point {
         let first = self.product(&Integer::from(&a.x - &a.z), &Integer::from(&b.x + &b.z));
         let second = self.product(&Integer::from(&a.x + &a.z), &Integer::from(&b.x - &b.z));
@@ -122,7 +127,7 @@ impl<'n> Curve<'n> {
         }
     }
 
-    /// So many times a point, by Montgomery's ladder; at least once.
+    /// Multiplies a point by `times`, which must be at least 1, using the Montgomery ladder.
     fn multiple(&self, point: &Point, times: usize) -> Point {
         let (mut low, mut high) = (point.clone(), self.doubled(point));
         for place in (0..times.ilog2()).rev() {
@@ -136,8 +141,9 @@ impl<'n> Curve<'n> {
         low
     }
 
-    /// A number that has a common divisor with n if one of these primes, in ascending order, takes the point to nothing. A prime is
-    /// a multiple of [`STRIDE`] and a distance, and both points have the same x then.
+    /// Runs stage 2. Returns a number that shares a factor with n if one of `primes` (ascending) maps the
+    /// point to infinity modulo that factor. Each prime is a multiple of [`STRIDE`] plus or minus an offset,
+    /// and in that case the two corresponding multiples of the point have the same x.
     fn differences(&self, point: &Point, primes: impl Iterator<Item = usize>) -> Integer {
         let mut near = vec![point.clone(), self.doubled(point)];
         while let [.., before, last] = near.as_slice()

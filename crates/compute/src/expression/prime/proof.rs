@@ -1,20 +1,23 @@
-//! Proofs that large integers are prime, by prime factors of n - 1 and n + 1.
+//! Proves large integers prime from the prime factors of n - 1 and n + 1.
 //!
-//! Let n be odd, F1 a divisor of n - 1 and F2 one of n + 1, without a common divisor, each made of whole prime powers.
+//! Let n be odd. Let F1 divide n - 1 and F2 divide n + 1, where F1 and F2 are coprime and consist of full
+//! prime powers.
 //!
-//! - **n - 1** (Pocklington). For each prime q in F1 let there be an a with a^(n-1) = 1 modulo n and a^((n-1)/q) - 1 prime to n. Modulo
-//!   a prime p that divides n the order of a then divides n - 1 and not (n - 1)/q, so q's whole power divides it, and p - 1. So
-//!   p = 1 modulo F1.
-//! - **n + 1** (Morrison). Let D be no square modulo n by Jacobi's symbol, and for each prime q in F2 let there be an s = a + sqrt(D),
-//!   of a norm that is prime to n, such that s^(n+1) has no part with sqrt(D) modulo n, and that of s^((n+1)/q) is prime to n. Modulo p
-//!   the order of s, in the group of those numbers without their rational factors, then has q's whole power in it. That group has
-//!   p - (D/p) elements, so p = 1 or p = -1 modulo F2.
-//! - **Together**, as n = 1 modulo F1 and n = -1 modulo F2: each prime that divides n is 1 or n modulo F = F1 * F2. So is each
-//!   divisor, as n^2 = 1; and of n = d * e with both above 1, either one factor is 1 modulo F, or both are n and n = n^2 = 1.
-//!   So n is prime unless a divisor between 1 and n is 1 modulo F.
+//! - **n - 1** (Pocklington). Suppose that each prime q in F1 has a base a with a^(n-1) = 1 modulo n and
+//!   a^((n-1)/q) - 1 coprime to n. Modulo any prime p that divides n, the order of a then divides n - 1 but
+//!   not (n - 1)/q. The full power of q therefore divides that order, and hence p - 1. So p = 1 modulo F1.
+//! - **n + 1** (Morrison). Let D have the Jacobi symbol (D/n) = -1. Suppose that each prime q in F2 has an s
+//!   = a + sqrt(D) with a norm coprime to n, such that the coefficient of sqrt(D) is 0 modulo n in s^(n+1)
+//!   and coprime to n in s^((n+1)/q). Modulo p, take the group of such numbers up to rational factors. The
+//!   full power of q divides the order of s in that group, which has p - (D/p) elements. So p = 1 or p = -1
+//!   modulo F2.
+//! - **Combined.** Since n = 1 modulo F1 and n = -1 modulo F2, each prime factor of n is 1 or n modulo F =
+//!   F1 * F2. The same holds for every divisor, because n^2 = 1 modulo F. If n = d * e with d, e > 1, then
+//!   either one factor is 1 modulo F, or both are n modulo F and n = n^2 = 1. So n is prime unless it has a
+//!   nontrivial divisor that is 1 modulo F.
 //!
-//! Where F^3 > n, the divisors that are 1 modulo F are few and found by [`has_divisor`]. Where F is a little smaller, they are looked
-//! for in each class modulo m * F that is 1 modulo F.
+//! If F^3 > n, few divisors can be 1 modulo F, and [`has_divisor`] finds them. If F is slightly smaller, each
+//! residue class modulo m * F that is 1 modulo F is searched separately.
 
 use rug::{Complete, Integer, ops::Pow};
 
@@ -23,35 +26,37 @@ use super::{
     Primality, curve, power_units, primality_within,
 };
 
-/// Up to here n - 1 and n + 1 are divided by every odd number; what is larger the curves find.
+/// The trial division bound for n - 1 and n + 1. ECM finds the larger factors.
 const TRIAL_LIMIT: u32 = 1 << 14;
-/// For each prime factor so many bases are tried; one fails once in q times.
+/// The number of bases tried for each prime factor q. A base fails with probability 1/q.
 const BASES: u32 = 64;
-/// The first curves go so far, and each next one a part further.
+/// The stage 1 bound of the first curve. Each later curve adds a quarter of this.
 const BOUND_FIRST: usize = 250;
-/// The proof that a factor is prime may take one of so many shares of the work: there may be others.
+/// Proving one factor prime may use `1 / FACTOR_SHARES` of the remaining budget, which leaves work for other
+/// factors.
 const FACTOR_SHARES: u64 = 8;
-/// Into so many classes that of the divisors is split at most.
+/// The maximum m, the number of residue classes that the divisor search is split into.
 const CLASSES_MAX: u32 = 64;
 
-/// n - 1 or n + 1, as far as it is factored.
+/// A partial factorization of n - 1 or n + 1.
 struct Neighbour {
     number: Integer,
     is_above: bool,
-    /// Proven.
+    /// Factors that are proven prime.
     primes: Vec<Integer>,
-    /// What is left, in factors that are known to be composite.
+    /// Remaining factors that are known to be composite.
     composites: Vec<Integer>,
 }
 
-/// A prime whose power divides a neighbour.
+/// A prime factor of n - 1 or n + 1, with its full power.
 struct Factor<'f> {
     neighbour: &'f Neighbour,
     prime: &'f Integer,
     power: Integer,
 }
 
-/// Whether a number that passes quick tests, odd and above 2^64, is prime. Ends only with the answer, or with the work.
+/// Tries to prove the primality of an odd probable prime above 2^64. Runs until it has a result or exhausts
+/// the work budget.
 pub(super) fn prove(work: &mut Work<'_>, n: &Integer) -> Result<Primality, Stop> {
     let mut neighbours = [Neighbour::new(work, n, false)?, Neighbour::new(work, n, true)?];
     let mut number = 6;
@@ -87,7 +92,7 @@ impl Neighbour {
         Ok(neighbour)
     }
 
-    /// Takes in a divisor that was found. One that is probably prime, and not proven to be, is of no use.
+    /// Records a divisor as prime or composite. An unproven probable prime is useless and is dropped.
     fn sort_in(&mut self, work: &mut Work<'_>, divisor: Integer) -> Result<(), Stop> {
         if divisor == 1 || self.primes.contains(&divisor) {
             return Ok(());
@@ -100,11 +105,12 @@ impl Neighbour {
         Ok(())
     }
 
-    /// Has the curve with this number look for divisors of what is composite.
+    /// Tries to split each composite factor with the curve whose Suyama parameter is `number`.
     fn split(&mut self, work: &mut Work<'_>, number: u32) -> Result<(), Stop> {
         let bound = BOUND_FIRST + BOUND_FIRST / 4 * (number as usize - 6);
         for composite in std::mem::take(&mut self.composites) {
-            // A curve that goes too far finds all prime factors of a short number at once, and splits nothing.
+            // With too high a bound, a curve finds all prime factors of a small number at once and splits
+            // nothing.
             let bound = bound.min(8 << (integer_bits(&composite) / 10).min(32));
             match curve::divisor(work, &composite, number, bound)? {
                 Some(divisor) => {
@@ -119,15 +125,16 @@ impl Neighbour {
     }
 }
 
-/// Prime powers of both neighbours whose product F has (m * F)^3 > n for an m up to [`CLASSES_MAX`], if that many are known; the
-/// largest ones, as each has to be tested.
+/// Selects prime powers of n - 1 and n + 1 whose product F satisfies (m * F)^3 > n for some m up to
+/// [`CLASSES_MAX`]. Prefers the largest, because each one must be tested. Returns `None` if too few are
+/// known.
 fn enough<'f>(n: &Integer, neighbours: &'f [Neighbour; 2]) -> Option<Vec<Factor<'f>>> {
     let mut factors: Vec<Factor<'f>> = Vec::new();
     for neighbour in neighbours {
         for prime in &neighbour.primes {
             let (rest, _) = neighbour.number.clone().remove_factor(prime);
             let power = &neighbour.number / rest;
-            // Both are even, and one of them only once.
+            // Both n - 1 and n + 1 are even. Skip the factor 2 of the one that is not divisible by 4.
             if *prime != 2 || power > 2 {
                 factors.push(Factor { neighbour, prime, power });
             }
@@ -145,7 +152,7 @@ fn enough<'f>(n: &Integer, neighbours: &'f [Neighbour; 2]) -> Option<Vec<Factor<
     None
 }
 
-/// Tests what the head of this module asks of every factor, and looks for a divisor.
+/// Checks the conditions in the module comment for every factor, then searches for a divisor.
 fn check(work: &mut Work<'_>, n: &Integer, factors: &[Factor<'_>]) -> Result<Primality, Stop> {
     let Some(no_square) = (2_u32..1000).find(|d| Integer::from(*d).jacobi(n) == -1) else {
         return Ok(Primality::Probable);
@@ -170,7 +177,7 @@ fn check(work: &mut Work<'_>, n: &Integer, factors: &[Factor<'_>]) -> Result<Pri
                 let (Ok(whole), Ok(part)) = (power(&neighbour.number), power(&part)) else { continue };
                 (whole, part)
             };
-            // Of a prime number n every power is so.
+            // If n is prime, this is zero for every base.
             if !whole.is_zero() {
                 return Ok(Primality::Composite);
             }
@@ -197,7 +204,7 @@ fn check(work: &mut Work<'_>, n: &Integer, factors: &[Factor<'_>]) -> Result<Pri
     Ok(Primality::Prime)
 }
 
-/// The b of (base + sqrt(d))^exponent = a + b * sqrt(d), modulo n.
+/// Returns b, where (base + sqrt(d))^exponent = a + b * sqrt(d) modulo n.
 fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> Integer {
     let (mut a, mut b) = (Integer::from(1), Integer::new());
     for place in (0..exponent.significant_bits()).rev() {
@@ -213,27 +220,33 @@ fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> In
     b
 }
 
-/// Finds a divisor between 1 and n if one is t modulo s, where s^3 > n and s is prime to n; it may come upon another. This is
-/// Lenstra's way to find the divisors in a residue class.
+/// Searches for a nontrivial divisor of n with Lenstra's algorithm for divisors in a residue class. Requires
+/// s^3 > n and s coprime to n. Returns `true` if a divisor is t modulo s, and may also do so for a divisor in
+/// another class.
 ///
-/// If t is not prime to s there is none. Let n = (x * s + t) * (y * s + r) with 0 < t, r < s, and x and y not negative. Then
-/// x * y <= n / s^2 < s, and x * r + y * t = (n - t * r) / s modulo s; here is all divided by t. From a = s, r / t and b = 0, 1 and
-/// c = 0, (n - t * r) / (s * t) three sequences go on as in Euclid's algorithm, so that always z = x * a + y * b = c modulo s. The a
-/// fall to 0; those at odd places are kept above it. The b are not above 0 at even places, and above it at odd ones; and
-/// |a * b'| + |a' * b| = s for neighbours.
+/// If t is not coprime to s, there is no such divisor. Otherwise let n = (x * s + t) * (y * s + r) with 0 <
+/// t, r < s and x, y >= 0. Then x * y <= n / s^2 < s, and x * r + y * t = (n - t * r) / s modulo s. Divide
+/// this congruence by t. Three sequences follow the recurrence of Euclid's algorithm from the initial values
+/// a = (s, r / t), b = (0, 1) and c = (0, (n - t * r) / (s * t)), so that z = x * a + y * b = c modulo s at
+/// every index. The a decrease to 0 and are kept positive at odd indices. The b are at most 0 at even indices
+/// and positive at odd ones. Consecutive terms satisfy |a * b'| + |a' * b| = s.
 ///
-/// z begins with x * s >= 0 and ends with y * b <= 0. So at some even place |z| < s, and c modulo s leaves two z. Or z >= s at
-/// one, and z' <= -s at the next even one. With a and b of the odd place in between, x >= b and y >= a then, by the equation
-/// above; so 2 * a * b <= z, and z <= a * b + x * y as (x - b) * (y - a) >= 0. These are fewer than s, and c leaves one z. Each z is
-/// tried: u = a * (x * s + t) and v = b * (y * s + r) have the sum z * s + a * t + b * r and the product a * b * n.
-#[expect(clippy::many_single_char_names, reason = "they are those of the proof")]
+/// z starts at x * s >= 0 and ends at y * b <= 0, so there are two cases:
+/// - |z| < s at some even index. Then c modulo s leaves two candidates for z.
+/// - z >= s at one even index and z' <= -s at the next. Take a and b at the odd index between them. The
+///   identity above gives x >= b and y >= a, so 2 * a * b <= z, and (x - b) * (y - a) >= 0 gives z <= a * b +
+///   x * y. This range has fewer than s values, so c leaves one candidate.
+///
+/// Each candidate z is tested by solving a quadratic: u = a * (x * s + t) and v = b * (y * s + r) have the
+/// sum z * s + a * t + b * r and the product a * b * n.
+#[expect(clippy::many_single_char_names, reason = "the names match the proof")]
 fn has_divisor(work: &mut Work<'_>, n: &Integer, (t, s): (&Integer, &Integer)) -> Result<bool, Stop> {
     let size = integer_bits(n);
     work.charge((2 * integer_bits(s) + 10) * (12 * product_units(2 * size)) + gcd_units(size))?;
     let Ok(inverse) = t.clone().invert(s) else { return Ok(false) };
     let r = Integer::from(n * &inverse) % s;
     let products_max = n / s.square_ref().complete();
-    // A number from 1 to s.
+    // Between 1 and s.
     let first = Integer::from(&r * &inverse) % s;
     let (mut a, mut b) = ((s.clone(), first), (Integer::new(), Integer::from(1)));
     let rest = (n - Integer::from(t * &r)) / s;
@@ -258,7 +271,8 @@ fn has_divisor(work: &mut Work<'_>, n: &Integer, (t, s): (&Integer, &Integer)) -
         if a.0.is_zero() {
             return Ok(false);
         }
-        // The place after the next is even where this one is, and only there a may be 0. Behind a 0 comes nothing.
+        // The new term's index has the same parity as the current one, and a may be 0 only at an even index.
+        // The sequence ends at a 0.
         let quotient = match (is_even, a.1.is_zero()) {
             (_, true) => Integer::new(),
             (true, false) => Integer::from(&a.0 / &a.1),
@@ -273,7 +287,8 @@ fn has_divisor(work: &mut Work<'_>, n: &Integer, (t, s): (&Integer, &Integer)) -
     }
 }
 
-/// Whether one of the two numbers with this sum and this product, divided by one of these, is a divisor of n other than 1 and n.
+/// Finds the two integers with this sum and product, if they exist. Returns whether dividing one of them by
+/// an element of `by` gives a nontrivial divisor of n.
 fn divides(n: &Integer, sum: &Integer, product: &Integer, by: [&Integer; 2]) -> bool {
     let square = sum.square_ref().complete() - Integer::from(product << 2_u32);
     if square < 0 || !square.is_perfect_square() {
@@ -298,7 +313,7 @@ mod tests {
     use super::*;
     use crate::control::Control;
 
-    /// The divisors of n between 1 and n.
+    /// Returns the nontrivial divisors of n.
     fn divisors(n: u64) -> impl Iterator<Item = u64> {
         (2..n).filter(move |d| n.is_multiple_of(*d))
     }
@@ -312,7 +327,7 @@ mod tests {
             n in 3_u64..5000,
         ) {
             let control = Control::default();
-            // Half of them are made so that there is one.
+            // The second n is constructed to have a divisor in the class.
             for n in [n, (x * s + t) * (y * s + r)] {
                 if n < 3 || t >= s || s.pow(3) <= n || Integer::from(n).gcd(&Integer::from(s)) != 1 {
                     continue;
