@@ -1,19 +1,20 @@
-//! A cluster of an organisation with an authority of its own: every node shows a certificate, and whoever has none stays out.
+//! Tests a cluster whose organisation has its own certificate authority: every node presents a certificate,
+//! and a node without one is refused.
 
 use std::{fs, path::Path, process::Command};
 
 use quorate_tests::process::{Process, command, run};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose};
 
-/// Writes the files of an authority and of one host.
+/// Writes the certificate files of a CA and of one host.
 fn issue(folder: &Path) {
     let mut authority = CertificateParams::default();
-    // One that is called like what it signs looks self-signed.
+    // If the CA had the same name as the host, the host's certificate would look self-signed.
     authority.distinguished_name.push(DnType::OrganizationName, "authority");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     let key = KeyPair::generate().expect("random bytes");
-    let root = authority.self_signed(&key).expect("it is sound").pem();
+    let root = authority.self_signed(&key).expect("valid parameters").pem();
     let issuer = Issuer::new(authority, key);
     let expired = rcgen::CertificateRevocationListParams {
         this_update: rcgen::date_time_ymd(2020, 1, 1),
@@ -23,10 +24,10 @@ fn issue(folder: &Path) {
         revoked_certs: Vec::new(),
         key_identifier_method: rcgen::KeyIdMethod::Sha256,
     };
-    let root = root + &expired.signed_by(&issuer).and_then(|list| list.pem()).expect("it is sound");
+    let root = root + &expired.signed_by(&issuer).and_then(|list| list.pem()).expect("valid parameters");
     let host = CertificateParams::new(["127.0.0.1".to_owned()]).expect("an address");
     let key = KeyPair::generate().expect("random bytes");
-    let certificate = host.signed_by(&key, &issuer).expect("it is sound").pem();
+    let certificate = host.signed_by(&key, &issuer).expect("valid parameters").pem();
     for (name, text) in [("ca.pem", root), ("host.crt", certificate), ("host.key", key.serialize_pem())] {
         fs::write(folder.join(name), text).expect("writable");
     }

@@ -1,6 +1,7 @@
-//! The guide's cluster of three coordinators, typed word for word on hosts of their own, which are then cut off from each other.
+//! Runs the guide's three-coordinator walkthrough verbatim on separate simulated hosts, and then partitions
+//! the network.
 //!
-//! Where there can be no hosts the test says so and passes, but not as root in CI.
+//! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
 #![cfg(target_os = "linux")]
 
 use std::time::Instant;
@@ -12,11 +13,11 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// Three coordinators and three that compute; the first coordinator is `big.example.org`.
+/// Three coordinators and three workers. The first coordinator is `big.example.org`.
 const HOSTS: [&str; 6] = ["big", "mid", "end", "ada", "bob", "cid"];
 const COORDINATORS: [&str; 3] = ["big", "mid", "end"];
 
-/// What the coordinators say on one of their hosts, until it is as a test needs it.
+/// Polls `coordinator members` on `host` until `is_reached` holds.
 fn wait_for(network: &Network, host: &str, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -68,7 +69,7 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
     for host in COORDINATORS {
         write_checks(&network.home(host), "checks", 300);
     }
-    // First the one that leads with nobody, then one that follows.
+    // First isolate the leader, then a follower.
     for (cut, asks) in [("big", "mid"), ("end", "big")] {
         let submit = format!("coordinator submit checks.toml --out without-{cut}");
         let mut submitted = Process::start(&mut network.typed(asks, &submit));
@@ -76,13 +77,13 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
         network.set_cut(cut, true);
         let (code, said) = submitted.wait();
         assert_eq!(code, Some(0), "{said}");
-        // It would have to tell that by itself.
+        // The isolated coordinator cannot commit on its own.
         let alone = run(&mut network.typed(cut, "coordinator propose team/leader me"));
         assert!(!alone.status.success(), "{alone:?}");
         network.set_cut(cut, false);
         wait_for(&network, cut, "it has caught up", is_complete);
     }
-    // A follower writes down what was decided a moment after the others have it.
+    // A follower applies committed entries slightly later than the leader.
     let deadline = Instant::now() + PATIENCE;
     loop {
         let ledgers = COORDINATORS.map(|host| found(&network, host));
@@ -95,7 +96,7 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
     }
 }
 
-/// What is in the ledger of one host, which holds.
+/// Verifies a host's ledger, and returns the findings.
 fn found(network: &Network, host: &str) -> Value {
     let verified = succeeds(&run(&mut network.typed(host, "coordinator ledger verify --json")));
     let verified: Value = serde_json::from_str(&verified).expect("JSON");
@@ -125,7 +126,7 @@ fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_wit
     let join = format!("--join {}", typed("coordinator token --coordinator"));
     let mut second = serve("mid", &join);
     wait_at("10.77.0.2");
-    // It moves as a follower, and then as the leader.
+    // The coordinator changes its address first as a follower, then as the leader.
     for address in ["10.77.0.22", "10.77.0.33"] {
         second.interrupt();
         assert_eq!(second.wait().0, Some(0));

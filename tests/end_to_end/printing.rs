@@ -1,4 +1,5 @@
-//! Output that nobody reads to its end, or that cannot be written: the answer's exit code, and no noise.
+//! Tests output to a closed pipe or a full disk: the exit code must be correct, and no extra messages may
+//! appear.
 
 use std::{
     io::{PipeWriter, pipe},
@@ -10,7 +11,7 @@ use quorate_tests::{
     process::{command, run},
 };
 
-/// The writing end of a pipe that nobody reads.
+/// Returns the write end of a pipe whose read end is closed.
 fn unread() -> PipeWriter {
     let (_, writer) = pipe().expect("a pipe");
     writer
@@ -47,7 +48,7 @@ fn a_reader_who_leaves_early_changes_neither_the_exit_code_nor_what_is_said() {
         assert_eq!(cut.status.code(), read.status.code(), "{words:?}: {}", errors(&cut));
         assert_eq!(errors(&cut), errors(&read), "{words:?}");
         let all_cut = run(started().stdout(unread()).stderr(unread()));
-        assert_eq!(all_cut.status.code(), read.status.code(), "{words:?}, with errors that nobody reads");
+        assert_eq!(all_cut.status.code(), read.status.code(), "{words:?}, with standard error closed too");
     }
 }
 

@@ -1,4 +1,5 @@
-//! Programs that jobs bring, on real workers: who allows them, who lies about them, who dies with them, and what they are given.
+//! Tests user programs on real workers: opting in, lying workers, killed workers, and the inputs that a
+//! program receives.
 
 use std::{fs, path::Path};
 
@@ -7,7 +8,7 @@ use quorate_tests::{
     process::{Process, command, printed, run, succeeds, until},
 };
 
-/// Writes its input to its output.
+/// A program that copies its input to its output.
 const ECHO: &str = "(module
   (import \"wasi_snapshot_preview1\" \"fd_read\" (func $read (param i32 i32 i32 i32) (result i32)))
   (import \"wasi_snapshot_preview1\" \"fd_write\" (func $write (param i32 i32 i32 i32) (result i32)))
@@ -21,7 +22,7 @@ const ECHO: &str = "(module
       (drop (call $write (i32.const 1) (i32.const 0) (i32.const 1) (i32.const 12)))
       (br_if $more (i32.load (i32.const 8))))))";
 
-/// Ends well if what it reads is a line of three bytes, and that line again.
+/// A checker that succeeds if its input is the same three-byte line twice.
 const IS_SAME: &str = "(module
   (import \"wasi_snapshot_preview1\" \"fd_read\" (func $read (param i32 i32 i32 i32) (result i32)))
   (memory (export \"memory\") 1)
@@ -37,7 +38,7 @@ fn programs() -> String {
     fs::read_to_string(jobs).expect("the programs of the ready-made jobs")
 }
 
-/// A job in the cluster's folder, with its program.
+/// Writes a job file and its program to the cluster's directory.
 fn job(cluster: &Cluster, program: &str, keys: &str) -> std::path::PathBuf {
     fs::write(cluster.folder().join("program.wat"), program).expect("writable");
     let text = format!("name = \"own\"\nkind = \"program\"\n[program]\nfile = \"program.wat\"\n{keys}");
@@ -50,7 +51,7 @@ fn workers(cluster: &mut Cluster, names: &[&str]) -> Vec<Process> {
     specs.map(|spec| cluster.worker(&spec)).collect()
 }
 
-/// Three honest workers, and mallory, whose every outcome is wrong.
+/// Starts three honest workers, and mallory, which falsifies every outcome.
 fn three_and_a_liar(cluster: &mut Cluster) -> Vec<Process> {
     let mut started = workers(cluster, &["ada", "bea", "cai"]);
     started.push(cluster.worker(&WorkerSpec {
@@ -132,7 +133,7 @@ fn one_runs_a_program_the_others_check_its_output_and_a_wrong_one_is_struck_out(
     recheck(&cluster.folder().join("out"));
 }
 
-/// What an embedded cluster makes of a job in a folder.
+/// Runs an echo job in `folder` on an embedded cluster, and returns its value.
 fn submit(folder: &Path, keys: &str) -> String {
     fs::write(folder.join("echo.wat"), ECHO).expect("writable");
     let text = format!("name = \"own\"\nkind = \"program\"\n[program]\nfile = \"echo.wat\"\n{keys}");
@@ -196,14 +197,15 @@ fn a_program_is_tried_before_it_is_submitted() {
 
 #[test]
 fn a_failed_run_gives_no_output_and_is_named_with_its_standard_error() {
-    // After the echo, an input that begins with `b` goes to standard error, and the program ends with code 7.
+    // After the echo, an input that begins with `b` is written to standard error, and the program exits with
+    // code 7.
     let failure = "(if (i32.eq (i32.load8_u (i32.const 1024)) (i32.const 98)) (then
         (i32.store (i32.const 4) (i32.const 3))
         (drop (call $write (i32.const 2) (i32.const 0) (i32.const 1) (i32.const 12)))
         (call $exit (i32.const 7))))";
     let exit = "(import \"wasi_snapshot_preview1\" \"proc_exit\" (func $exit (param i32))) (memory";
     let program =
-        format!("{} {failure}))", ECHO.replace("(memory", exit).strip_suffix("))").expect("it ends so"));
+        format!("{} {failure}))", ECHO.replace("(memory", exit).strip_suffix("))").expect("the module's closing parentheses"));
     let mut cluster = Cluster::start();
     let _workers = workers(&mut cluster, &["ada", "bea"]);
     fs::write(cluster.folder().join("lines.txt"), "one\nbad\ntwo\n").expect("a file");
@@ -239,7 +241,7 @@ fn sandboxes_end_with_their_worker() {
         "(module (memory (export \"memory\") 1) (func (export \"_start\") (loop $again (br $again))))";
     job(&cluster, endless, "first = 1\nlast = 2\ninstructions = 100_000_000_000_000\n");
     succeeds(&cluster.ask(&["submit", "--detach", "own.toml"]));
-    // The second sandbox of a worker starts when the program is compiled.
+    // A worker's second sandbox starts once the program is compiled.
     let sandboxes =
         until(|| workers.iter().flat_map(Process::children).collect::<Vec<_>>(), |all| all.len() == 4);
     workers[0].kill();

@@ -1,4 +1,4 @@
-//! `ask`: the verdict in words, who voted what, and an exit code that a script can use.
+//! Tests `coordinator ask`: the printed verdict, the list of ballots, and an exit code that scripts can use.
 
 use quorate_tests::{
     cluster::Cluster,
@@ -42,7 +42,7 @@ fn a_malformed_expression_is_shown_with_a_caret_and_asked_of_nobody() {
     let (code, printed) = exit_code(&cluster, expression);
     assert_eq!(code, Some(2));
     assert!(printed.contains(expression) && printed.contains('^'), "{printed}");
-    assert_eq!(printed.matches("expected").count(), 1, "it is said once: {printed}");
+    assert_eq!(printed.matches("expected").count(), 1, "the error is printed once: {printed}");
 }
 
 #[test]

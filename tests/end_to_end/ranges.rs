@@ -1,7 +1,7 @@
-//! Claims about every value of a long range, on clusters of two engines: what GPU and processors agree on, in the right
-//! place, whoever is killed on the way.
+//! Tests claims over long ranges on clusters with two engines: the GPU and the CPUs must agree on the
+//! smallest counterexample, even if a worker is killed.
 //!
-//! `QUORATE_GPU_TESTS=skip` lets these pass on a machine without any adapter; otherwise a missing one fails.
+//! Without an adapter these tests fail, unless `QUORATE_GPU_TESTS=skip` is set.
 
 use std::{collections::BTreeSet, path::Path, time::Duration};
 
@@ -13,15 +13,15 @@ use serde_json::Value;
 
 use crate::gpu::{gpu_worker, no_adapter};
 
-/// The engines of the ballots that stand behind a verdict.
+/// Returns the engines of a verdict's winning ballots.
 fn engines(verdict: &Value) -> BTreeSet<&str> {
     let ballots = verdict["ballots"].as_array().into_iter().flatten();
     let winning = ballots.filter(|ballot| ballot["standing"] == "agrees");
     winning.filter_map(|ballot| ballot["domain"]["engine"].as_str()).collect()
 }
 
-/// `n^5 - n = (n - 1) n (n + 1) (n^2 + 1)` is divisible by 2, 3 and 5 for every n, so the first counterexample is the one that
-/// the claim itself excludes.
+/// `n^5 - n = (n - 1) n (n + 1) (n^2 + 1)` is divisible by 2, 3 and 5 for every n, so the only counterexample
+/// is `excluded`.
 fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], patience: Duration) {
     if no_adapter() {
         return;
@@ -89,7 +89,7 @@ fn the_conjectures_over_ranges_end_with_ballots_of_both_engines() {
     assert!(answers.starts_with(&read(&root.join("tests/expected/range-conjectures.txt"))), "{answers}");
     let verdicts = results.report["verdicts"].as_array().expect("a list");
     let both = verdicts.iter().filter(|verdict| engines(verdict).len() == 2).count();
-    // factorial, fib and binomial have no kernel: four of the claims are the processors' alone.
+    // Four claims run only on CPUs, because `factorial`, `fib` and `binomial` have no kernel.
     assert_eq!(both, verdicts.len() - 4, "{verdicts:?}");
 }
 

@@ -1,4 +1,5 @@
-//! What a worker has: memory, which a task must fit in before it begins, and threads, which nobody's work must not hold up.
+//! Tests a worker's resources: a task must fit in memory before it starts, and a cancelled task must not
+//! block the compute threads.
 
 use std::process::Command;
 
@@ -13,7 +14,7 @@ fn pi(name: &str, decimals: u64) -> String {
     )
 }
 
-/// A program whose address space is limited to so many KiB.
+/// Returns a command whose address space is limited to `kib` KiB.
 #[cfg(target_os = "linux")]
 fn limited(kib: u64, name: &str) -> Command {
     under_limit('v', kib, name)
@@ -57,7 +58,8 @@ fn a_task_that_is_too_large_for_one_worker_waits_for_a_larger_one_and_says_so() 
     submitted.interrupt();
     assert_eq!(submitted.wait().0, Some(130));
     assert!(cluster.ask(&["abandon", "large"]).status.success());
-    // What fits is computed there all the same, and what does not by a larger one that joins later.
+    // The small worker still computes tasks that fit. A task that does not fit waits for a larger worker to
+    // join.
     let fits = cluster.submit(&cluster.job_file("fits", &pi("fits", 100_000)));
     let (code, printed) = fits.wait();
     assert_eq!(code, Some(0), "{printed}");
@@ -83,7 +85,7 @@ fn a_job_that_does_not_fit_is_refused_before_anything_is_computed() {
         assert_eq!(alone.status.code(), Some(6), "{told}");
         assert!(told.contains("task 0 does not fit here: it needs "), "{told}");
     }
-    // Nobody can join an embedded cluster: the job ends there, with the reason.
+    // No larger worker can join an embedded cluster, so the job fails with the reason.
     let out = folder.path().join("out");
     let embedded = run(limited(2_000_000, "coordinator").arg("submit").arg(&job).arg("--out").arg(&out));
     let told = String::from_utf8_lossy(&embedded.stdout) + String::from_utf8_lossy(&embedded.stderr);
@@ -113,7 +115,7 @@ fn who_comes_after_an_abandoned_job_does_not_wait_for_what_nobody_wants() {
         checkpoint_every: Some("0s"),
         ..WorkerSpec::default()
     });
-    // It would take this worker an hour: had it to be waited for, the test would fail.
+    // This job would take the worker an hour, so the test times out if the next job has to wait for it.
     let long = cluster.job_file("long", &pi("long", 300_000_000));
     let submit_long = || {
         let submitted = cluster.ask(&["submit", long.to_str().expect("UTF-8"), "--detach"]);
@@ -126,7 +128,7 @@ fn who_comes_after_an_abandoned_job_does_not_wait_for_what_nobody_wants() {
     let short = cluster.job_file("short", &pi("short", 50_000));
     let short = cluster.ask(&["submit", short.to_str().expect("UTF-8"), "--out", "short"]);
     assert!(short.status.success(), "{}", String::from_utf8_lossy(&short.stderr));
-    // What was finished waits, should the same be wanted again.
+    // The checkpoints are retained in case the same job is submitted again.
     submit_long();
     worker.wait_for("resumed from a checkpoint");
     abandon_long();

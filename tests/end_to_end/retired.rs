@@ -1,4 +1,5 @@
-//! Job keys and flags whose mechanisms are retired run on today's, with one warning.
+//! Tests that retired job keys and flags still work, through the mechanisms that replace them, and print one
+//! warning.
 
 use std::{
     fs,
@@ -64,7 +65,7 @@ fn policies_are_compared() {
     let figure = |row: usize, name: &str| rows[row]["ways"][3][name].as_f64().expect("a number");
     assert!(figure(0, "wrong") < 1.0, "one colluder has no majority");
     assert!(figure(2, "overhead") < 0.1 && figure(0, "overhead") >= 2.0);
-    // Two of three collude with a probability of 2.6 %.
+    // At least two of three replicas collude with a probability of 2.6%.
     assert!((0.015..0.04).contains(&figure(3, "error")), "{rows}");
     assert!(fs::read_to_string(plot).expect("a plot").contains("audited"));
 }

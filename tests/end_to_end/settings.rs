@@ -1,4 +1,5 @@
-//! Settings in layers: what each layer says, which one is heard, and what is said about a file that cannot be used.
+//! Tests layered settings: the precedence of flags, environment, file and defaults, and the errors for an
+//! unusable configuration file.
 
 use std::{
     path::{Path, PathBuf},
@@ -55,7 +56,7 @@ fn row(setting: &str, value: &str, source: &str) -> Row {
     Row { setting: setting.to_owned(), value: value.to_owned(), source: source.to_owned() }
 }
 
-/// What a program says about a file, which ends it with the code.
+/// Runs a program with an unusable configuration file, asserts the exit code, and returns the output.
 fn refused(program: &str, path: &Path, code: i32) -> String {
     let output = run(command(program).arg("--print-config").arg("--config").arg(path));
     assert_eq!(output.status.code(), Some(code), "{}", said(&output));
@@ -115,7 +116,7 @@ fn a_cluster_runs_on_files_and_hears_what_is_louder() {
         .arg(&elsewhere);
     let mut second = Process::start(&mut louder);
     second.wait_for("joined");
-    assert!(elsewhere.exists(), "the flag is heard, not the file");
+    assert!(elsewhere.exists(), "the flag overrides the file");
     let workers = run(command("coordinator").arg("workers").env("QUORATE_CONFIG", &file));
     for name in ["filed", "varied"] {
         assert!(said(&workers).contains(name), "{}", said(&workers));
@@ -210,7 +211,7 @@ fn a_home_in_a_path_is_the_users_where_no_shell_saw_it() {
     let mut serving = Process::start(serve.env("HOME", home.path()).current_dir(folder.path()));
     let line = serving.wait_for("listening on ");
     assert!(file.exists() && line.contains(&format!("{}", home.path().join("kept").display())), "{line}");
-    // Its port is the one that it listens on.
+    // The advertised address has no port, so it gets the port that the coordinator listens on.
     let port = line.split_once("listening on 127.0.0.1:").and_then(|(_, rest)| rest.split(' ').next());
     let address =
         std::fs::read_to_string(home.path().join("kept/address")).expect("it is written when it listens");
@@ -288,7 +289,7 @@ fn a_token_is_never_shown_whole() {
     }
 }
 
-/// The file with its settings switched on, and the keys whose default depends on the machine.
+/// Uncomments every setting in the default file. Also returns the keys whose default depends on the machine.
 fn switched_on(text: &str) -> (String, Vec<String>) {
     let (mut on, mut machines, mut is_example) = (String::new(), Vec::new(), false);
     for line in text.lines() {
@@ -320,7 +321,7 @@ fn the_default_file_has_every_setting_at_its_default() {
         assert_eq!(
             rows(command(program).arg("--config").arg(&file)),
             defaults,
-            "as it stands it changes nothing"
+            "the unedited default file changes nothing"
         );
         let (on, machines) = switched_on(&text);
         let file = written(&folder, &on);

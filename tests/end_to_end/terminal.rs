@@ -1,5 +1,5 @@
-//! What people do at a terminal: leave a job and come back to it, name it by its name, find the coordinator on their own
-//! machine, and run what is ready-made.
+//! Tests interactive use: detaching from a job and returning to it, referring to jobs by name, finding the
+//! local coordinator, and running ready-made jobs.
 
 use std::{
     io::Write,
@@ -19,7 +19,7 @@ fn said(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
-/// Submits a job and leaves; returns its id.
+/// Submits a job with `--detach`, and returns its id.
 fn detached(cluster: &Cluster, job: &Path) -> String {
     let output = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     assert!(output.status.success(), "{}", said(&output));
@@ -104,7 +104,7 @@ fn of_several_jobs_of_a_name_the_newest_is_watched_and_none_is_stopped_by_mistak
     let watched = cluster.ask(&["watch", "e", "--json"]);
     assert_eq!(watched.status.code(), Some(0), "{}", said(&watched));
     assert_eq!(last_json(&said(&watched))["job_id"], newer.as_str());
-    // Now that only one could be meant, its name is enough, and there is nothing to stop.
+    // No job of this name is running, so the name is not ambiguous and there is nothing to stop.
     assert!(said(&cluster.ask(&["abandon", "e"])).contains("nothing to stop"));
     cluster.coordinator().kill();
     let state = cluster.folder().join("coordinator");
@@ -127,11 +127,11 @@ fn a_question_goes_to_the_coordinator_on_this_machine_once_it_has_workers() {
     };
     assert!(ask(&[]).contains("starting an embedded cluster"));
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    // On a busy machine it may not answer quickly.
+    // On a busy machine the coordinator may respond too slowly, so retry.
     let deadline = Instant::now() + PATIENCE;
     let asking = format!("asking the coordinator at {}, which has 3 workers", cluster.address());
     while !ask(&[]).contains(&asking) {
-        assert!(Instant::now() < deadline, "it is never asked");
+        assert!(Instant::now() < deadline, "the local coordinator is never used");
     }
     assert!(ask(&["--embedded"]).contains("starting an embedded cluster"));
     let status = |more: &[&str]| said(&cluster.ask(&[&["status"], more].concat()));
@@ -167,7 +167,7 @@ fn the_ready_made_jobs_are_those_of_the_folder_and_run_from_anywhere() {
     let value = Results::read(&folder.path().join("results/expressions-from-file")).value;
     assert!(value.lines().count() > 3, "{value}");
     std::fs::write(folder.path().join("pi-digits"), E).expect("writable");
-    assert!(coordinator(&["submit", "--embedded", "pi-digits"]).contains("e: accepted"), "a file goes first");
+    assert!(coordinator(&["submit", "--embedded", "pi-digits"]).contains("e: accepted"), "a local file wins");
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Tokens: kept in files and pipes, where no list of processes shows them, and never repeated by a message.
+//! Tests that tokens can be read from files and pipes, which keeps them out of the process list, and that no
+//! message prints one.
 
 use std::{
     io::Write as _,
@@ -15,7 +16,7 @@ fn said(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
-/// A worker that joins with what `join` says.
+/// Returns a worker command with `join` as the value of `--join`.
 fn joining(cluster: &Cluster, name: &str, join: &str) -> Command {
     let mut worker = command("worker");
     worker
@@ -30,7 +31,7 @@ fn a_token_is_read_from_a_file_however_it_was_written_and_from_standard_input() 
     let token = cluster.token("alice", &[]);
     let path = cluster.folder().join("token");
     let from_file = format!("@{}", path.display());
-    // As PowerShell's `>` writes it.
+    // PowerShell's `>` writes UTF-16 with a byte order mark.
     let utf16: Vec<u8> = format!("\u{feff}{token}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (name, bytes) in [("plain", format!("{token}\n").into_bytes()), ("powershell", utf16)] {
         std::fs::write(&path, bytes).expect("writable");
@@ -39,7 +40,7 @@ fn a_token_is_read_from_a_file_however_it_was_written_and_from_standard_input() 
     Process::start(&mut joining(&cluster, "quoted", &format!(" \"{token}\""))).wait_for("joined");
     let (input, mut pasted) = std::io::pipe().expect("a pipe");
     let mut piped = Process::start(joining(&cluster, "piped", "-").stdin(Stdio::from(input)));
-    // The end of the line is enough: the pipe stays open.
+    // A newline ends the token, although the pipe stays open.
     writeln!(pasted, "{token}").expect("it is read");
     piped.wait_for("joined");
 
@@ -77,7 +78,7 @@ fn no_message_repeats_a_token() {
     let issue = ["token", "--operator", "ada", "--client", "--address", "127.0.0.1:1"];
     let token = said(&run_here(command("coordinator").args(issue)));
     let token = token.trim();
-    // A wrong letter in the middle, a beginning that was not copied, quotes within quotes, something behind it.
+    // A wrong character in the middle, a missing prefix, nested quotes, and trailing characters.
     let (start, end) = token.split_at(token.len() / 2);
     let mistyped = [
         format!("{start}0{}", &end[1..]),

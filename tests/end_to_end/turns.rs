@@ -1,4 +1,4 @@
-//! Several people on one cluster: questions beside long jobs, shares, pauses and drains.
+//! Tests several users on one cluster: questions alongside long jobs, shares, pauses and drains.
 
 use std::process::Output;
 
@@ -8,7 +8,7 @@ use quorate_tests::{
 };
 use serde_json::Value;
 
-/// Takes years, in tasks of minutes.
+/// A check that would take years, in tasks of several minutes each.
 const ENDLESS: &str = "for n in 1..=10^12: powmod(3, 10^300 + n, 10^300 + 1) >= 0";
 
 fn write_jobs(cluster: &Cluster) {
@@ -26,7 +26,7 @@ fn write_jobs(cluster: &Cluster) {
     }
 }
 
-/// Runs a command as a client of this operator.
+/// Runs a command as a client of `operator`.
 fn by(operator: &str, cluster: &Cluster, words: &[&str]) -> Output {
     let token = cluster.token(operator, &["--client"]);
     run(command("coordinator")

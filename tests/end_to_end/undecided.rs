@@ -1,11 +1,12 @@
-//! Jobs that end without a value: whoever submitted them is told the cause.
+//! Tests that the submitter learns why a job ended without a value.
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
     process::Process,
 };
 
-/// A number by two formulas, the second with another `plus` and with more series.
+/// Returns a job that computes a number by two formulas. `plus` is the second formula's constant term, and
+/// `more` adds series to it.
 fn two_series(plus: i64, more: &str) -> String {
     format!(
         "name = \"two\"\nkind = \"series\"\n[series]\ndecimals = 100\n[series.first]\n[[series.first.sum]]\nplus = 1\np = \
@@ -14,7 +15,8 @@ fn two_series(plus: i64, more: &str) -> String {
     )
 }
 
-/// Submits a job that comes to nothing; returns why, by its report, which is what people read, too.
+/// Submits a job that ends undecided. Returns the reason from its report, and checks that the same reason is
+/// printed.
 fn reason(cluster: &Cluster, job: &str) -> String {
     let path = cluster.job_file("job", job);
     let out = cluster.folder().join("out");

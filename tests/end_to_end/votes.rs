@@ -1,4 +1,5 @@
-//! Liars among real workers: they are outvoted, named and corrected, or the job says what it waits for.
+//! Tests liars among real workers: they are outvoted, named and corrected, or else the job reports what it
+//! waits for.
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
@@ -7,19 +8,19 @@ use quorate_tests::{
 
 const PI: &str = "name = \"pi\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 50_000\n";
 
-/// The first decimals of pi, as published.
+/// The published first decimals of pi.
 const PI_BEGINS: &str = "3.14159265358979323846264338327950288419716939937510";
 
 fn liar<'a>(name: &'a str, operator: &'a str) -> WorkerSpec<'a> {
     WorkerSpec { name, operator, misbehave: Some("wrong-always"), ..WorkerSpec::default() }
 }
 
-/// An honest worker that answers after the liars, so that their ballots are there when the task is decided.
+/// An honest worker that votes after the liars, so that their ballots are counted before the verdict.
 fn slow<'a>(name: &'a str, operator: &'a str) -> WorkerSpec<'a> {
     WorkerSpec { name, operator, misbehave: Some("slow=2s"), ..WorkerSpec::default() }
 }
 
-/// Submits a job and shows, line by line, how far it is.
+/// Submits a job with line-by-line progress output.
 fn watched(cluster: &Cluster, job: &std::path::Path) -> Process {
     let out = cluster.folder().join("out");
     let [job, out] = [job, &out].map(|path| path.to_str().expect("UTF-8"));
@@ -157,7 +158,8 @@ fn workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_differ
     };
     let _broken = ["ada", "bea", "cai"].map(|name| cluster.worker(&broken(name)));
     let policy = "[policy]\ndistinct = [\"formula\"]\nmax_replicas = 4\n";
-    // Pi would be no trial: by its other two formulas the same workers compute the truth, and agree.
+    // Pi would not test this, because the same workers would agree on the correct value by its other two
+    // formulas.
     let job =
         format!("name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 50_000\n{policy}");
     let mut submitted = watched(&cluster, &cluster.job_file("e", &job));
@@ -169,7 +171,7 @@ fn workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_differ
     let (code, printed) = submitted.wait();
     assert_eq!(code, Some(3), "{printed}");
     let report = cluster.results().report;
-    assert_eq!(report["accepted"], 0, "nothing is established, and nothing wrong is");
+    assert_eq!(report["accepted"], 0, "no task is accepted");
     assert_eq!(report["verdicts"][0]["verdict"], "undecided");
     let reason = report["verdicts"][0]["reason"].as_str().expect("a reason");
     let cause =
@@ -208,10 +210,10 @@ fn a_worker_that_lies_again_and_again_is_put_in_quarantine_and_people_are_told()
     let dissenter = &report["dissenters"][0];
     let quarantined = dissenter["quarantined"].as_str().expect("the report says so");
     assert!(dissenter["name"] == "mallory" && quarantined.starts_with("cpu: its last "), "{dissenter}");
-    // It is in the ledger, so that a crash changes nothing, and the ledger bears itself out.
+    // The quarantine is recorded in the ledger, so it survives a crash.
     cluster.crash_coordinator();
     cluster.wait_for_worker("mallory", |status| told(status) && status["connected"] == true);
-    // Its operator has repaired it, and need not wait for the end of the pause.
+    // After a repair, the operator can end the quarantine early.
     let readmit = |name: &str| cluster.ask(&["readmit", name]);
     assert_eq!(readmit("mallory").status.code(), Some(0));
     assert!(cluster.worker_status("mallory")["standing"][0]["quarantine"].is_null());

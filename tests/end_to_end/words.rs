@@ -1,4 +1,4 @@
-//! What newcomers type, and what they are told.
+//! Tests the advice and explanations that new users get for what they commonly type.
 
 use std::{fs, path::Path};
 

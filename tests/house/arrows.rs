@@ -1,4 +1,4 @@
-//! Which package may use which: the arrows of ARCHITECTURE.md, and no others.
+//! Checks that packages depend on each other only along the arrows drawn in ARCHITECTURE.md.
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand};
 
@@ -8,7 +8,7 @@ use crate::{
     rust_source::{Mention, RustSource},
 };
 
-/// Each package of the workspace with those that it may use, and with them what is below these.
+/// The allowed dependencies of each workspace package. The permission is transitive.
 const ARROWS: &[(&str, Uses)] = &[
     ("quorate-wire", Uses::Below(&[])),
     ("quorate-expression", Uses::Below(&[])),
@@ -39,16 +39,15 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-benches", Uses::Anything),
     ("quorate-fuzz", Uses::Anything),
 ];
-/// What the coordinator may use of what it does not draw an arrow to: the worker, for the embedded cluster. See
-/// [`worker_outside_embedded`].
+/// The one extra dependency: the coordinator uses the worker for the embedded cluster. It is not transitive.
+/// See [`worker_outside_embedded`].
 const EMBEDDED_WORKER: (&str, &str) = ("quorate-coordinator", "quorate-worker");
-/// What the tests inside any package may use as well: words and decisions, nothing that computes or connects.
+/// The dev-dependencies that any package may have: pure crates without compute engines or networking.
 const TESTS_MAY_USE: &[&str] =
     &["quorate-wire", "quorate-expression", "quorate-job", "quorate-record", "quorate-vote"];
-/// Where the coordinator's folders are.
 const COORDINATOR: &str = "coordinator/src/";
-/// What each folder of the coordinator may use of the others. Beside them stand the command line, which uses them all, and
-/// the errors of commands, which use none.
+/// The allowed dependencies between the coordinator's top-level modules. Not listed are the command line,
+/// which uses all of them, and the command errors, which use none.
 const FOLDERS: &[(&str, &[&str])] = &[
     ("ledger", &[]),
     ("server", &["ledger", "client"]),
@@ -57,16 +56,16 @@ const FOLDERS: &[(&str, &[&str])] = &[
     ("embedded", &["server", "client", "ledger"]),
     ("commands", &["server", "client", "ledger", "group", "embedded"]),
 ];
-/// Where the coordinator may start workers.
+/// The only module of the coordinator that may start workers.
 const EMBEDDED: &str = "coordinator/src/embedded";
 
 enum Uses {
-    /// These, and whatever they may use.
+    /// These packages and their allowed dependencies.
     Below(&'static [&'static str]),
     Anything,
 }
 
-/// Whether the map leads from one package to another.
+/// Returns whether package `from` may depend on package `to`.
 fn leads(from: &str, to: &str) -> bool {
     let uses = ARROWS.iter().find(|(name, _)| *name == from).map(|(_, uses)| uses);
     match uses {
@@ -78,7 +77,8 @@ fn leads(from: &str, to: &str) -> bool {
     }
 }
 
-/// The workspace's members with what they declare; nothing is resolved, so nothing is downloaded.
+/// Returns the workspace members with their declared dependencies. Nothing is resolved, so nothing is
+/// downloaded.
 pub(crate) fn metadata() -> Metadata {
     MetadataCommand::new()
         .current_dir(repository::root())
@@ -133,7 +133,7 @@ fn undrawn_folders(sources: &[RustSource]) -> Vec<Complaint> {
         let files = format!("{COORDINATOR}{folder}/");
         for source in sources.iter().filter(|source| source.file.starts_with(&files)) {
             for (other, _) in FOLDERS.iter().filter(|(other, _)| other != folder && !uses.contains(other)) {
-                // The same module, as seen from the root and from here.
+                // The module's absolute path, and its path relative to this file.
                 let paths = [format!("crate::{other}"), format!("{}{other}", up_to_root(&source.file))];
                 let is_found = |mention: &&Mention| paths.iter().any(|path| mention.is_within(path));
                 let message = format!("`{folder}` does not use `{other}`; move what both need below them");
@@ -145,7 +145,7 @@ fn undrawn_folders(sources: &[RustSource]) -> Vec<Complaint> {
     complaints
 }
 
-/// The path from a module of the coordinator to the root: `super::` for each module that it stands in.
+/// Returns the path from a coordinator module to the crate root: one `super::` per nesting level.
 fn up_to_root(file: &str) -> String {
     let module = file.trim_start_matches(COORDINATOR).trim_end_matches(".rs").trim_end_matches("/mod");
     "super::".repeat(module.split('/').count())

@@ -1,7 +1,8 @@
-//! No import circles: modules that lie side by side stand one above the other.
+//! Checks that there are no import cycles between sibling modules.
 //!
-//! Whoever reads a module then has to know what is below it, and nothing else. Modules are files and folders; what a file uses
-//! counts for all folders in which it lies. A module and those inside it are one thing, and may use each other.
+//! A reader of a module then only needs to know the modules below it. Both files and directories count as
+//! modules, and a file's imports count for every directory that contains it. A module and its submodules may
+//! use each other.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,26 +12,27 @@ use crate::{
     rust_source::RustSource,
 };
 
-/// The names that lead to a module from the root of its crate.
+/// The path segments of a module, from the crate root.
 type Module = Vec<String>;
 
-/// Where a module uses another one first.
+/// The first place where one module uses another.
 struct Import<'s> {
     file: &'s str,
     line: usize,
 }
 
-/// For each module, which of those beside it it uses.
+/// Maps each module to the sibling modules that it uses.
 type Imports<'s> = BTreeMap<Module, BTreeMap<Module, Import<'s>>>;
 
-/// The module that a file is, by its path below `src/`.
+/// Returns the module of a file, given its path below `src/`.
 fn module_of(file: &str) -> Module {
     let mut names: Module = file.trim_end_matches(".rs").split('/').map(str::to_owned).collect();
     names.pop_if(|last| matches!(last.as_str(), "lib" | "main" | "mod"));
     names
 }
 
-/// Where a path leads that is written in `module`; none where it does not say from where it starts.
+/// Resolves a path that is written in `module`. Returns `None` unless the path starts with `crate`, `self` or
+/// `super`.
 fn target_of(module: &Module, path: &str) -> Option<Module> {
     let mut target = match path.split("::").next() {
         Some("crate") => Module::new(),
@@ -68,7 +70,7 @@ fn imports<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Imp
     imports
 }
 
-/// The shortest way from a module back to itself.
+/// Returns the shortest cycle through `start`.
 fn circle<'i, 's>(imports: &'i Imports<'s>, start: &'i Module) -> Option<Vec<(&'i Module, &'i Import<'s>)>> {
     let mut ways = VecDeque::from([(start, Vec::new())]);
     let mut seen = BTreeSet::new();
@@ -87,7 +89,7 @@ fn circle<'i, 's>(imports: &'i Imports<'s>, start: &'i Module) -> Option<Vec<(&'
     None
 }
 
-/// A complaint for each circle, but for those that share a module with one before.
+/// Returns one complaint per cycle. A module that is part of a reported cycle starts no further search.
 fn circles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<Complaint> {
     let imports = imports(sources, root);
     let (mut complaints, mut told) = (Vec::new(), BTreeSet::new());
@@ -98,7 +100,7 @@ fn circles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec
             .map(|(used, Import { file, line })| format!("{file}:{line} uses `{}`", used.join("::")))
             .collect();
         let message =
-            format!("import circle: {}; move what they share into a module below them", steps.join(", "));
+            format!("import cycle: {}; move what they share into a module below them", steps.join(", "));
         let Import { file, line } = way[0].1;
         complaints.push(Complaint::new(*file, *line, message));
         told.extend(way.into_iter().map(|(module, _)| module));

@@ -1,15 +1,15 @@
-//! What a rule says about a place, and the few exceptions that are granted.
+//! Defines the violations that the repository lints report, and the list of granted exceptions.
 
 use std::fmt;
 
-/// One violation: where it is, and what to do about it.
+/// One violation of a rule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Complaint {
-    /// A file of the repository (with `/`), or the name of a package.
+    /// A file of the repository, with `/` separators, or the name of a package.
     pub(crate) place: String,
-    /// The line, from 1; 0 if the whole file or package is meant.
+    /// The 1-based line, or 0 for the whole file or package.
     pub(crate) line: usize,
-    /// What is wrong, and what to do.
+    /// What is wrong, and how to fix it.
     pub(crate) message: String,
 }
 
@@ -28,19 +28,19 @@ impl fmt::Display for Complaint {
     }
 }
 
-/// A place where a rule does not hold, on purpose.
+/// A file or package that is deliberately exempt from a rule.
 pub(crate) struct Exception {
-    /// The name that the rule's test gives to [`settle`].
+    /// The name that the rule's test passes to [`settle`].
     pub(crate) rule: &'static str,
     pub(crate) place: &'static str,
-    /// Why it must be so; shown when nothing needs the exception any more.
+    /// Why the exception is needed. It is shown when the exception becomes unused.
     pub(crate) reason: &'static str,
 }
 
-/// Every exception in force. Keep it short: most complaints are right.
+/// Keep this list short, because most complaints are justified.
 pub(crate) const EXCEPTIONS: &[Exception] = &[];
 
-/// Fails the test with everything that is left of `complaints` after the exceptions to `rule`.
+/// Fails the test if a complaint has no exception for `rule`, or if an exception is unused.
 pub(crate) fn settle(rule: &'static str, complaints: impl IntoIterator<Item = Complaint>) {
     let complaints: Vec<Complaint> = complaints.into_iter().collect();
     if let Err(report) = judge(rule, &complaints, EXCEPTIONS) {
@@ -55,7 +55,7 @@ fn judge(rule: &str, complaints: &[Complaint], exceptions: &[Exception]) -> Resu
         .filter(|exception| !complaints.iter().any(|complaint| complaint.place == exception.place))
         .map(|exception| {
             let Exception { place, reason, .. } = exception;
-            format!("{place}: nothing needs this exception any more; remove it from EXCEPTIONS ({reason})")
+            format!("{place}: this exception is unused; remove it from EXCEPTIONS ({reason})")
         })
         .collect();
     lines.extend(

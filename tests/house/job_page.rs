@@ -1,5 +1,5 @@
-//! What docs/jobs.md and docs/trust.md say can stand in a job file is what the program reads: kinds, keys, constants and
-//! functions, no more and no fewer.
+//! Checks that docs/jobs.md and docs/trust.md list exactly the kinds, keys, constants and functions that the
+//! job file parser accepts.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::repository;
 
 const JOBS: &str = "docs/jobs.md";
 const TRUST: &str = "docs/trust.md";
-/// Where the keys of each table of a job file stand: page, heading, and the table's own heading.
+/// Where the keys of each job file table are documented: the page, the heading, and the TOML table header.
 const KEYS: &[(&str, &str, &str)] = &[
     (JOBS, "## `[digits]`", "[digits]"),
     (JOBS, "## `[series]`", "[series]"),
@@ -24,15 +24,15 @@ const KEYS: &[(&str, &str, &str)] = &[
     (TRUST, "## The policy", "[policy]"),
 ];
 
-/// Like no word that a job file knows.
+/// A word that resembles no valid word of a job file.
 const UNKNOWN: &str = "xxxxxxxxxxxx";
 
-/// What stands in backquotes.
+/// Returns the code spans in `text`.
 fn quoted(text: &str) -> Vec<String> {
     text.split('`').skip(1).step_by(2).map(str::to_owned).collect()
 }
 
-/// The first table under a heading: of each row the cells, of each cell what stands in backquotes.
+/// Parses the first table under `heading` into rows of cells. Each cell is the list of its code spans.
 fn table(page: &str, heading: &str) -> Vec<Vec<Vec<String>>> {
     let text = repository::page(page);
     let under = text.lines().skip_while(|line| *line != heading);
@@ -50,7 +50,7 @@ fn names<'n>(known: impl IntoIterator<Item = &'n str>) -> BTreeSet<String> {
     known.into_iter().map(str::to_owned).collect()
 }
 
-/// The words that a job file may have in the place of [`UNKNOWN`]: the error names them all.
+/// Returns the words that are valid in place of [`UNKNOWN`], as listed by the parse error.
 fn known(text: &str) -> BTreeSet<String> {
     let errors = JobSpec::parse(text).expect_err("it holds an unknown word");
     let help = errors.errors().iter().find_map(|error| match &error.fault {
@@ -62,7 +62,7 @@ fn known(text: &str) -> BTreeSet<String> {
         }
         _ => None,
     });
-    help.unwrap_or_else(|| panic!("the unknown word is not told: {errors}")).into_iter().collect()
+    help.unwrap_or_else(|| panic!("the unknown word is not reported: {errors}")).into_iter().collect()
 }
 
 #[test]
@@ -81,7 +81,8 @@ fn the_pages_have_the_keys_of_each_table() {
     }
 }
 
-/// After a change of `job::policy::KEYS`, `QUORATE_WRITE_PAGES=1 cargo test -p quorate-tests --test house` writes the table anew.
+/// After changing `job::policy::KEYS`, regenerate the table with
+/// `QUORATE_WRITE_PAGES=1 cargo test -p quorate-tests --test house`.
 #[test]
 fn the_page_tells_each_key_of_a_policy_as_the_program_knows_it() {
     let told = policy::KEYS
@@ -121,7 +122,7 @@ fn the_page_has_the_constants_with_their_formulas() {
 fn the_page_has_the_functions_and_named_constants_of_expressions() {
     let calls = first_column(JOBS, "### Functions");
     let functions = calls.iter().map(|call| call.split('(').next().unwrap_or_default());
-    // Its value is no number, so that it is none of the functions of numbers.
+    // `is_prime` returns a boolean, so it is not among the numeric functions.
     let known = Function::ALL.into_iter().map(Function::name).chain(["is_prime"]);
     assert_eq!(names(functions), names(known));
     assert_eq!(first_column(JOBS, "### Named constants"), names(NamedConstant::ALL.map(NamedConstant::name)));

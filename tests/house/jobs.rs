@@ -1,7 +1,7 @@
-//! Every ready-made job is run by a test, and every expectation belongs to a job.
+//! Checks that every ready-made job has an expected result, and that every expected result belongs to a job.
 //!
-//! The end-to-end tests run what stands in `tests/expected/`: one file per job, named like it, with the outcome that
-//! mathematics gives it.
+//! `tests/expected/` holds one file per job, with the job's name and its mathematically correct outcome. The
+//! end-to-end tests run the jobs against these files.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ fn jobs_without_a_test(files: &[String]) -> Vec<Complaint> {
 fn every_job_file_is_run_by_a_test() {
     assert!(
         !repository::files_under(JOBS, ".toml").is_empty(),
-        "{JOBS} holds no job; the newcomer's menu is empty"
+        "{JOBS} holds no ready-made job"
     );
     settle("jobs", jobs_without_a_test(repository::files()));
 }

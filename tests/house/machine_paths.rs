@@ -1,11 +1,11 @@
-//! No file names a folder that exists on one developer's machine only.
+//! Checks that no file contains an absolute path that exists only on one developer's machine.
 
 use crate::{
     complaint::{Complaint, settle},
     repository,
 };
 
-/// Where people and their machines keep things. Spelled in two parts, so that this file does not name them either.
+/// The prefixes of home and work directories. Each is split in two, so that this file passes its own check.
 const PRIVATE: &[&str] =
     &[concat!("/", "root/"), concat!("/", "home/"), concat!("/", "Users/"), concat!("/", "work/")];
 

@@ -1,8 +1,10 @@
-//! The tests of the house: what ARCHITECTURE.md promises about the code itself, kept by reading it.
+//! Repository lints: tests that read the source tree and enforce what ARCHITECTURE.md promises about the
+//! code.
 //!
-//! Each rule is a pure function from text or metadata to [`complaint::Complaint`]s; beside it stand a test that runs it
-//! over this repository and a test that feeds it a sample which must be caught. A complaint says what to do. An
-//! exception is a line in `complaint::EXCEPTIONS` with its reason, and fails once nothing needs it any more.
+//! Each rule is a pure function from text or metadata to [`complaint::Complaint`]s. One test runs the rule
+//! over this repository, and another feeds it a sample that it must catch. Each complaint says how to fix the
+//! problem. An exception is an entry in `complaint::EXCEPTIONS` with a reason, and fails the test once it is
+//! unused.
 
 mod arrows;
 mod circles;

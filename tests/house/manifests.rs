@@ -1,4 +1,4 @@
-//! Every package takes its lints, version, licence and dependencies' versions from the workspace.
+//! Checks that every package inherits its lints, version, licence and dependency versions from the workspace.
 
 use toml::{Table, Value};
 
@@ -43,7 +43,7 @@ fn own_ways(file: &str, manifest: &Table) -> Vec<Complaint> {
     complaints
 }
 
-/// All dependencies of all kinds, those for one platform included.
+/// Returns the dependencies of all kinds, including platform-specific ones.
 fn dependencies(manifest: &Table) -> impl Iterator<Item = (&String, &Value)> {
     let platforms = manifest.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
     let holders = std::iter::once(manifest).chain(platforms.filter_map(Value::as_table));
@@ -54,7 +54,7 @@ fn manifest(file: &str) -> Table {
     repository::page(file).parse().unwrap_or_else(|error| panic!("{file}: {error}"))
 }
 
-/// The folders of the workspace's members.
+/// Returns the directories of the workspace members.
 pub(crate) fn members() -> Vec<String> {
     let root = manifest("Cargo.toml");
     let members =
@@ -73,7 +73,7 @@ fn packages_take_lints_versions_and_licence_from_the_workspace() {
 fn every_package_is_a_member_of_the_workspace() {
     let members = members();
     let outside = repository::files_under("", "/Cargo.toml").into_iter().filter(|file| {
-        // libFuzzer's entries need a nightly toolchain, and are a workspace of their own.
+        // The libFuzzer targets need a nightly toolchain, so they form a separate workspace.
         let folder = file.trim_end_matches("/Cargo.toml");
         folder != "fuzz/libfuzzer" && !members.iter().any(|member| member == folder)
     });

@@ -1,13 +1,14 @@
-//! What the pages promise is there: the make targets that they name, the files that they link to, and the map's packages.
+//! Checks that the make targets, linked files and tests that the documentation names exist, and that
+//! ARCHITECTURE.md lists every package.
 
 use crate::{
     complaint::{Complaint, settle},
     manifests, repository,
 };
 
-/// Where tests are named as `path/of/file.rs::the_function`.
+/// The pages that name tests as `path/of/file.rs::the_function`.
 const NAMING_TESTS: &[&str] = &["docs/trust.md"];
-/// The pages beside those under docs/.
+/// The pages outside `docs/`.
 const PAGES: &[&str] = &["README.md", "CONTRIBUTING.md", "ARCHITECTURE.md"];
 
 fn pages() -> Vec<String> {
@@ -20,7 +21,7 @@ fn unknown_targets(page: &str, text: &str, makefile: &str) -> Vec<Complaint> {
         |name: &str| makefile.lines().any(|line| line.split_once(':').is_some_and(|(left, _)| left == name));
     let mut complaints = Vec::new();
     for (index, line) in text.lines().enumerate() {
-        // A command stands at the start of a line of code, behind a prompt, or in backquotes.
+        // A command may appear at the start of a line, after a prompt, or in a code span.
         let quoted = line.split('`').skip(1).step_by(2);
         for code in std::iter::once(line).chain(quoted) {
             let Some(arguments) = code.trim_start().trim_start_matches("$ ").strip_prefix("make ") else {
@@ -94,7 +95,7 @@ fn commands_on_the_pages_exist() {
 #[test]
 fn links_on_the_pages_lead_somewhere() {
     let found = pages().into_iter().flat_map(|page| {
-        // A link starts from the folder of its page.
+        // Links are relative to the page's directory.
         let path = repository::root().join(&page);
         broken_links(&page, &repository::page(&page), |target| path.with_file_name(target).exists())
     });

@@ -1,8 +1,8 @@
-//! The pure crates stay pure: no clock, no network, no files, no threads, no randomness of their own, no unsafe code.
+//! Checks that the pure crates use no clock, network, files, threads, system randomness or unsafe code.
 //!
-//! Time and random bytes come in as arguments, so that the same inputs give the same outputs on every machine and under
-//! the simulator's clock. Two rules look at it from both sides: what the crates reach through their dependencies, and
-//! what their sources mention of the standard library.
+//! They receive time and random bytes as arguments, so the same inputs give the same outputs on every machine
+//! and under the simulator's clock. One rule checks their transitive dependencies, and another checks the
+//! standard library paths in their sources.
 
 use std::process::Command;
 
@@ -13,7 +13,7 @@ use crate::{
     rust_source::RustSource,
 };
 
-/// The crates that decide and describe, with their folders.
+/// The pure crates, with their directories.
 const PURE: &[(&str, &str)] = &[
     ("quorate-wire", "crates/wire/"),
     ("quorate-expression", "crates/expression/"),
@@ -24,7 +24,8 @@ const PURE: &[(&str, &str)] = &[
     ("quorate-simulator", "crates/simulator/"),
 ];
 
-/// Crates that read a clock, touch the system, draw randomness, run threads or hold big arithmetic.
+/// Crates that read a clock, call the operating system, generate randomness, run threads or do big-number
+/// arithmetic.
 const DENIED_CRATES: &[&str] = &[
     "chrono",
     "crossbeam-channel",
@@ -53,7 +54,7 @@ const DENIED_CRATES: &[&str] = &[
     "wgpu-core",
 ];
 
-/// Parts of the standard library that act on the world, or whose order differs from run to run.
+/// Parts of the standard library that have side effects, or whose order differs between runs.
 const DENIED_PATHS: &[&str] = &[
     "std::collections::HashMap",
     "std::collections::HashSet",
@@ -82,13 +83,14 @@ const DENIED_PATHS: &[&str] = &[
 
 const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thread_local"];
 
-/// The only places that may hold `unsafe`, each with its `SAFETY` comment (a lint sees to that).
+/// The only places that may contain `unsafe`. A lint requires a `SAFETY` comment on each use.
 const UNSAFE_MAY_STAND_IN: [&str; 3] = ["crates/compute/", "crates/gpu/", "sandbox/src/sandbox.rs"];
 
-/// The only crate that may take a ballot's signature for granted: its network is made of its own memory.
+/// The only places that may skip the check of a ballot's signature. The simulator may do so because its
+/// network is in memory.
 const VOUCHING_MAY_STAND_IN: [&str; 2] = ["crates/simulator/", "crates/vote/src/tally/entry.rs"];
 
-/// `tree` is what `cargo tree --prefix none` prints: one package a line, its name first.
+/// `tree` is the output of `cargo tree --prefix none`: one package per line, name first.
 fn impure_dependencies(package: &str, tree: &str) -> Vec<Complaint> {
     let mut reached: Vec<&str> = tree.lines().filter_map(|line| line.split_whitespace().next()).collect();
     reached.sort_unstable();
@@ -125,7 +127,7 @@ fn unsafe_where_it_may_not_stand(source: &RustSource) -> Vec<Complaint> {
         return Vec::new();
     }
     let message =
-        format!("`unsafe` stands only in {UNSAFE_MAY_STAND_IN:?}; find a safe way, or move it there");
+        format!("`unsafe` is allowed only in {UNSAFE_MAY_STAND_IN:?}; find a safe way, or move it there");
     let found = source.mentions.iter().filter(|mention| mention.path == "unsafe");
     found.map(|mention| Complaint::new(&source.file, mention.line, &message)).collect()
 }
@@ -134,7 +136,7 @@ fn vouched_where_it_may_not_be(source: &RustSource) -> Vec<Complaint> {
     if VOUCHING_MAY_STAND_IN.iter().any(|place| source.file.starts_with(place)) {
         return Vec::new();
     }
-    let message = "a ballot counts when its signature was checked; call `authenticate`";
+    let message = "a ballot counts only after its signature is checked; call `authenticate`";
     let is_definition = |line: usize| {
         source.functions.iter().any(|function| function.name == "assume_authentic" && function.line == line)
     };

@@ -1,4 +1,4 @@
-//! The files of this repository: what git tracks, and what it would track if it were added now.
+//! Lists and reads the repository's files: those that git tracks, and untracked ones that it does not ignore.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,12 +7,12 @@ use std::sync::OnceLock;
 
 use crate::rust_source::{self, RustSource};
 
-/// The workspace's folder.
+/// Returns the workspace directory.
 pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies inside the workspace")
 }
 
-/// Every file, relative to [`root`] and with `/`, in order.
+/// Returns every file, sorted, relative to [`root`] and with `/` separators.
 pub(crate) fn files() -> &'static [String] {
     static FILES: OnceLock<Vec<String>> = OnceLock::new();
     FILES.get_or_init(|| {
@@ -22,25 +22,25 @@ pub(crate) fn files() -> &'static [String] {
     })
 }
 
-/// The files under `folder` (with a trailing `/`) whose names end in `suffix`.
+/// Returns the files under `folder`, which needs a trailing `/`, whose names end in `suffix`.
 pub(crate) fn files_under(folder: &str, suffix: &str) -> Vec<String> {
     files().iter().filter(|file| file.starts_with(folder) && file.ends_with(suffix)).cloned().collect()
 }
 
-/// A file's text; `None` where it is not UTF-8.
+/// Returns a file's contents, or `None` if they are not UTF-8.
 pub(crate) fn text(file: &str) -> Option<String> {
     let bytes =
         std::fs::read(root().join(file)).unwrap_or_else(|error| panic!("{file} cannot be read: {error}"));
     String::from_utf8(bytes).ok()
 }
 
-/// The text of a file that must be there and be text.
+/// Returns the contents of a file that must exist and be UTF-8.
 pub(crate) fn page(file: &str) -> String {
     assert!(files().iter().any(|known| known == file), "{file} is missing; write it");
     text(file).unwrap_or_else(|| panic!("{file} is not UTF-8"))
 }
 
-/// Every Rust file, read once.
+/// Returns every Rust file. They are parsed only once.
 pub(crate) fn rust_sources() -> &'static [RustSource] {
     static SOURCES: OnceLock<Vec<RustSource>> = OnceLock::new();
     SOURCES.get_or_init(|| {
@@ -71,7 +71,8 @@ fn listed_by_git() -> Option<Vec<String>> {
     Some(files.into_iter().collect())
 }
 
-/// The same for a copy without git (an archive, a container): all but what .gitignore names.
+/// Lists the files of a copy without git, such as an archive or a container. Skips `target`, `results` and
+/// `.git`.
 fn walked() -> Vec<String> {
     let mut files = BTreeSet::new();
     let mut folders = vec![PathBuf::from(root())];

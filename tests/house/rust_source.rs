@@ -1,7 +1,8 @@
-//! What the rules need to know about one Rust file: its functions, the paths it mentions, and which lines are tests.
+//! Extracts what the lints need from a Rust file: its functions, the paths that it mentions, and which lines
+//! are test code.
 //!
-//! Paths are read from the token stream, so that comments and strings never match, and a group such as
-//! `use std::{fs, time::Instant}` counts as `std::fs` and `std::time::Instant`, inside macros too.
+//! Paths are read from the token stream, so comments and strings never match, but macro arguments do. A group
+//! such as `use std::{fs, time::Instant}` counts as `std::fs` and `std::time::Instant`.
 
 use std::ops::RangeInclusive;
 
@@ -9,22 +10,22 @@ use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 
-/// A path as the source writes it (`std::fs::read`, `todo`), with groups of imports spelled out.
+/// A path as written in the source (`std::fs::read`, `todo`), with import groups expanded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mention {
     pub(crate) path: String,
     pub(crate) line: usize,
-    /// Whether a `!` follows, as after the name of a macro.
+    /// Whether a `!` follows, as in a macro call.
     pub(crate) bang: bool,
 }
 
 impl Mention {
-    /// Whether this is `path` itself or something below it.
+    /// Returns whether this is `path` or an item inside it.
     pub(crate) fn is_within(&self, path: &str) -> bool {
         self.path.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
     }
 
-    /// Whether this ends in the segments of `path`.
+    /// Returns whether this ends in the segments of `path`.
     pub(crate) fn ends_with(&self, path: &str) -> bool {
         self.path.strip_suffix(path).is_some_and(|rest| rest.is_empty() || rest.ends_with("::"))
     }
@@ -37,12 +38,11 @@ pub(crate) struct Function {
     pub(crate) line: usize,
 }
 
-/// One Rust file, as far as the rules look.
 #[derive(Clone, Debug)]
 pub(crate) struct RustSource {
-    /// Relative to the repository, with `/`.
+    /// Relative to the repository, with `/` separators.
     pub(crate) file: String,
-    /// Whether the whole file is tests (or a benchmark).
+    /// Whether the whole file is test or benchmark code.
     pub(crate) is_test: bool,
     pub(crate) functions: Vec<Function>,
     pub(crate) mentions: Vec<Mention>,
@@ -72,12 +72,11 @@ impl RustSource {
         Ok(source)
     }
 
-    /// Whether `line` belongs to tests.
     pub(crate) fn is_test_line(&self, line: usize) -> bool {
         self.is_test || self.test_lines.iter().any(|lines| lines.contains(&line))
     }
 
-    /// The mentions outside of tests.
+    /// Returns the mentions outside of test code.
     pub(crate) fn own_mentions(&self) -> impl Iterator<Item = &Mention> {
         self.mentions.iter().filter(|mention| !self.is_test_line(mention.line))
     }
@@ -101,7 +100,7 @@ impl RustSource {
         }
     }
 
-    /// Reads the path that starts at `start`; returns where to go on.
+    /// Reads the path that begins at `start`, and returns the index of the next token.
     fn read_path(&mut self, trees: &[TokenTree], start: usize, prefix: &str) -> usize {
         let line = trees[start].span().start().line;
         let mut path = prefix.to_owned();
@@ -192,7 +191,7 @@ fn item_attributes(item: &syn::Item) -> &[syn::Attribute] {
     }
 }
 
-/// Collects what only the syntax tree tells: functions, modules, and the lines of tests.
+/// Collects the facts that need the syntax tree: functions, test modules, and the line ranges of test code.
 struct Items<'a> {
     source: &'a mut RustSource,
 }

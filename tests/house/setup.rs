@@ -1,5 +1,5 @@
-//! `scripts/setup` on machines that lack this or that, played by a folder of stubs: each stub notes how it was called,
-//! and a stubbed package manager puts what it "installs" into the folder.
+//! Tests `scripts/setup` on simulated machines that lack various tools. A machine is a directory of stub
+//! programs. A stub package manager logs its calls and "installs" by adding stubs to the directory.
 #![cfg(unix)]
 
 use std::fs;
@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 
 use crate::repository;
 
-/// What the script and the stubs need of any machine.
+/// The real programs that the script and the stubs need.
 const ALWAYS_THERE: &[&str] = &["sh", "sed", "mktemp", "rm", "dirname", "env", "cp", "cmp", "true"];
 
 struct Machine {
@@ -17,7 +17,7 @@ struct Machine {
 }
 
 impl Machine {
-    /// A Linux machine that has everything, and no package manager; user 0 is root.
+    /// Creates a Linux machine with every tool but no package manager. `user` is the user id, 0 for root.
     fn new(user: u32) -> Self {
         let machine = Self { folder: tempfile::tempdir().unwrap() };
         fs::create_dir(machine.bin()).unwrap();
@@ -60,7 +60,8 @@ impl Machine {
         fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
     }
 
-    /// A shell writes the file: written here, it could still be open in a child of another thread when it is started.
+    /// A shell writes the file. If this process wrote it, a child forked by another thread could still hold
+    /// it open when it is executed.
     fn stub(&self, name: &str, body: &str) {
         let script = "printf '#!/bin/sh\\n%s\\n' \"$2\" >\"$1\" && chmod +x \"$1\"";
         let mut shell = Command::new("/bin/sh");
@@ -78,14 +79,14 @@ impl Machine {
         self
     }
 
-    /// Adds a package manager that notes its call and then runs `effect`.
+    /// Adds a package manager that logs its call and then runs `effect`.
     fn has(self, manager: &str, effect: &str) -> Self {
         let log = self.folder.path().join("log");
         self.stub(manager, &format!("echo \"{manager} $*\" >>'{}'\n{effect}", log.display()));
         self
     }
 
-    /// The shell commands with which a stub makes `tool` appear.
+    /// Returns the shell command with which a stub installs `tool`.
     fn gives(&self, tool: &str) -> String {
         let (bin, drivers) = (self.bin(), self.drivers());
         match tool {
@@ -109,7 +110,8 @@ impl Machine {
     }
 }
 
-/// What the script said: remarks on its error stream, the one line to type on its output.
+/// The script's result: `remarks` is its standard error, and `to_type` is the command that it prints on
+/// standard output.
 #[derive(Debug)]
 struct Answer {
     succeeded: bool,

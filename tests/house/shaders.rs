@@ -1,4 +1,5 @@
-//! Every shader is used, and none of them computes with floats: outcomes are the same bits on every vendor's GPU.
+//! Checks that every shader is used and that none uses floats, so that outcomes are bit-identical on every
+//! vendor's GPU.
 
 use crate::{
     complaint::{Complaint, settle},
@@ -7,7 +8,7 @@ use crate::{
 
 const SHADERS: &str = "shaders/";
 
-/// `sources` are the string literals of the Rust sources, and the texts of the other shaders.
+/// `sources` holds the string literals of the Rust files and the contents of the other shaders.
 fn unused(shader: &str, sources: &[String]) -> Vec<Complaint> {
     let name = shader.strip_prefix(SHADERS).unwrap_or(shader);
     if sources.iter().any(|source| source.contains(name)) {
@@ -36,7 +37,7 @@ fn floats(shader: &str, text: &str) -> Vec<Complaint> {
         .collect()
 }
 
-/// The text with comments blanked out; lines keep their numbers. WGSL's block comments nest.
+/// Removes comments and preserves line numbers. WGSL's block comments nest.
 fn without_comments(text: &str) -> String {
     let mut code = String::with_capacity(text.len());
     let (mut depth, mut in_line) = (0_usize, false);
@@ -64,7 +65,7 @@ fn without_comments(text: &str) -> String {
     code
 }
 
-/// Names and numbers; a number keeps its point, exponent's digits and suffix.
+/// Splits a line into identifiers and numbers. A number includes its point, exponent digits and suffix.
 fn words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|character: char| !(character.is_alphanumeric() || character == '_' || character == '.'))
         .filter(|word| !word.is_empty())
@@ -77,7 +78,7 @@ fn is_float(word: &str) -> bool {
         let is_hexadecimal = word.starts_with("0x") || word.starts_with("0X");
         return word.contains('.') || !is_hexadecimal && word.contains(['f', 'h', 'e', 'E']);
     }
-    // `vec3f` and `mat4x4h` are short for vectors and matrices of floats; members follow a point.
+    // Aliases such as `vec3f` and `mat4x4h` are float types. Member names after a `.` are ignored.
     let head = word.split('.').next().unwrap_or_default();
     let is_short = (head.starts_with("vec") || head.starts_with("mat"))
         && head.len() <= "mat4x4f".len()

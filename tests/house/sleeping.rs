@@ -1,4 +1,4 @@
-//! No test waits for time to pass.
+//! Checks that no test sleeps. Tests must wait for events instead.
 
 use crate::{
     complaint::{Complaint, settle},

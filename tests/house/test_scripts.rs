@@ -1,4 +1,4 @@
-//! The scripts behind `make test` let no failed test and no warning pass.
+//! Tests that the scripts behind `make test` fail on any failed test or warning.
 #![cfg(unix)]
 
 use std::{fs, path::Path, process::Command};
@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::repository;
 
-/// Whether the command succeeded, and what it printed.
+/// Returns whether the command succeeded, and its output.
 fn run(command: &mut Command) -> (bool, String) {
     let output = command.output().expect("the script starts");
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
@@ -19,7 +19,7 @@ fn compile_with_lints(folder: &Path, source: &str, flags: &[&str]) -> (bool, Str
     run(wrapper.args(["rustc", "sample.rs", "--emit=link", "--out-dir", "."]).args(flags).current_dir(folder))
 }
 
-/// Runs a Rust test program and a Python module with these sources.
+/// Runs the test runner on a Rust test binary and a Python module built from these sources.
 fn run_tests(suite: &str, rust: &str, python: &str) -> (bool, String) {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

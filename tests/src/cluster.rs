@@ -1,4 +1,5 @@
-//! A cluster of real processes on loopback: one coordinator, workers that join with tokens, commands of a client.
+//! Runs a cluster of real processes on loopback: one coordinator, workers that join with tokens, and client
+//! commands.
 
 use std::{
     path::{Path, PathBuf},
@@ -10,10 +11,10 @@ use tempfile::TempDir;
 
 use crate::process::{Process, command, run};
 
-/// The coordinator's state directory in the cluster's folder.
+/// The name of the coordinator's state directory, inside the cluster's directory.
 pub const STATE: &str = "coordinator";
 
-/// A coordinator process and its workers, in a temporary folder.
+/// A coordinator process, with a temporary directory for it and its workers.
 pub struct Cluster {
     folder: TempDir,
     address: String,
@@ -21,32 +22,31 @@ pub struct Cluster {
     workers: usize,
 }
 
-/// How a worker is started.
+/// The options for starting a worker.
 #[derive(Debug, Clone, Default)]
 pub struct WorkerSpec<'a> {
-    /// Its name, which also names its state directory.
+    /// Also the name of the worker's state directory.
     pub name: &'a str,
-    /// Who runs it.
     pub operator: &'a str,
-    /// A drill.
+    /// The value of `--misbehave`.
     pub misbehave: Option<&'a str>,
-    /// Whether it runs programs that jobs bring.
+    /// Whether the worker runs user programs.
     pub programs: bool,
-    /// Whether it computes on this machine's GPU.
+    /// Whether the worker uses this machine's GPU.
     pub gpu: bool,
-    /// Whether that multiplies long numbers though the processor is faster.
+    /// Whether the GPU multiplies long integers even if the CPU is faster.
     pub gpu_always: bool,
-    /// How much computing may be lost in a crash, if not what is usual.
+    /// Overrides the default checkpoint interval.
     pub checkpoint_every: Option<&'a str>,
-    /// Where it finds the coordinator, if not where that listens.
+    /// An address to connect to instead of the coordinator's own, such as a relay's.
     pub through: Option<String>,
 }
 
 impl Cluster {
-    /// Starts a coordinator on a port that the system gives.
+    /// Starts a coordinator on an ephemeral port.
     ///
     /// # Panics
-    /// When it does not start.
+    /// If the coordinator does not start.
     #[must_use]
     pub fn start() -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
@@ -54,54 +54,53 @@ impl Cluster {
         Self { folder, address, coordinator, workers: 0 }
     }
 
-    /// Kills the coordinator as a power cut would, and starts it again where it was.
+    /// Kills the coordinator with SIGKILL, and restarts it with the same state and address.
     ///
     /// # Panics
-    /// When it does not start.
+    /// If the coordinator does not start.
     pub fn crash_coordinator(&mut self) {
         self.coordinator.kill();
         (self.coordinator, _) = serve(self.folder.path(), STATE, &self.address);
     }
 
-    /// Stops the coordinator and starts another one in its place, which keeps its key and its state in the folder `state`.
+    /// Stops the coordinator, and starts another at the same address with the state directory `state`.
     ///
     /// # Panics
-    /// When it does not start.
+    /// If the coordinator does not start.
     pub fn replace_coordinator(&mut self, state: &str) {
         self.coordinator.end();
         (self.coordinator, _) = serve(self.folder.path(), state, &self.address);
     }
 
-    /// Where it listens.
+    /// Returns the coordinator's address.
     #[must_use]
     pub fn address(&self) -> &str {
         &self.address
     }
 
-    /// The temporary folder of everything.
+    /// Returns the cluster's temporary directory.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Where the coordinator keeps its state.
+    /// Returns the coordinator's state directory.
     #[must_use]
     pub fn state_dir(&self) -> PathBuf {
         self.folder.path().join(STATE)
     }
 
-    /// The state directory of a worker.
+    /// Returns a worker's state directory.
     #[must_use]
     pub fn worker_dir(&self, name: &str) -> PathBuf {
         self.folder.path().join("workers").join(name)
     }
 
-    /// The coordinator's process.
     pub fn coordinator(&mut self) -> &mut Process {
         &mut self.coordinator
     }
 
-    /// A client's command on this cluster.
+    /// Builds a client command for this cluster.
     #[must_use]
     pub fn client(&self, arguments: &[&str]) -> Command {
         let mut client = command("coordinator");
@@ -113,10 +112,10 @@ impl Cluster {
         client
     }
 
-    /// A token.
+    /// Issues a token. `more` holds extra arguments for `coordinator token`.
     ///
     /// # Panics
-    /// When none is printed.
+    /// If the command fails.
     #[must_use]
     pub fn token(&self, operator: &str, more: &[&str]) -> String {
         let output = run(command("coordinator")
@@ -127,7 +126,7 @@ impl Cluster {
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
 
-    /// Starts a worker without waiting for it.
+    /// Starts a worker without waiting for it to join.
     #[must_use]
     pub fn spawn_worker(&self, spec: &WorkerSpec<'_>) -> Process {
         let through: Vec<&str> =
@@ -161,7 +160,7 @@ impl Cluster {
         worker
     }
 
-    /// Starts honest workers, each of an operator of its own.
+    /// Starts honest workers, each with its own operator.
     pub fn honest_workers(&mut self, names: &[&str]) -> Vec<Process> {
         names
             .iter()
@@ -172,7 +171,7 @@ impl Cluster {
     /// Writes a job file.
     ///
     /// # Panics
-    /// When the disk refuses.
+    /// If the file cannot be written.
     #[must_use]
     pub fn job_file(&self, name: &str, text: &str) -> PathBuf {
         let path = self.folder.path().join(format!("{name}.toml"));
@@ -180,10 +179,10 @@ impl Cluster {
         path
     }
 
-    /// Starts to submit a job, with results in `out` in the cluster's folder.
+    /// Starts submitting a job. The results go to `out` in the cluster's directory.
     ///
     /// # Panics
-    /// When the path is not UTF-8.
+    /// If the path is not UTF-8.
     #[must_use]
     pub fn submit(&self, job: &Path) -> Process {
         let out = self.folder.path().join("out");
@@ -191,16 +190,16 @@ impl Cluster {
         Process::start(&mut self.client(&["submit", job, "--out", out, "--json"]))
     }
 
-    /// Runs a client's command to its end.
+    /// Runs a client command to completion.
     #[must_use]
     pub fn ask(&self, arguments: &[&str]) -> Output {
         run(&mut self.client(arguments))
     }
 
-    /// What `coordinator workers --json` says of a worker.
+    /// Returns a worker's entry in `coordinator workers --json`.
     ///
     /// # Panics
-    /// When it is not known.
+    /// If the worker is not listed.
     #[must_use]
     pub fn worker_status(&self, name: &str) -> Value {
         let told = self.ask(&["workers", "--json"]);
@@ -208,10 +207,10 @@ impl Cluster {
         workers.into_iter().find(|worker| worker["name"] == name).expect("it is known")
     }
 
-    /// Asks `coordinator workers` about a worker until it is as the test waits for.
+    /// Polls a worker's status until `is_reached` holds.
     ///
     /// # Panics
-    /// When that does not happen in time.
+    /// On timeout.
     pub fn wait_for_worker(&self, name: &str, is_reached: impl Fn(&Value) -> bool) -> Value {
         let deadline = std::time::Instant::now() + crate::process::PATIENCE;
         loop {
@@ -219,21 +218,21 @@ impl Cluster {
             if is_reached(&status) {
                 return status;
             }
-            assert!(std::time::Instant::now() < deadline, "{name} never came so far: {status}");
+            assert!(std::time::Instant::now() < deadline, "{name} never reached the expected state: {status}");
         }
     }
 
-    /// The results of [`Cluster::submit`].
+    /// Reads the results of [`Cluster::submit`].
     ///
     /// # Panics
-    /// When there are none.
+    /// If there are no results.
     #[must_use]
     pub fn results(&self) -> Results {
         Results::read(&self.folder.path().join("out"))
     }
 }
 
-/// Starts a coordinator; returns it and where it listens.
+/// Starts a coordinator, and returns its process and address.
 fn serve(folder: &Path, state: &str, listen: &str) -> (Process, String) {
     let mut coordinator = Process::start(
         command("coordinator")
@@ -249,10 +248,10 @@ fn serve(folder: &Path, state: &str, listen: &str) -> (Process, String) {
     (coordinator, address)
 }
 
-/// A results folder, read.
+/// The contents of a results directory.
 #[derive(Debug)]
 pub struct Results {
-    /// `value.txt`; empty where there is none, because nothing was accepted.
+    /// `value.txt`, or an empty string if no task was accepted and the file is missing.
     pub value: String,
     /// `report.json`.
     pub report: Value,
@@ -261,10 +260,10 @@ pub struct Results {
 }
 
 impl Results {
-    /// Reads a results folder.
+    /// Reads a results directory.
     ///
     /// # Panics
-    /// When a file of it is missing.
+    /// If the report or the ballots are missing.
     #[must_use]
     pub fn read(folder: &Path) -> Self {
         let read = |name: &str| {
@@ -277,10 +276,10 @@ impl Results {
     }
 }
 
-/// The last line of what a command printed, as JSON.
+/// Parses the last line of `printed` that begins with `{`.
 ///
 /// # Panics
-/// When it is none.
+/// If there is no such line, or it is not valid JSON.
 #[must_use]
 pub fn last_json(printed: &str) -> Value {
     let line = printed.lines().rev().find(|line| line.starts_with('{')).unwrap_or_default();

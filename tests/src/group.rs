@@ -1,4 +1,4 @@
-//! Several coordinators that share a ledger, as processes of their own on loopback.
+//! Runs a group of coordinators that share a ledger, as separate processes on loopback.
 
 use std::{
     fmt::Write as _,
@@ -17,28 +17,28 @@ use crate::{
     slow_wire::SlowWire,
 };
 
-/// What makes the clock of a coordinator wrong.
+/// The preloaded library that skews a coordinator's clock.
 const CLOCK: &str = "clock.so";
 
-/// The coordinators of a group, each of which may be away.
+/// The coordinators of a group, each of which may be running or stopped.
 pub struct Group {
     folder: TempDir,
     members: Vec<Member>,
-    /// Whether everybody reaches them over slow wires.
+    /// Whether all traffic to the members goes through a `SlowWire`.
     is_slow: bool,
-    /// By how many seconds the clock of each is ahead; none where they are right.
+    /// Each member's clock offset in seconds. Empty if all clocks are correct.
     clocks_ahead_s: Vec<i64>,
 }
 
 struct Member {
-    /// Where others reach it.
+    /// The advertised address.
     address: String,
-    /// Where it listens.
+    /// The listen address.
     listen: String,
-    /// What lies between these, if anything does.
+    /// The proxy between the two addresses, if any.
     wire: Option<SlowWire>,
     process: Option<Process>,
-    /// Holds its port while it is away: the system would give it to somebody else.
+    /// Reserves the port while the member is stopped, so that the system does not reassign it.
     port: Option<UdpSocket>,
 }
 
@@ -49,10 +49,10 @@ impl Member {
 }
 
 impl Group {
-    /// Starts so many coordinators, and waits until all of them vote.
+    /// Starts `count` coordinators, and waits until all are voting members.
     ///
     /// # Panics
-    /// When they do not come together.
+    /// If the group does not form.
     #[must_use]
     pub fn start(count: usize) -> Self {
         Self::start_with(count, false, &[])
@@ -61,16 +61,16 @@ impl Group {
     /// As [`Group::start`], with each behind a [`SlowWire`].
     ///
     /// # Panics
-    /// When they do not come together.
+    /// If the group does not form.
     #[must_use]
     pub fn start_over_slow_wires(count: usize) -> Self {
         Self::start_with(count, true, &[])
     }
 
-    /// As [`Group::start`], one for each of these clocks, which are so many seconds ahead.
+    /// As [`Group::start`], with one coordinator for each clock offset in `ahead_s`, in seconds.
     ///
     /// # Panics
-    /// When they do not come together, or nothing compiles C.
+    /// If the group does not form, or there is no C compiler.
     #[must_use]
     pub fn start_with_clocks(ahead_s: &[i64]) -> Self {
         Self::start_with(ahead_s.len(), false, ahead_s)
@@ -90,7 +90,7 @@ impl Group {
         group
     }
 
-    /// Adds a coordinator, and waits until it votes.
+    /// Adds a coordinator, and waits until it is a voting member.
     pub fn grow(&mut self) {
         let token = self.token();
         let number = self.members.len();
@@ -101,19 +101,19 @@ impl Group {
         });
     }
 
-    /// A token for another coordinator.
+    /// Issues a token with which another coordinator can join.
     ///
     /// # Panics
-    /// When none is printed.
+    /// If the command fails.
     #[must_use]
     pub fn token(&self) -> String {
         succeeds(&self.typed(0, &["token", "--coordinator"]))
     }
 
-    /// Starts a coordinator that is away, or the next one.
+    /// Restarts a stopped coordinator, or starts a new one if `number` is the next index.
     ///
     /// # Panics
-    /// When it does not start.
+    /// If the coordinator does not start.
     pub fn serve(&mut self, number: usize, more: &[&str]) {
         if number == self.members.len() {
             let wire = self.is_slow.then(SlowWire::new);
@@ -143,51 +143,50 @@ impl Group {
         member.process = Some(process);
     }
 
-    /// Where the state of a coordinator is.
     #[must_use]
     pub fn state_dir(&self, number: usize) -> PathBuf {
         self.folder.path().join(format!("coordinator-{number}"))
     }
 
-    /// The temporary folder of everything.
+    /// Returns the group's temporary directory.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Where a coordinator listens.
+    /// Returns a coordinator's advertised address.
     #[must_use]
     pub fn address(&self, number: usize) -> &str {
         &self.members[number].address
     }
 
-    /// The process of a coordinator that runs.
+    /// Returns the process of a running coordinator.
     ///
     /// # Panics
-    /// When it is away.
+    /// If the coordinator is not running.
     pub fn process(&mut self, number: usize) -> &mut Process {
         self.members[number].process.as_mut().expect("it runs")
     }
 
-    /// Kills a coordinator as a power cut would.
+    /// Kills a coordinator with SIGKILL.
     ///
     /// # Panics
-    /// When it is away.
+    /// If the coordinator is not running.
     pub fn kill(&mut self, number: usize) {
         let member = &mut self.members[number];
         member.process.take().expect("it runs").kill();
         member.hold_port();
     }
 
-    /// Gives the port of a coordinator that is away free, for a command that is to listen there.
+    /// Releases the port of a stopped coordinator, so that another command can listen on it.
     pub fn free_port(&mut self, number: usize) {
         self.members[number].port = None;
     }
 
-    /// Waits until a coordinator has ended by itself; returns its exit code and what it said.
+    /// Waits for a coordinator to exit, and returns its exit code and output.
     ///
     /// # Panics
-    /// When it is away, or goes on.
+    /// If the coordinator is not running, or does not exit in time.
     pub fn ended(&mut self, number: usize) -> (Option<i32>, String) {
         let member = &mut self.members[number];
         let ended = member.process.take().expect("it runs").wait();
@@ -195,10 +194,10 @@ impl Group {
         ended
     }
 
-    /// Stops all of them in order.
+    /// Shuts down all coordinators gracefully.
     ///
     /// # Panics
-    /// When one does not end well.
+    /// If one of them exits with an error.
     pub fn stop(&mut self) {
         let running: Vec<Process> =
             self.members.iter_mut().filter_map(|member| member.process.take()).collect();
@@ -210,14 +209,14 @@ impl Group {
         self.members.iter_mut().for_each(Member::hold_port);
     }
 
-    /// A command on the machine of a coordinator, with its state.
+    /// Runs a command with a member's state directory, as if on that member's machine.
     #[must_use]
     pub fn typed(&self, number: usize, arguments: &[&str]) -> Output {
         let mut typed = command("coordinator");
         run(typed.args(arguments).arg("--state-dir").arg(self.state_dir(number)).current_dir(self.folder()))
     }
 
-    /// A command of a client that knows where all of them are.
+    /// Builds a client command that knows the addresses of all members.
     #[must_use]
     pub fn client(&self, arguments: &[&str]) -> Command {
         let addresses: Vec<&str> = self.members.iter().map(|member| member.address.as_str()).collect();
@@ -227,22 +226,22 @@ impl Group {
         client
     }
 
-    /// Runs a client's command to its end.
+    /// Runs a client command to completion.
     #[must_use]
     pub fn ask(&self, arguments: &[&str]) -> Output {
         run(&mut self.client(arguments))
     }
 
-    /// What `coordinator members --json` says; nothing while nobody leads.
+    /// Returns the output of `coordinator members --json`, or an empty list if the command fails.
     #[must_use]
     pub fn members(&self) -> Vec<Value> {
         serde_json::from_slice(&self.ask(&["members", "--json"]).stdout).unwrap_or_default()
     }
 
-    /// Waits until the members are as a test needs them.
+    /// Polls the member list until `is_reached` holds.
     ///
     /// # Panics
-    /// When that does not happen in time.
+    /// On timeout.
     pub fn wait_for(&self, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -254,17 +253,17 @@ impl Group {
         }
     }
 
-    /// What the coordinators printed last.
+    /// Returns the most recent output of each running coordinator.
     fn last_words(&self) -> String {
         let running = self.members.iter().filter_map(|member| Some((member, member.process.as_ref()?)));
         let words = running.map(|(member, process)| [&member.address, &*process.last_words()].join(":\n"));
         words.fold(String::new(), |all, words| all + "\n" + &words)
     }
 
-    /// The number of the coordinator that leads.
+    /// Waits for a leader, and returns its index.
     ///
     /// # Panics
-    /// When none does in time.
+    /// On timeout.
     #[must_use]
     pub fn leader(&self) -> usize {
         let deadline = Instant::now() + PATIENCE;
@@ -277,11 +276,11 @@ impl Group {
             if let Some(leader) = leader {
                 return leader;
             }
-            assert!(Instant::now() < deadline, "nobody leads: {members:?}{}", self.last_words());
+            assert!(Instant::now() < deadline, "no leader: {members:?}{}", self.last_words());
         }
     }
 
-    /// Starts honest workers, each of an operator of its own.
+    /// Starts honest workers, each with its own operator.
     #[must_use]
     pub fn workers(&self, names: &[&str]) -> Vec<Process> {
         let worker = |name: &&str| {
@@ -295,10 +294,10 @@ impl Group {
         names.iter().map(worker).collect()
     }
 
-    /// What `coordinator ledger verify --json` says of the ledger of a coordinator, which is sound.
+    /// Verifies a member's ledger, and returns the output of `coordinator ledger verify --json`.
     ///
     /// # Panics
-    /// When it is not.
+    /// If the ledger is not valid.
     #[must_use]
     pub fn verified(&self, number: usize) -> Value {
         let told = self.verified_now(number);
@@ -306,10 +305,10 @@ impl Group {
         told
     }
 
-    /// The same of a ledger that may lack something yet.
+    /// As [`Group::verified`], for a ledger that may still be incomplete.
     ///
     /// # Panics
-    /// When nothing is said.
+    /// If the command prints no JSON.
     #[must_use]
     pub fn verified_now(&self, number: usize) -> Value {
         let told = self.typed(number, &["ledger", "verify", "--json"]);
@@ -317,14 +316,14 @@ impl Group {
     }
 }
 
-/// Writes a job of so many checks, each its own task.
+/// Writes a job of `count` checks, with one task per check.
 ///
 /// # Panics
-/// When the disk refuses.
+/// If the files cannot be written.
 pub fn write_checks(folder: &Path, name: &str, count: usize) {
     let mut lines = String::new();
     for number in 1..=count {
-        writeln!(lines, "{number} + {number} == 2 * {number}").expect("it is memory");
+        writeln!(lines, "{number} + {number} == 2 * {number}").expect("writing to a string");
     }
     let text = format!(
         "name = \"{name}\"\nkind = \"expressions\"\n[expressions]\nfile = \"{name}.txt\"\nbatch = 1\n"

@@ -1,7 +1,7 @@
-//! Drives the real programs as processes, for the end-to-end tests.
+//! The harness of the end-to-end tests, which runs the real programs as processes.
 //!
-//! Nothing here sleeps: a test waits for a line that a process prints, for its end, or for a command's answer, each
-//! with a bound. A process that a test started is ended, by its own handle, when the test is over.
+//! Nothing here sleeps. A test waits, always with a timeout, for a line of output, for a process to exit, or
+//! for a command's response. Every process that a test starts is killed when its handle is dropped.
 
 pub mod cluster;
 pub mod group;

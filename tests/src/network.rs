@@ -1,6 +1,6 @@
-//! Hosts of their own for processes: network namespaces, joined by a bridge.
+//! Simulates separate hosts with network namespaces joined by a bridge.
 //!
-//! That takes root, its usual rights and the program `ip`.
+//! This requires root with its usual capabilities, and the `ip` program.
 #![cfg(target_os = "linux")]
 
 use std::{
@@ -14,14 +14,14 @@ use tempfile::TempDir;
 
 use crate::process::program;
 
-/// The names that all hosts know. The last one has several addresses, all of the host itself.
+/// The `/etc/hosts` of every host. `many.example.org` has several addresses, all on loopback.
 const NAMES: &str = "127.0.0.1 localhost\n10.77.0.1 big.example.org\n\
                      127.0.0.1 many.example.org\n127.0.0.2 many.example.org\n127.0.0.3 many.example.org\n";
 
-/// The commands under a heading of a page of ours, in their order.
+/// Returns the lines of the code blocks under `heading` in a documentation page, in order.
 ///
 /// # Panics
-/// When there is no such heading.
+/// If there is no such heading.
 #[must_use]
 pub fn commands(page: &str, heading: &str) -> Vec<String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(page);
@@ -32,19 +32,20 @@ pub fn commands(page: &str, heading: &str) -> Vec<String> {
     blocks.flat_map(str::lines).filter(|line| !line.is_empty()).map(str::to_owned).collect()
 }
 
-/// Some hosts, each with a home of its own.
+/// A set of hosts, each with its own home directory.
 pub struct Network {
     hosts: &'static [&'static str],
-    /// What the names of its namespaces begin with.
+    /// The prefix of the namespace names.
     prefix: String,
     folder: TempDir,
 }
 
 impl Network {
-    /// The network, whose first host is `big.example.org` to all of them, and each `many.example.org` to itself; none, said on standard error, where this user cannot have one.
+    /// Creates the network. The first host is `big.example.org`, and each host resolves `many.example.org` to
+    /// itself. If this user cannot create namespaces, prints a notice to standard error and returns `None`.
     ///
     /// # Panics
-    /// Where one must be had: as root in CI.
+    /// If the network cannot be created as root in CI.
     #[must_use]
     pub fn of(hosts: &'static [&'static str]) -> Option<Self> {
         match Self::new(hosts) {
@@ -80,7 +81,7 @@ impl Network {
             ip(&["-n", &name, "link", "set", "eth0", "up"])?;
             ip(&["-n", &name, "link", "set", "lo", "up"])?;
             fs::create_dir(network.home(host)).expect("a fresh name");
-            // `ip netns exec` shows these files in /etc.
+            // `ip netns exec` mounts these files into `/etc`.
             fs::create_dir_all(network.names(host)).map_err(|error| error.to_string())?;
             for (name, text) in [("hosts", NAMES), ("host.conf", "multi on\n")] {
                 fs::write(network.names(host).join(name), text).map_err(|error| error.to_string())?;
@@ -97,16 +98,16 @@ impl Network {
         Path::new("/etc/netns").join(self.namespace(host))
     }
 
-    /// The home of whoever types on a host.
+    /// Returns the user's home directory on a host.
     #[must_use]
     pub fn home(&self, host: &str) -> PathBuf {
         self.folder.path().join(host)
     }
 
-    /// A line as it is typed on a host, in its home.
+    /// Builds a command that runs a shell line on a host, in its home directory.
     ///
     /// # Panics
-    /// When the programs were not built.
+    /// If the programs were not built.
     #[must_use]
     pub fn typed(&self, host: &str, line: &str) -> Command {
         let programs = program("coordinator").parent().expect("it is in a folder").display().to_string();
@@ -124,7 +125,7 @@ impl Network {
     /// Copies the tokens from the first host to the others.
     ///
     /// # Panics
-    /// When the disk refuses.
+    /// If a file cannot be copied.
     pub fn copy_tokens(&self) {
         for entry in fs::read_dir(self.home(self.hosts[0])).expect("its home") {
             let token = entry.expect("an entry").path();
@@ -145,10 +146,10 @@ impl Network {
             .expect("it is our own link");
     }
 
-    /// Cuts a host off from all others, or lets it come back.
+    /// Disconnects a host from all others, or reconnects it.
     ///
     /// # Panics
-    /// When the system refuses.
+    /// If `ip` fails.
     pub fn set_cut(&self, host: &str, is_cut: bool) {
         let state = if is_cut { "down" } else { "up" };
         ip(&["-n", &self.namespace("bridge"), "link", "set", host, state]).expect("it is our own link");
@@ -158,7 +159,7 @@ impl Network {
 impl Drop for Network {
     fn drop(&mut self) {
         for host in self.hosts.iter().chain(&["bridge"]) {
-            // What was never made need not be removed.
+            // Errors are ignored, because the namespace may never have been created.
             let _ = ip(&["netns", "delete", &self.namespace(host)]);
             let _ = fs::remove_dir_all(self.names(host));
         }

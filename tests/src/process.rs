@@ -1,4 +1,5 @@
-//! A started program: its lines as they come, its end, and no way to outlive the test.
+//! Runs programs for tests: reads their output line by line, waits for their exit, and kills them when the
+//! test ends.
 
 use std::{
     io::{BufRead, BufReader},
@@ -9,16 +10,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// So many lines wait to be read; beyond them the program waits when it writes.
+/// The maximum number of unread lines. Beyond it, the program blocks when it writes.
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
-/// How long a test waits for anything before it fails.
+/// The timeout for everything that a test waits for.
 pub const PATIENCE: Duration = Duration::from_mins(3);
 
-/// The path of one of our programs, built beside the test.
+/// Returns the path of one of the workspace's binaries, in the test's target directory.
 ///
 /// # Panics
-/// When it was not built: `make test` builds it first.
+/// If the binary was not built. `make test` builds it first.
 #[must_use]
 pub fn program(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a test knows its own path");
@@ -28,43 +29,43 @@ pub fn program(name: &str) -> PathBuf {
     path
 }
 
-/// A command without any of the user's own settings: no variable and no configuration file.
+/// Builds a command that ignores the user's own settings: `QUORATE_` variables and the configuration file.
 #[must_use]
 pub fn command(name: &str) -> Command {
     let mut command = Command::new(program(name));
     for (key, _) in std::env::vars().filter(|(key, _)| key.starts_with("QUORATE_")) {
         command.env_remove(key);
     }
-    // Nor a coordinator that let this user in before: whoever needs a state folder names one.
+    // Also hide the user's known coordinators. A test that needs a state directory names one.
     command.env("XDG_STATE_HOME", "/no-such-folder").env("QUORATE_CONFIG", "").stdin(Stdio::null());
     command
 }
 
-/// Runs a command to its end.
+/// Runs a command to completion.
 ///
 /// # Panics
-/// When it cannot be started.
+/// If the command cannot be started.
 pub fn run(command: &mut Command) -> Output {
     command.output().expect("the program starts")
 }
 
-/// What a command printed that must succeed.
+/// Asserts that a command succeeded, and returns its trimmed standard output.
 ///
 /// # Panics
-/// When it does not.
-#[expect(clippy::must_use_candidate, reason = "that it succeeds is often all that is wanted")]
+/// If the command failed.
+#[expect(clippy::must_use_candidate, reason = "callers often need only the assertion")]
 pub fn succeeds(output: &Output) -> String {
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
-/// Standard output, then standard error.
+/// Returns standard output followed by standard error.
 #[must_use]
 pub fn printed(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
-/// Observes until the observation is the expected one, and returns it.
+/// Calls `observe` until its result satisfies `is_expected`, and returns that result.
 ///
 /// # Panics
 /// After [`PATIENCE`].
@@ -76,11 +77,11 @@ pub fn until<T: std::fmt::Debug>(mut observe: impl FnMut() -> T, is_expected: im
         if is_expected(&seen) {
             return seen;
         }
-        assert!(Instant::now() < deadline, "it stayed {seen:?}");
+        assert!(Instant::now() < deadline, "timed out; last seen: {seen:?}");
     }
 }
 
-/// A program that runs beside the test.
+/// A child process that runs alongside the test.
 pub struct Process {
     child: Child,
     lines: Receiver<String>,
@@ -88,10 +89,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a command and listens to its output and its errors.
+    /// Starts a command and captures its standard output and standard error.
     ///
     /// # Panics
-    /// When it cannot be started.
+    /// If the command cannot be started.
     #[must_use]
     pub fn start(command: &mut Command) -> Self {
         let mut child =
@@ -112,15 +113,15 @@ impl Process {
     /// Waits for a line that contains `text`, and returns it.
     ///
     /// # Panics
-    /// When none comes in time.
+    /// If no such line arrives in time.
     pub fn wait_for(&mut self, text: &str) -> String {
         self.wait_for_any(&[text])
     }
 
-    /// As [`Process::wait_for`], for a line with any of these texts.
+    /// As [`Process::wait_for`], for a line that contains any of `texts`.
     ///
     /// # Panics
-    /// When none comes in time.
+    /// If no such line arrives in time.
     pub fn wait_for_any(&mut self, texts: &[&str]) -> String {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -136,25 +137,25 @@ impl Process {
                     let (texts, seen) = (texts.join("` or `"), self.seen.join("\n"));
                     let state = match why {
                         RecvTimeoutError::Timeout => "still running",
-                        RecvTimeoutError::Disconnected => "at its end",
+                        RecvTimeoutError::Disconnected => "finished",
                     };
-                    panic!("no line with `{texts}` from a process that is {state}; there was:\n{seen}")
+                    panic!("no line with `{texts}` from a process that is {state}; its output:\n{seen}")
                 }
             }
         }
     }
 
-    /// The last lines that it printed, for the message of a test that fails; what was not yet waited for is gone then.
+    /// Returns the last 40 lines of output, for a failure message. Consumes all unread lines.
     #[must_use]
     pub fn last_words(&self) -> String {
         let lines: Vec<String> = self.seen.iter().cloned().chain(self.lines.try_iter()).collect();
         lines[lines.len().saturating_sub(40)..].join("\n")
     }
 
-    /// The memory that it holds, in KiB.
+    /// Returns the resident memory in KiB.
     ///
     /// # Panics
-    /// When the system does not tell.
+    /// If the system does not report it.
     #[must_use]
     pub fn resident_kib(&self) -> u64 {
         let path = format!("/proc/{}/status", self.child.id());
@@ -163,36 +164,36 @@ impl Process {
         line.split_whitespace().nth(1).and_then(|kib| kib.parse().ok()).expect("a number of KiB")
     }
 
-    /// Asks it to stop as Ctrl-C does.
+    /// Sends SIGINT, as Ctrl-C does.
     ///
     /// # Panics
-    /// When the signal cannot be sent.
+    /// If the signal cannot be sent.
     pub fn interrupt(&self) {
         self.signal("INT");
     }
 
-    /// Stops it in the middle of whatever it does, as a machine that sleeps, until [`Process::go_on`].
+    /// Suspends the process, like a machine that goes to sleep, until [`Process::go_on`].
     ///
     /// # Panics
-    /// When the signal cannot be sent.
+    /// If the signal cannot be sent.
     pub fn stop(&self) {
         self.signal("STOP");
     }
 
-    /// Lets it go on after [`Process::stop`].
+    /// Resumes the process after [`Process::stop`].
     ///
     /// # Panics
-    /// When the signal cannot be sent.
+    /// If the signal cannot be sent.
     pub fn go_on(&self) {
         self.signal("CONT");
     }
 
-    /// Asks it to stop as a service manager does.
+    /// Sends SIGTERM, as a service manager does.
     pub fn terminate(&self) {
         self.signal("TERM");
     }
 
-    /// The folders in `/proc` of the processes that it started.
+    /// Returns the `/proc` directories of the process's children.
     #[must_use]
     pub fn children(&self) -> Vec<PathBuf> {
         let parent = format!("\nPPid:\t{}\n", self.child.id());
@@ -204,40 +205,40 @@ impl Process {
     }
 
     fn signal(&self, name: &str) {
-        // `kill` is in every shell, and not on every machine.
+        // Every shell has a `kill` builtin, but not every machine has the binary.
         let sent = Command::new("sh").args(["-c", &format!("kill -{name} {}", self.child.id())]).status();
         assert!(sent.is_ok_and(|status| status.success()), "our own child can be signalled");
     }
 
-    /// Ends it as a power cut would: SIGKILL, no goodbye.
+    /// Kills the process with SIGKILL, to simulate a crash.
     ///
     /// # Panics
-    /// When the system refuses.
+    /// If the process cannot be killed.
     pub fn kill(&mut self) {
         self.child.kill().expect("our own child can be killed");
         self.child.wait().expect("our own child can be waited for");
     }
 
-    /// Waits for its end; returns the exit code and everything it printed.
+    /// Waits for the process to exit, and returns its exit code and all of its output.
     ///
     /// # Panics
-    /// When it does not end in time.
+    /// If the process does not exit in time.
     pub fn wait(self) -> (Option<i32>, String) {
         self.wait_within(PATIENCE)
     }
 
-    /// As [`Process::wait`], for one that has much to do.
+    /// As [`Process::wait`], with a custom timeout.
     ///
     /// # Panics
-    /// When it does not end within `patience`.
+    /// If the process does not exit within `patience`.
     pub fn wait_within(mut self, patience: Duration) -> (Option<i32>, String) {
         self.finish(patience)
     }
 
-    /// Ends it as Ctrl-C does if it still runs, and waits until it is gone.
+    /// Sends SIGINT if the process is still running, and waits for it to exit.
     ///
     /// # Panics
-    /// When it does not end in time.
+    /// If the process does not exit in time.
     pub fn end(&mut self) {
         if matches!(self.child.try_wait(), Ok(None)) {
             self.interrupt();
@@ -253,7 +254,7 @@ impl Process {
                 Ok(line) => self.seen.push(line),
                 Err(RecvTimeoutError::Disconnected) => break,
                 Err(RecvTimeoutError::Timeout) => {
-                    panic!("it does not end; it said:\n{}", self.seen.join("\n"))
+                    panic!("the process does not exit; its output:\n{}", self.seen.join("\n"))
                 }
             }
         }
@@ -264,7 +265,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,4 +1,4 @@
-//! A wire that can be cut: forwards datagrams between one worker and the coordinator, until it is told not to.
+//! A UDP proxy between one worker and the coordinator, which a test can cut temporarily.
 
 use std::{
     net::{SocketAddr, UdpSocket},
@@ -10,16 +10,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A wire for the datagrams of one worker.
 pub struct Relay {
     address: SocketAddr,
     state: Arc<State>,
 }
 
 struct State {
-    /// Until when nothing passes.
+    /// All datagrams are dropped until this time.
     cut_until: Mutex<Option<Instant>>,
-    /// Where the worker speaks from, once it has.
+    /// The worker's source address, once it has sent a datagram.
     worker: Mutex<Option<SocketAddr>>,
     ended: AtomicBool,
 }
@@ -32,10 +31,10 @@ impl State {
 }
 
 impl Relay {
-    /// A wire to the coordinator at `coordinator`.
+    /// Starts a relay to the address `coordinator`.
     ///
     /// # Panics
-    /// When no socket is to be had.
+    /// If a socket cannot be bound.
     #[must_use]
     pub fn to(coordinator: &str) -> Self {
         let front = UdpSocket::bind("127.0.0.1:0").expect("a free port");
@@ -56,7 +55,7 @@ impl Relay {
         thread::spawn(move || {
             pump(&there, &front, |bytes, from| {
                 *there.worker.lock().unwrap_or_else(PoisonError::into_inner) = Some(from);
-                // A lost datagram is what QUIC expects of a wire.
+                // QUIC tolerates lost datagrams.
                 let _ = back_too.send(bytes);
             });
         });
@@ -70,13 +69,13 @@ impl Relay {
         Self { address, state }
     }
 
-    /// Where the worker is to connect.
+    /// Returns the address that the worker should connect to.
     #[must_use]
     pub fn address(&self) -> String {
         self.address.to_string()
     }
 
-    /// Lets nothing pass for a while.
+    /// Drops all datagrams for `time`.
     pub fn cut_for(&self, time: Duration) {
         *self.state.cut_until.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + time);
     }

@@ -1,4 +1,4 @@
-//! A slow wire that loses datagrams, between a coordinator and everybody who reaches it.
+//! A UDP proxy in front of a coordinator that delays datagrams and drops some of them.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -12,23 +12,22 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a datagram takes, each way.
+/// The one-way delay.
 const DELAY: Duration = Duration::from_millis(10);
-/// One of so many is lost, each way.
+/// One in this many datagrams is dropped in each direction.
 const LOST_OF: usize = 50;
-/// So many datagrams are on their way at a time.
+/// The capacity of the channel to the delivery thread.
 const UNDERWAY_MAX: usize = 4096;
-/// How soon the wire notices that its test is over.
+/// How often the proxy's threads check whether the test has ended.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The wire.
 pub struct SlowWire {
     address: SocketAddr,
     target: Arc<OnceLock<SocketAddr>>,
     has_ended: Arc<AtomicBool>,
 }
 
-/// A datagram on its way.
+/// A datagram in flight.
 struct Sent {
     due: Instant,
     by: Arc<UdpSocket>,
@@ -37,10 +36,10 @@ struct Sent {
 }
 
 impl SlowWire {
-    /// A wire that leads nowhere yet.
+    /// Creates a proxy without a target.
     ///
     /// # Panics
-    /// When no socket is to be had.
+    /// If a socket cannot be bound.
     #[must_use]
     pub fn new() -> Self {
         let front = Arc::new(socket());
@@ -50,7 +49,7 @@ impl SlowWire {
         thread::spawn(move || deliver(&sent));
         let wire = Self { address, target: Arc::clone(&target), has_ended: Arc::clone(&has_ended) };
         thread::spawn(move || {
-            // One socket for each peer, so that the coordinator tells them apart.
+            // Use one socket per peer, so that the coordinator can tell the peers apart.
             let mut backs: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
             carry(&front, &has_ended, |bytes, peer| {
                 let Some(to) = target.get().copied() else { return };
@@ -69,18 +68,18 @@ impl SlowWire {
         wire
     }
 
-    /// Where others are to connect.
+    /// Returns the address that peers should connect to.
     #[must_use]
     pub fn address(&self) -> String {
         self.address.to_string()
     }
 
-    /// From now on it leads to the coordinator at this address.
+    /// Sets the coordinator's address as the target.
     ///
     /// # Panics
-    /// When that is no address.
+    /// If `coordinator` is not a socket address.
     pub fn lead_to(&self, coordinator: &str) {
-        // It is the same after a restart.
+        // A second call is ignored, because the address stays the same after a restart.
         let _ = self.target.set(coordinator.parse().expect("a loopback address"));
     }
 }
@@ -103,7 +102,7 @@ fn socket() -> UdpSocket {
     socket
 }
 
-/// Takes what arrives, but for what is lost.
+/// Passes received datagrams to `forward`, except for the dropped ones.
 fn carry(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl FnMut(&[u8], SocketAddr)) {
     let (mut buffer, mut count) = (vec![0; 65_536], 0);
     while !has_ended.load(Ordering::Relaxed) {
@@ -117,11 +116,11 @@ fn carry(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl FnMut(&[u
 
 fn post(sender: &SyncSender<Sent>, by: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
     let sent = Sent { due: Instant::now() + DELAY, by: Arc::clone(by), to, bytes: bytes.to_vec() };
-    // Nobody takes it once the wire has ended.
+    // The receiver is gone once the proxy has ended.
     let _ = sender.send(sent);
 }
 
-/// All take the same time, and so arrive in their order.
+/// Sends each datagram when it is due. All have the same delay, so their order is preserved.
 fn deliver(sent: &Receiver<Sent>) {
     let mut underway: VecDeque<Sent> = VecDeque::new();
     loop {
@@ -130,7 +129,7 @@ fn deliver(sent: &Receiver<Sent>) {
             Ok(next) => underway.push_back(next),
             Err(RecvTimeoutError::Timeout) => {
                 if let Some(Sent { by, to, bytes, .. }) = underway.pop_front() {
-                    // Whoever is gone gets nothing.
+                    // The recipient may be gone.
                     let _ = by.send_to(&bytes, to);
                 }
             }
