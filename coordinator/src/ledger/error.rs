@@ -130,7 +130,7 @@ pub enum LedgerError {
     Deposed {
         reason: String,
     },
-    /// This coordinator can no longer take part in its group.
+    /// This coordinator is unable to take part in its group.
     #[error("this coordinator cannot continue in its group: {reason}")]
     OutOfService {
         reason: String,

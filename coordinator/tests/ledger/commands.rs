@@ -186,7 +186,7 @@ fn coordinators_that_signed_two_histories_are_named() {
         let named = format!("have signed two histories: {liar}\n");
         assert!(code == 1 && text.ends_with(&named), "{one}, {two}: {text}");
     }
-    // The earlier head may be a prefix of both histories, so nobody is accused.
+    // The earlier head may be a prefix of both histories, so no signer is accused.
     let (text, code) = said(folder.path(), &["consistency", "old", "forked-later"]);
     assert!(code == 1 && !text.contains("two histories"), "{text}");
 }

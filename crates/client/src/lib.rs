@@ -90,7 +90,7 @@ pub struct Target {
     pub key: SecretKey,
     /// The credential from a token. Not needed if the client uses the coordinator's own key.
     pub credential: Option<Credential>,
-    /// Where to record the coordinator after it admits the client. `None` if the client needs no token.
+    /// The store in which the coordinator is recorded after it admits the client. `None` if the client needs no token.
     pub known: Option<KnownCoordinators>,
     /// The TLS certificates, if the organisation uses its own CA.
     pub certificates: Option<CertificateFiles>,

@@ -251,8 +251,7 @@ fn assumptions(found: &Findings) -> Vec<String> {
         );
     } else {
         sentences.push(
-            "the keys above belong to different workers: only the certificate itself says so; compare them with those that \
-             their owners publish, and name them with --trust"
+            "the keys above belong to different workers: only the certificate itself says so; compare them with the keys that their owners publish, and name them with --trust"
                 .to_owned(),
         );
     }
