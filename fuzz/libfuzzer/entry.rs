@@ -1,4 +1,4 @@
-//! Every target's entry under libFuzzer: the binary's name says which target it feeds.
+//! Provides the libFuzzer entry point of every target. The binary's name selects the target.
 #![no_main]
 
 use fuzz::{Reading, target};

@@ -1,9 +1,10 @@
-//! Hostile bytes for every decoder and parser: what a peer, a file or a pasted line may bring.
+//! Defines fuzz targets for every decoder and parser that reads untrusted input from a peer, a file or a
+//! user.
 //!
-//! A [`Target`] is a plain function from bytes, with seeds that our own encoders made and a bound on its memory. The same
-//! targets run as ordinary tests (`fuzz/tests/`), which mutate the seeds by [`mutation::Mutator`], and under libFuzzer
-//! (`fuzz/libfuzzer/`). A target panics where a promise is broken: beside "no panic" that is, wherever an encoding is
-//! canonical, that what decodes encodes to the same bytes again.
+//! A [`Target`] is a function of bytes, with seeds from the project's encoders and a memory bound. The same
+//! targets run as ordinary tests (`fuzz/tests/`), which mutate the seeds with [`mutation::Mutator`], and
+//! under libFuzzer (`fuzz/libfuzzer/`). A target panics if an invariant is violated. For example, a canonical
+//! encoding must decode and encode to the same bytes.
 #![forbid(unsafe_code)]
 
 pub mod mutation;
@@ -14,33 +15,32 @@ mod memory;
 
 pub use memory::MemoryBound;
 
-/// Longest input that is tried, in bytes: a frame and its length. What may be longer is the same decoder, with more of
-/// the same.
+/// The maximum input size: one frame with its length prefix. Longer inputs would exercise the same decoder
+/// code.
 pub const INPUT_BYTES_MAX: usize = wire::limits::FRAME_BYTES_MAX + transport::frame::LENGTH_BYTES;
 
-/// What became of an input.
+/// The result of feeding an input to a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reading {
-    /// It is a value.
+    /// The input is valid.
     Value,
-    /// It was refused, with an error that can be shown.
+    /// The input was rejected with a displayable error.
     Refused,
 }
 
-/// A decoder or a parser under attack.
+/// A decoder or parser to fuzz.
 #[derive(Debug, Clone, Copy)]
 pub struct Target {
-    /// Its name, which is that of its libFuzzer binary, too.
+    /// Also the name of the target's libFuzzer binary.
     pub name: &'static str,
-    /// Reads the input, and panics where a promise is broken.
+    /// Processes one input, and panics if an invariant is violated.
     pub read: fn(&[u8]) -> Reading,
-    /// Inputs that are values, all of them.
+    /// Returns the seed inputs, all of which are valid.
     pub seeds: fn() -> Vec<Vec<u8>>,
-    /// How much memory an input may take at once.
+    /// The peak memory that one input may use.
     pub memory: MemoryBound,
 }
 
-/// The target with this name.
 #[must_use]
 pub fn target(name: &str) -> Option<&'static Target> {
     targets::ALL.iter().find(|target| target.name == name)

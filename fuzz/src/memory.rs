@@ -1,62 +1,61 @@
-//! How much memory an input may take: so much whatever it is, and so much for each of its bytes.
+//! Bounds the peak memory that a target may use: a fixed amount plus an amount per input byte.
 //!
-//! What an input claims never counts. serde makes room for a claimed list up to 1 MiB before the first element is there
-//! (`serde_core::private::size_hint::cautious`), so each list inside a list adds that much. Beyond, memory follows the
-//! bytes: a list doubles when it is full, and while it moves, the old and the new half stand side by side.
+//! The bound never depends on lengths that the input declares. Serde preallocates up to 1 MiB for a declared
+//! list (`serde_core::private::size_hint::cautious`), so each level of nested lists adds that amount. All
+//! other memory is proportional to the input: a full list doubles its capacity, and both buffers exist during
+//! the move.
 
 use expression::{Formula, Step};
 
-/// The bound: `fixed_bytes`, and `bytes_per_byte` for each byte of the input.
+/// Allows `fixed_bytes`, plus `bytes_per_byte` for each byte of input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemoryBound {
-    /// Whatever the input.
     pub fixed_bytes: usize,
-    /// For each byte of it.
     pub bytes_per_byte: usize,
 }
 
-/// What serde makes room for on a claim.
+/// The most that serde preallocates for a declared length.
 const CLAIM_BYTES: usize = 1 << 20;
-/// Lists inside lists, at most, in anything that travels: ballots in a pair in a verdict, with the digests of a path.
+/// The deepest nesting of lists in any message: the path digests of the ballots of a pair in a verdict.
 const LISTS_DEEP: usize = 3;
-/// A list that grows by doubling: up to twice its elements, beside the half that it comes from.
+/// A growing list briefly holds its old buffer and a new one of twice the size.
 const GROWTH: usize = 3;
-/// The smallest element on the wire is an empty string, one byte, which is a `String` in memory.
+/// The worst case per input byte: an empty string takes one byte on the wire and a `String` in memory.
 const ELEMENT: usize = size_of::<String>();
 /// For buffers, error messages and the like.
 const SLACK_BYTES: usize = 256 * 1024;
 
 impl MemoryBound {
-    /// Of MessagePack.
+    /// For decoding `MessagePack`.
     pub(crate) const MESSAGE_PACK: Self = Self {
         fixed_bytes: LISTS_DEEP * CLAIM_BYTES + SLACK_BYTES,
         bytes_per_byte: GROWTH * ELEMENT + GROWTH,
     };
 
-    /// Of an expression: each byte is at most one step and one formula.
+    /// For parsing an expression. Each byte yields at most one step and one formula.
     pub(crate) const EXPRESSION: Self = Self {
         fixed_bytes: SLACK_BYTES,
         bytes_per_byte: GROWTH * (size_of::<Step>() + size_of::<Formula>()),
     };
 
-    /// Of TOML: where it is broken, an error for each byte, and each is gathered once by the parser.
+    /// For parsing TOML. In the worst case, the parser collects one error per byte.
     pub(crate) const TOML: Self = Self { fixed_bytes: SLACK_BYTES, bytes_per_byte: 1024 };
 
-    /// Of text that is repaired where it is not UTF-8, quoted, and written again: each byte may become three, in a buffer
-    /// that grows, some times over.
+    /// For text that is converted lossily to UTF-8, quoted and written again. Each byte may become three, in
+    /// several growing buffers.
     pub(crate) const TEXT: Self = Self { fixed_bytes: SLACK_BYTES, bytes_per_byte: 16 * GROWTH };
 
-    /// Of parts that are put into a tree: behind three bytes of length each may be empty, and is a leaf and two nodes.
+    /// For building a Merkle tree. An empty part takes three bytes of input, and yields one leaf and two
+    /// nodes.
     pub(crate) const TREE: Self =
         Self { fixed_bytes: SLACK_BYTES, bytes_per_byte: GROWTH * (size_of::<Vec<u8>>() + 2 * 32) / 3 + 16 };
 
-    /// The most that an input of so many bytes may take at once.
     #[must_use]
     pub fn bytes_max(&self, input_bytes: usize) -> usize {
         self.fixed_bytes + self.bytes_per_byte * input_bytes
     }
 
-    /// What both take together.
+    /// The sum of both bounds.
     pub(crate) const fn and(self, other: Self) -> Self {
         Self {
             fixed_bytes: self.fixed_bytes + other.fixed_bytes,

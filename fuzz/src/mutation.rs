@@ -1,15 +1,16 @@
-//! Inputs that are nearly good: a seed with some damage, from a seeded stream, so that a number names an input forever.
+//! Generates nearly valid inputs by mutating seeds. The RNG is seeded, so an input's index always reproduces
+//! it.
 //!
-//! Random bytes rarely pass the first check. So a valid encoding is taken and hurt as peers and disks hurt: bits flip, ends
-//! are cut off, pieces of two inputs are joined, a length claims more than there is, and something is nested in itself
-//! until a recursion would burst.
+//! Random bytes rarely pass a decoder's first check. The mutator therefore damages valid encodings as a
+//! faulty peer or disk might: it flips bits, truncates, splices two inputs, inflates lengths, and nests
+//! values deeply enough to overflow a recursive parser.
 
 use vote::lots::Lots;
 
 use crate::INPUT_BYTES_MAX;
 
-/// Headers of MessagePack that claim the most that they can: text, bytes, lists, maps and extensions of 2^32 - 1, and
-/// some of 2^16 - 1; then a frame's length.
+/// `MessagePack` headers that declare a maximal length: 2^32 - 1 for strings, bytes, arrays, maps and
+/// extensions, and 2^16 - 1 for arrays and strings. The last two entries are frame lengths.
 const CLAIMS: [&[u8]; 9] = [
     b"\xdb\xff\xff\xff\xff",
     b"\xc6\xff\xff\xff\xff",
@@ -21,8 +22,8 @@ const CLAIMS: [&[u8]; 9] = [
     b"\x00\x01\x00\x00",
     b"\xff\xff\xff\xff",
 ];
-/// What opens something that goes on inside: MessagePack's lists and maps of one, and the brackets and prefix operators of
-/// TOML, JSON and expressions.
+/// Prefixes that open a nested value: one-element `MessagePack` arrays and maps, and the brackets and prefix
+/// operators of TOML, JSON and expressions.
 const OPENINGS: [&[u8]; 12] = [
     b"\x91",
     b"\x81\x01",
@@ -37,7 +38,7 @@ const OPENINGS: [&[u8]; 12] = [
     b"a.",
     b"{\"a\":",
 ];
-/// Words that mean something to some parser.
+/// Fragments that are significant to at least one parser.
 const WORDS: [&[u8]; 24] = [
     b"for n in 1..=",
     b"10^30",
@@ -64,10 +65,8 @@ const WORDS: [&[u8]; 24] = [
     b"\xc0",
     b"\xcb\x7f\xf8\x00\x00\x00\x00\x00\x00",
 ];
-/// Deepest that something is nested in itself.
 const NESTING_MAX: u64 = 20_000;
 
-/// Makes inputs of seeds.
 #[derive(Debug)]
 pub struct Mutator {
     seeds: Vec<Vec<u8>>,
@@ -75,7 +74,7 @@ pub struct Mutator {
 }
 
 impl Mutator {
-    /// The stream of inputs that these seeds and this number give.
+    /// The same `seeds` and `number` always give the same sequence of inputs.
     #[must_use]
     pub fn new(seeds: Vec<Vec<u8>>, number: u64) -> Self {
         let mut seed = [0; 32];
@@ -83,7 +82,7 @@ impl Mutator {
         Self { seeds, lots: Lots::new(seed) }
     }
 
-    /// The next input, of at most [`INPUT_BYTES_MAX`] bytes.
+    /// Returns the next input, of at most [`INPUT_BYTES_MAX`] bytes.
     pub fn next_input(&mut self) -> Vec<u8> {
         if self.lots.below(64) == 0 {
             return self.noise();
@@ -145,7 +144,7 @@ impl Mutator {
         splice(input, from, to, &other[first..last]);
     }
 
-    /// Over what is there, or between.
+    /// Inserts one of `words`, or overwrites the input with it.
     fn write_one_of(&mut self, input: &mut Vec<u8>, words: &[&[u8]]) {
         let word = words[self.below(words.len())];
         let place = self.below(input.len() + 1);
@@ -153,7 +152,7 @@ impl Mutator {
         splice(input, place, place + over, word);
     }
 
-    /// A count or a length that is wrong by a little.
+    /// Makes a count or length off by one.
     fn add_to_a_number(&mut self, input: &mut [u8]) {
         let place = self.below(input.len());
         let difference = if self.lots.below(2) == 0 { 1 } else { 255 };
@@ -176,7 +175,7 @@ impl Mutator {
         usize::try_from(self.lots.below(bound as u64)).unwrap_or(0)
     }
 
-    /// A stretch of `length` bytes, mostly a short one.
+    /// Picks a random subrange of `0..length`, usually a short one.
     fn stretch(&mut self, length: usize) -> (usize, usize) {
         let from = self.below(length);
         let rest = length - from;
@@ -185,14 +184,14 @@ impl Mutator {
     }
 }
 
-/// Puts `bytes` where `from..to` was; places beyond the end are the end.
+/// Replaces `from..to` with `bytes`, clamping the range to the input.
 fn splice(input: &mut Vec<u8>, from: usize, to: usize, bytes: &[u8]) {
     let from = from.min(input.len());
     let to = to.clamp(from, input.len());
     drop(input.splice(from..to, bytes.iter().copied()));
 }
 
-/// Says a stretch again until the input is full.
+/// Repeats `from..to` until the input reaches its maximum size.
 fn repeat(input: &mut Vec<u8>, from: usize, to: usize) {
     let stretch = input[from..to].to_vec();
     if let Some(times) = INPUT_BYTES_MAX.saturating_sub(input.len()).checked_div(stretch.len()) {

@@ -1,12 +1,14 @@
-//! One form for every result that is not a number, whatever processor computed it.
+//! Rewrites a WebAssembly module so that every NaN it can observe has the same bits on all CPUs.
 //!
-//! The sign and the payload of such a result differ between processors. So it is replaced by one and the same, in the program itself,
-//! before it is compiled, and only where a program could see the difference: where the result is stored, passed on or taken
-//! apart. What goes on to further arithmetic or to a comparison keeps what it has, for these see no difference; the result at their end is
-//! replaced. The compiler's own way replaces every result, which takes several times as long as the arithmetic.
+//! The sign and payload of a NaN result differ between CPUs. This pass inserts code that replaces such a
+//! result with the canonical NaN, but only where the program could observe the bits: where the value is
+//! stored, passed on or taken apart. Arithmetic and comparisons treat all NaNs alike, so only the last result
+//! in a chain of arithmetic is replaced. The compiler's built-in canonicalization replaces every result,
+//! which takes several times as long as the arithmetic itself.
 //!
-//! A program counts its instructions, and these are none of its own. So the kinds that are put in cost nothing, and where the
-//! program itself has one of these, a `nop` before it costs one instruction; it leads to no machine code.
+//! The inserted instructions must not consume fuel, so their opcodes are free. Where the program itself uses
+//! one of these opcodes, a `nop` is inserted before it. That `nop` costs one unit of fuel and generates no
+//! machine code.
 
 use wasm_encoder::{CodeSection, Encode, Instruction, Module, RawSection, ValType};
 use wasmparser::{
@@ -15,10 +17,10 @@ use wasmparser::{
 };
 use wasmtime::OperatorCost;
 
-/// A result of arithmetic, or where it may come to: a variable, or a choice between two.
+/// A node of the data-flow graph: an arithmetic result, a local variable or a `select`.
 type Place = usize;
 
-/// A floating-point type, and how the one form of what is no number is put in place of a result.
+/// A floating-point type, scalar or vector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Float {
     F32,
@@ -27,25 +29,25 @@ enum Float {
     F64x2,
 }
 
-/// What an instruction does with floating-point numbers.
+/// How an instruction treats NaNs.
 enum Use {
-    /// Arithmetic: it takes anything, and its result may not be a number.
+    /// Treats all NaN operands alike, and may produce a NaN.
     Arithmetic(Float),
-    /// It sees no difference between things that are no number.
+    /// Treats all NaN operands alike, and produces no float.
     Blind,
-    /// Its result is as its operand, but for the sign.
+    /// Passes its operand through, changing at most the sign.
     Through,
     Set(u32),
     Tee(u32),
     Get(u32),
     Select,
-    /// What lies on the stack goes elsewhere.
+    /// Ends a block, so the values on the stack escape the analysis.
     Frame,
-    /// It may see everything.
+    /// May observe all bits of its operands.
     Other,
 }
 
-/// What the instructions of a program cost as it is compiled: those that are put in here are free.
+/// The fuel costs for the rewritten module, in which the inserted opcodes are free.
 pub(crate) static COSTS: OperatorCost = {
     let mut costs = OperatorCost::new();
     costs.Nop = 1;
@@ -62,19 +64,19 @@ pub(crate) static COSTS: OperatorCost = {
     costs.V128Bitselect = 0;
     costs
 };
-/// What they cost the program.
+/// The fuel costs that the original program must be charged.
 static OWN_COSTS: OperatorCost = OperatorCost::new();
 
-/// The program with one form for every result that is not a number. It is to be compiled with [`COSTS`].
+/// Returns the module with NaN canonicalization inserted. The result must be compiled with [`COSTS`].
 ///
 /// # Errors
-/// When it is no valid program.
+/// If the module is invalid.
 pub(crate) fn canonical(program: &[u8]) -> Result<Vec<u8>, BinaryReaderError> {
     if Parser::is_component(program) {
-        // The compiler says best why it takes none.
+        // Let the compiler reject components, as its message is clearer.
         return Ok(program.to_vec());
     }
-    // It refuses what it does not know, too.
+    // Allow all features here. The compiler rejects the unsupported ones.
     let mut validator = Validator::new_with_features(WasmFeatures::all());
     let mut allocations = FuncValidatorAllocations::default();
     let (mut module, mut functions) = (Module::new(), CodeSection::new());
@@ -91,7 +93,7 @@ pub(crate) fn canonical(program: &[u8]) -> Result<Vec<u8>, BinaryReaderError> {
                     module.section(&functions);
                 }
             }
-            // But for the names of functions, they speak of places in the program, which are others now.
+            // Drop custom sections other than `name`: they refer to code offsets, which have changed.
             (Payload::CustomSection(custom), _) if custom.name() != "name" => {}
             _ => {
                 if let Some((id, range)) = section {
@@ -103,7 +105,7 @@ pub(crate) fn canonical(program: &[u8]) -> Result<Vec<u8>, BinaryReaderError> {
     Ok(module.finish())
 }
 
-/// The body of a function, encoded.
+/// Returns the encoded function body with canonicalization inserted.
 fn rewrite(
     function: FuncToValidate<ValidatorResources>,
     body: &FunctionBody<'_>,
@@ -116,7 +118,7 @@ fn rewrite(
     let mut reader = body.get_operators_reader()?;
     while !reader.eof() {
         let (operator, at) = reader.read_with_offset()?;
-        // What is not known may take everything.
+        // Assume that an instruction of unknown arity consumes the whole stack.
         let (taken, given) = operator.operator_arity(&validator).unwrap_or((u32::MAX, 0));
         validator.op(at, &operator)?;
         flow.follow(&operator, taken as usize, given as usize);
@@ -129,7 +131,7 @@ fn rewrite(
             floats.push(*float);
         }
     }
-    // Each has a variable behind those of the function.
+    // Each float type gets one scratch local after the function's own locals.
     let variable = |float: Float| {
         let before = floats.iter().take_while(|other| **other != float).count();
         validator.len_locals() + u32::try_from(before).unwrap_or(u32::MAX)
@@ -169,15 +171,15 @@ fn rewrite(
     Ok(written)
 }
 
-/// Where the results of arithmetic go within a function.
+/// The data flow of arithmetic results within one function.
 struct Flow {
-    /// From where something comes to a place.
+    /// For each node, the nodes that flow into it.
     sources: Vec<Vec<Place>>,
-    /// Where the difference can be seen.
+    /// The nodes whose bits are directly observable.
     seen: Vec<Place>,
-    /// The results of arithmetic, in the order of the instructions.
+    /// The arithmetic results, in instruction order.
     results: Vec<(Place, Float)>,
-    /// From where the operands come that lie there; none where it does not matter.
+    /// The node of each value on the operand stack, or `None` for an untracked value.
     stack: Vec<Option<Place>>,
 }
 
@@ -191,7 +193,7 @@ impl Flow {
         }
     }
 
-    /// An instruction takes so many operands, and gives so many.
+    /// Tracks an instruction that pops `taken` operands and pushes `given` results.
     fn follow(&mut self, operator: &Operator<'_>, taken: usize, given: usize) {
         let rest = self.stack.len().saturating_sub(taken);
         let operands: Vec<Place> = self.stack.drain(rest..).flatten().collect();
@@ -201,7 +203,7 @@ impl Flow {
                 let place = self.place(Vec::new());
                 self.results.push((place, float));
                 if float.is_vector() {
-                    // The next one may take it for numbers of another length.
+                    // The next instruction may reinterpret the vector with another lane width.
                     self.seen.push(place);
                     self.seen.extend(operands);
                 } else {
@@ -231,7 +233,8 @@ impl Flow {
         self.sources.len() - 1
     }
 
-    /// So many operands lie there now. Where that is not what was followed, something else has put them there.
+    /// Synchronizes with the validator's stack height. On a mismatch, treats all tracked values as
+    /// observable.
     fn settle(&mut self, height: usize) {
         if self.stack.len() != height {
             self.seen.extend(self.stack.drain(..).flatten());
@@ -239,7 +242,7 @@ impl Flow {
         }
     }
 
-    /// From which places something comes to where the difference can be seen.
+    /// Returns, for each node, whether its value can reach an observable node.
     fn seen(&mut self) -> Vec<bool> {
         let mut is_seen = vec![false; self.sources.len()];
         let mut next = std::mem::take(&mut self.seen);
@@ -265,7 +268,7 @@ impl Float {
         }
     }
 
-    /// Puts the one form in place of the last result, where that is not a number: then it does not equal itself.
+    /// Emits code that replaces the top of the stack with the canonical NaN if it does not equal itself.
     fn replace(self, variable: u32, written: &mut Vec<u8>) {
         let (f32, f64) = (u128::from(f32::NAN.to_bits()), u128::from(f64::NAN.to_bits()));
         let (constant, equal, choose) = match self {

@@ -1,8 +1,9 @@
-//! The program `quorate-sandbox`: runs programs of users for a worker, which starts it. It reads orders from its standard input and
-//! answers on its standard output until that ends; each is one value in the worker's encoding, behind its length.
+//! Implements `quorate-sandbox`, the child process in which a worker runs users' programs. It reads requests
+//! from standard input until EOF and writes responses to standard output. Each message is a length prefix
+//! followed by one value in the wire encoding.
 //!
-//! It is a program of its own, so that only whoever allows such programs has a compiler, and a worker outlives whatever they do:
-//! it ends this one where nobody waits for a run any more.
+//! The sandbox is a separate executable so that only machines that allow programs need a compiler, and so
+//! that no program can crash the worker. The worker kills the sandbox when a run is no longer needed.
 #![deny(unsafe_code)]
 
 mod canonical;
@@ -21,9 +22,9 @@ use wire::codec;
 
 use sandbox::{Instructions, Sandbox};
 
-/// For the stack of a program, which is bounded by itself, and ours.
+/// The program's stack limit, plus room for the sandbox's own frames.
 const STACK_BYTES: usize = sandbox::STACK_BYTES + 8 * 1024 * 1024;
-/// The longest order: a program, and the inputs of a task.
+/// The maximum size of a request: a program and the inputs of one task.
 const ORDER_BYTES_MAX: u32 = 1 << 30;
 
 fn main() -> ExitCode {
@@ -43,18 +44,19 @@ fn main() -> ExitCode {
     };
     let (orders, received) = mpsc::sync_channel(1);
     let runner = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
-        // A panic was printed where it happened.
+        // The panic hook has already printed any panic.
         let served = std::panic::catch_unwind(|| serve(instructions, &received));
         std::process::exit(served.map_or(101, exit_code).into())
     });
-    // Standard input closes when the worker ends, however it ends. Returning from here then stops a program that still runs.
+    // Standard input closes when the worker exits for any reason. Returning from `main` then stops any
+    // running program.
     let read = runner.and_then(|_| {
         while let Some(order) = next(&mut io::stdin().lock())? {
             orders.send(order).map_err(io::Error::other)?;
         }
         Ok(())
     });
-    // Keeps the runner waiting, so that only this thread ends the process.
+    // Keeps the runner thread waiting, so that only this thread ends the process.
     std::mem::forget(orders);
     ExitCode::from(exit_code(read))
 }
@@ -65,7 +67,7 @@ fn exit_code(result: io::Result<()>) -> u8 {
     6
 }
 
-/// Carries out orders until the sandbox is spoilt.
+/// Serves requests until the sandbox is poisoned.
 fn serve(instructions: Instructions, orders: &Receiver<Order>) -> io::Result<()> {
     let mut answers = io::stdout().lock();
     let mut sandbox = Sandbox::new(instructions).map_err(io::Error::other)?;

@@ -1,6 +1,6 @@
-//! Compiling programs, and running them so that every machine gives the same: a number that is none has one form, vectors are
-//! computed alike everywhere, and a run ends at the same instruction. The stack alone is bounded a little differently by each kind
-//! of processor; a program that exhausts it has failed here, and that is no answer.
+//! Compiles and runs programs deterministically: NaNs are canonical, SIMD gives the same results everywhere,
+//! and a run stops at the same instruction on every machine. Only stack usage differs between CPU
+//! architectures, so a stack overflow is a local failure and not an outcome.
 
 use std::{
     collections::BTreeMap,
@@ -16,30 +16,29 @@ use wire::digest::Digest;
 use crate::canonical::{COSTS, canonical};
 use crate::world::{self, End, TABLE_MAX, World};
 
-/// How deep calls may go, as on most systems.
+/// The stack size of a program, equal to the default on most systems.
 pub(crate) const STACK_BYTES: usize = 8 * 1024 * 1024;
-/// So many programs are kept compiled.
+/// The maximum number of compiled programs in the cache.
 const KEPT_MAX: usize = 16;
-/// In which unit programs ask for memory.
+/// A WebAssembly page has 64 KiB.
 const PAGES_PER_MIB: u64 = 16;
-/// Most tables of a program; compilers make one.
+/// The maximum number of tables in a program. Compilers emit one.
 const TABLES_MAX: u32 = 8;
-/// A program that takes longer to compile is given up.
 const COMPILING_MAX: Duration = Duration::from_mins(2);
-/// What compiling and the outputs may take beside the memory of a run.
+/// The memory allowed for compilation and outputs, in addition to a run's own limit.
 #[cfg(target_os = "linux")]
 const BESIDE_BYTES: u64 = 4 * 1024 * 1024 * 1024;
 
-/// Into what programs are compiled.
+/// The CPU features that the generated code may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Instructions {
-    /// Whatever this processor has.
+    /// All features of this CPU.
     OfThisProcessor,
-    /// What every processor of its kind has, to see that the others change no result.
+    /// Only the architecture's baseline, for checking that other features change no result.
     OfAll,
 }
 
-/// Programs that are compiled, and what runs them.
+/// A wasmtime engine with a cache of compiled programs.
 pub(crate) struct Sandbox {
     engine: Engine,
     linker: Linker<World>,
@@ -60,7 +59,7 @@ impl Sandbox {
             .async_stack_size(STACK_BYTES)
             .max_wasm_stack(STACK_BYTES);
         if instructions == Instructions::OfAll {
-            // For a target that is named, nothing is asked of the processor.
+            // An explicit target disables CPU feature detection.
             config.target(&target_lexicon::HOST.to_string()).map_err(|error| error.to_string())?;
         }
         let engine = Engine::new(&config).map_err(|error| format!("no compiler starts here: {error}"))?;
@@ -68,15 +67,15 @@ impl Sandbox {
         Ok(Self { engine, linker, compiled: BTreeMap::new(), is_spoilt: false })
     }
 
-    /// Whether something goes on in here that nobody can stop.
+    /// Returns whether a compilation has timed out. Its thread cannot be stopped, so the process must exit.
     pub(crate) fn is_spoilt(&self) -> bool {
         self.is_spoilt
     }
 
-    /// Runs a program on each input.
+    /// Runs a program on each input, or returns the compiled program if there are no inputs.
     ///
     /// # Errors
-    /// Why it cannot run here, in a sentence.
+    /// A sentence that explains why the program cannot run on this machine.
     pub(crate) fn carry_out(&mut self, order: Order) -> Result<Answer, String> {
         let Order { digest, program, bounds, runs } = order;
         limit_memory(&bounds);
@@ -101,8 +100,9 @@ impl Sandbox {
 
     #[expect(unsafe_code, reason = "wasmtime cannot check machine code")]
     fn load(&self, code: &[u8]) -> Result<Module, String> {
-        // SAFETY: the worker sends only the unchanged output of `Module::serialize`, from a sandbox that had run no program yet.
-        // It travels through pipes and the worker's memory. Wasmtime rejects the output of another version or configuration.
+        // SAFETY: the worker sends only the unchanged output of `Module::serialize`, from a sandbox that had
+        // not yet run a program. The bytes pass only through pipes and the worker's memory. Wasmtime rejects
+        // the output of another version or configuration.
         let module = unsafe { Module::deserialize(&self.engine, code) };
         module.map_err(|error| format!("the compiled program cannot be loaded: {error:#}"))
     }
@@ -111,7 +111,7 @@ impl Sandbox {
         let (done, compiled) = mpsc::sync_channel(1);
         let engine = self.engine.clone();
         thread::spawn(move || {
-            // Nobody listens any more where it took too long.
+            // The receiver is gone after a timeout.
             let _ = done.send(compile(&engine, &program));
         });
         match compiled.recv_timeout(COMPILING_MAX) {
@@ -143,7 +143,8 @@ impl Sandbox {
     }
 }
 
-/// Room for one run, which the next one finds emptied: to ask the system for it each time takes longer than a short run.
+/// Configures a pool with one instance slot, which is reset between runs. Mapping fresh memory for each run
+/// would take longer than a short run.
 fn place() -> PoolingAllocationConfig {
     let mut place = PoolingAllocationConfig::new();
     place
@@ -154,26 +155,26 @@ fn place() -> PoolingAllocationConfig {
         .linear_memory_keep_resident(1024 * 1024)
         .total_tables(TABLES_MAX)
         .max_tables_per_module(TABLES_MAX)
-        // One more, so that the bound is met in the run itself.
+        // One above the limit, so that the run's own limiter triggers first.
         .table_elements(TABLE_MAX + 1)
         .table_keep_resident(64 * 1024);
     place
 }
 
-/// A program as text or in its binary form.
+/// Compiles a program in text or binary format.
 fn compile(engine: &Engine, program: &[u8]) -> wasmtime::Result<Module> {
     let program = wat::parse_bytes(program)?;
     Module::from_binary(engine, &canonical(&program)?)
 }
 
-/// Has the system refuse more memory than a run may have, and what is needed beside it.
+/// Sets the process's data limit to the run's memory limit plus the overhead.
 #[cfg(target_os = "linux")]
 fn limit_memory(bounds: &Bounds) {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let maximum = getrlimit(Resource::Data).maximum;
     let bytes = BESIDE_BYTES + u64::from(bounds.memory_mib) * 1024 * 1024;
     let current = Some(maximum.map_or(bytes, |maximum| maximum.min(bytes)));
-    // Where the system knows no such limit, that of the run itself is left.
+    // If the system does not support this limit, the run's own limit still applies.
     let _ = setrlimit(Resource::Data, Rlimit { current, maximum });
 }
 
@@ -183,7 +184,7 @@ fn limit_memory(_: &Bounds) {}
 fn run(engine: &Engine, program: &InstancePre<World>, bounds: &Bounds, input: Input) -> Result<Told, String> {
     let pages = program.module().resources_required().max_initial_memory_size.unwrap_or(0);
     if pages > u64::from(bounds.memory_mib) * PAGES_PER_MIB {
-        // Otherwise it would be asked of the system first, which may not have it.
+        // Check before instantiating, because the allocation could fail on some machines only.
         return Ok(Told { run: Run::Stopped(Stop::Memory), instructions: 0, errors: Vec::new() });
     }
     let mut store = Store::new(engine, World::new(input, bounds));
@@ -210,7 +211,8 @@ fn run(engine: &Engine, program: &InstancePre<World>, bounds: &Bounds, input: In
     Ok(Told { run, instructions: bounds.instructions - left.min(bounds.instructions), errors })
 }
 
-/// What a trap is for everybody; none where another machine may have none.
+/// Maps a deterministic trap to its abort reason. Returns `None` for a trap that may not occur on another
+/// machine.
 fn stop_of(trap: Trap) -> Option<Stop> {
     Some(match trap {
         Trap::OutOfFuel => Stop::Instructions,

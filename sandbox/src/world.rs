@@ -1,8 +1,9 @@
-//! What a program finds: its arguments, an input, two outputs, a clock that moves only while it waits, and random numbers that
-//! are the same for the same run. There are no files, no network and no other threads. The functions are those of WASI, preview 1,
-//! which compilers for `wasm32-wasip1` call; their names, numbers and layouts are of its `witx` files.
+//! Implements a deterministic subset of WASI preview 1, the interface that `wasm32-wasip1` programs call. A
+//! program gets arguments, standard input, output and error, a clock that advances only while it sleeps, and
+//! seeded random numbers. It has no files, network or threads. Names, numbers and layouts follow WASI's
+//! `witx` files.
 //!
-//! They are written here because a library for them opens what a system has, and waits as long as its clock says.
+//! A WASI library is not used because it would expose the host's resources and sleep in real time.
 
 use blake3::OutputReader;
 use job::programs::{Bounds, Input, Stop};
@@ -11,28 +12,28 @@ use wasmtime::{
     bail, format_err,
 };
 
-/// The module from which they are imported.
+/// The import module of the WASI functions.
 const WASI: &str = "wasi_snapshot_preview1";
 
-/// Numbers of errors.
+/// WASI `errno` values.
 const SUCCESS: i32 = 0;
 const BAD_FILE: i32 = 8;
 const FAULT: i32 = 21;
 const INVALID: i32 = 28;
 const NOT_SEEKABLE: i32 = 70;
 
-/// So much of the standard error is kept.
+/// The number of trailing bytes of standard error that are retained.
 const ERRORS_BYTES_MAX: usize = 4096;
-/// Most elements of a table.
+/// The maximum number of elements in a table.
 pub(crate) const TABLE_MAX: usize = 10_000_000;
-/// When every program begins: 2026-01-01, in nanoseconds.
+/// The clock at the start of every run: 2026-01-01.
 const BEGINNING_NS: u64 = 1_767_225_600_000_000_000;
 
-/// The world of one run.
+/// The host state of one run.
 pub(crate) struct World {
     arguments: Vec<Vec<u8>>,
     input: Vec<u8>,
-    /// How much of the input is read.
+    /// The number of input bytes consumed.
     read: usize,
     pub(crate) output: Vec<u8>,
     output_max: usize,
@@ -40,23 +41,23 @@ pub(crate) struct World {
     random: OutputReader,
     now_ns: u64,
     memory_max: usize,
-    /// How it ended, where not by itself.
+    /// Set if a host function or the limiter ended the run.
     pub(crate) end: Option<End>,
 }
 
-/// How a run ended.
+/// The reason why the host ended a run.
 pub(crate) enum End {
-    /// It asked for it.
+    /// The program called `proc_exit`.
     Exit(u32),
     Stop(Stop),
-    /// This machine failed.
+    /// A local failure, which is not an outcome.
     Failure(String),
 }
 
 impl World {
     pub(crate) fn new(input: Input, bounds: &Bounds) -> Self {
         let Input { arguments, input, seed } = input;
-        // The first is the name of the program, and the same whatever it is called.
+        // `argv[0]` is fixed, so that the file name cannot affect the outcome.
         let arguments = std::iter::once("program".to_owned()).chain(arguments);
         let arguments = arguments.map(|argument| [argument.as_bytes(), b"\0"].concat()).collect();
         Self {
@@ -73,7 +74,7 @@ impl World {
         }
     }
 
-    /// Ends the run; what is returned has to reach the program.
+    /// Records why the run ends. The caller must return the error to wasmtime, which unwinds the program.
     fn end(&mut self, end: End) -> wasmtime::Error {
         self.end = Some(end);
         format_err!("the run is over")
@@ -89,7 +90,7 @@ impl ResourceLimiter for World {
     }
 
     fn memory_grow_failed(&mut self, error: wasmtime::Error) -> Result<()> {
-        // It was allowed, and the system has not so much.
+        // The growth was within the limit, but the system is out of memory.
         if self.end.is_none() {
             return Err(
                 self.end(End::Failure(format!("this machine has too little memory for a run: {error}")))
@@ -99,7 +100,7 @@ impl ResourceLimiter for World {
     }
 
     fn table_growing(&mut self, _: usize, desired: usize, maximum: Option<usize>) -> Result<bool> {
-        // A maximum beyond the bound is that of the sandbox, not of the program.
+        // A maximum above `TABLE_MAX` comes from the instance pool, not from the program.
         if maximum.is_some_and(|maximum| maximum <= TABLE_MAX && desired > maximum) {
             return Ok(false);
         }
@@ -107,14 +108,15 @@ impl ResourceLimiter for World {
     }
 }
 
-/// Has the functions that a program wants, and that are about files and sockets, say that there is none.
+/// Defines every other WASI import of `module`, such as file and socket functions, as a stub that returns
+/// `EBADF`.
 pub(crate) fn complete(linker: &mut Linker<World>, module: &Module) {
     for import in module.imports().filter(|import| import.module() == WASI) {
         if let ExternType::Func(kind) = import.ty()
             && kind.results().len() == 1
             && kind.results().all(|result| matches!(result, ValType::I32))
         {
-            // What is there already stays.
+            // Fails for a function that is already defined, which then stays in place.
             let _ = linker.func_new(WASI, import.name(), kind, |_, _, results| {
                 results[0] = Val::I32(BAD_FILE);
                 Ok(())
@@ -123,7 +125,7 @@ pub(crate) fn complete(linker: &mut Linker<World>, module: &Module) {
     }
 }
 
-/// The imports of a program that are not here.
+/// Lists the imports from modules other than WASI, which the sandbox cannot provide.
 pub(crate) fn missing(module: &Module) -> Vec<String> {
     let is_missing = |(place, _): &(&str, &str)| *place != WASI;
     let imports = module.imports().map(|import| (import.module(), import.name()));
@@ -132,7 +134,6 @@ pub(crate) fn missing(module: &Module) -> Vec<String> {
 
 type Program<'c> = Caller<'c, World>;
 
-/// The program's memory.
 fn memory(program: &mut Program<'_>) -> Result<Memory> {
     match program.get_export("memory") {
         Some(Extern::Memory(memory)) => Ok(memory),
@@ -140,14 +141,14 @@ fn memory(program: &mut Program<'_>) -> Result<Memory> {
     }
 }
 
-/// Counts work that is done for the program as if it did that itself.
+/// Charges the program fuel for work that a host function does.
 fn charge(program: &mut Program<'_>, work: usize) -> Result<()> {
     let left = program.get_fuel()?.checked_sub(work as u64);
     program.set_fuel(left.unwrap_or(0))?;
     if left.is_some() { Ok(()) } else { Err(Trap::OutOfFuel.into()) }
 }
 
-/// A place in the program's memory.
+/// An address in the program's linear memory.
 #[derive(Clone, Copy)]
 struct At(usize);
 
@@ -176,12 +177,12 @@ impl At {
     }
 }
 
-/// Lengths and counts of 32 bits, as the program has them.
+/// Encodes a length or count as a little-endian `u32`, saturating.
 fn short(number: usize) -> [u8; 4] {
     u32::try_from(number).unwrap_or(u32::MAX).to_le_bytes()
 }
 
-/// The functions that do something.
+/// Builds a linker with the implemented WASI functions.
 pub(crate) fn linker(engine: &Engine) -> Result<Linker<World>> {
     let mut linker = Linker::new(engine);
     linker
@@ -210,7 +211,7 @@ pub(crate) fn linker(engine: &Engine) -> Result<Linker<World>> {
             },
         )?
         .func_wrap(WASI, "fd_fdstat_get", |mut program: Program<'_>, file: i32, at: i32| {
-            // Of an unknown type, with every right: whoever writes to it gathers what it writes.
+            // Unknown file type with all rights, so that programs buffer their output.
             let mut state = [0xff; 24];
             state[..8].fill(0);
             if is_standard(file) { At::of(at).write(&mut program, &state) } else { Ok(BAD_FILE) }
@@ -271,8 +272,8 @@ fn random_get(mut program: Program<'_>, at: i32, length: i32) -> Result<i32> {
     }
 }
 
-/// One of the stretches of memory that a list names, as its beginning and its length. Nothing is kept of the list: a program may
-/// fill its whole memory with it.
+/// Reads entry `number` of an iovec array as start and length. The array is never copied, because it may fill
+/// the program's whole memory.
 fn stretch(program: &mut Program<'_>, list: i32, number: usize) -> Result<Option<(usize, usize)>> {
     let place = At::of(list).plus(8 * number);
     Ok(place.number(program)?.zip(place.plus(4).number(program)?))
@@ -327,7 +328,7 @@ fn fd_write(mut program: Program<'_>, file: i32, list: i32, count: i32, written:
     At::of(written).write(&mut program, &short(total))
 }
 
-/// Whoever waits for a file need not wait, and whoever waits for a time finds that it is over.
+/// Never blocks. File subscriptions are ready at once, and the clock jumps to the earliest deadline.
 fn poll_oneoff(mut program: Program<'_>, wanted: i32, events: i32, count: i32, happened: i32) -> Result<i32> {
     let count = At::of(count).0;
     if count == 0 {

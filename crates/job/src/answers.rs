@@ -1,31 +1,32 @@
-//! Answers have a version. What is answered better than before is a new version, and a task says by which it is answered: so a
-//! task stays a pure function of its bytes, and an old job, ledger or certificate keeps its tasks and their answers.
+//! Versions the rules by which expressions are answered. Any change to an answer needs a new version, and
+//! each task names its version. A task thus stays a pure function of its bytes, and old jobs, ledgers and
+//! certificates stay valid.
 
 use serde::{Deserialize, Serialize};
 
-/// By which rules a task is answered.
+/// The version of the rules by which a task is answered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "u32", into = "u32")]
 pub enum Version {
-    /// What tasks without a version are answered by. An order is told only where the sides part within the digits to which they
-    /// are compared.
+    /// The default for tasks that name no version. An inequality is decided only if its sides differ within
+    /// the compared digits.
     #[default]
     First,
-    /// An order that is proven is told, however close the sides are; what has to be an integer gets the digits that it needs; more
-    /// primes are proven, and what is left is probably prime; refusals are voted on as data, and not in words.
+    /// A provable inequality is decided however close its sides are. A value that must be an integer gets the
+    /// precision it needs. More primes are proven, and the others are "probably prime". Refusals are voted on
+    /// as structured data instead of text.
     Second,
 }
 
-/// A version that a later program has.
+/// A version that only a newer release supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("answers of version {0} are not known to this program; install a newer one")]
 pub struct UnknownVersion(u32);
 
 impl Version {
-    /// That of whatever is submitted today.
+    /// The version of newly submitted jobs.
     pub const NEWEST: Self = Self::Second;
 
-    /// Its number, which grows from version to version.
     #[must_use]
     pub const fn number(self) -> u32 {
         match self {
@@ -34,7 +35,7 @@ impl Version {
         }
     }
 
-    /// Whether it is left out of canonical bytes, which have had none at first.
+    /// Returns whether this is the first version, which the canonical encoding omits.
     #[must_use]
     pub fn is_first(&self) -> bool {
         *self == Self::First

@@ -1,56 +1,54 @@
-//! Drills: ways for a worker to misbehave on purpose. The program runs them (`worker --misbehave`), so that one can watch the
-//! cluster outvote and correct it, and the simulator gives them to its faulty workers.
+//! Defines drills, in which a worker misbehaves on purpose. `worker --misbehave` runs one to show how the
+//! cluster outvotes and corrects a worker. The simulator uses them for its faulty workers.
 //!
-//! [`DRILLS`] lists them. A drill is an entry there: how it is written, and which [`Conduct`] it means.
+//! Each entry of [`DRILLS`] gives a drill's syntax and the [`Conduct`] it selects.
 
 use std::{fmt, str::FromStr, time::Duration};
 
 use wire::{formula::Formula, names::TaskId};
 
-/// What a worker does with its leases.
+/// How a worker handles its leases.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Conduct {
-    /// Which of its outcomes are wrong.
     pub lies: Lies,
-    /// Whether it takes leases and never answers.
+    /// Whether the worker accepts leases but never returns a ballot.
     pub is_silent: bool,
-    /// By how much later it answers.
+    /// The delay before each ballot.
     pub delay: Duration,
-    /// Whether it casts two different ballots for each replica.
+    /// Whether the worker casts two different ballots for each replica.
     pub equivocates: bool,
-    /// Whether it calls wrong what it audits and finds right, and the other way round.
+    /// Whether the worker reports the opposite of each audit result.
     pub inverts_audits: bool,
-    /// What is broken in its machine.
     pub fault: Option<MachineFault>,
 }
 
-/// Which outcomes are wrong.
+/// Selects the outcomes that a worker falsifies.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Lies {
     Never,
     Always,
-    /// This share of them, chosen by the task's id.
+    /// This fraction of the outcomes, chosen by task id.
     Sometimes(f64),
-    /// Every one after so many that are right: it earns trust and then spends it.
+    /// Every outcome after this number of correct ones, so the worker first gains trust.
     After(u64),
-    /// Every one by this formula, in the same way in every worker that does so: a fault of the program, or of a library.
+    /// Every outcome of this formula, identically on all workers with this drill. Models a bug in the program
+    /// or a library.
     By(Formula),
 }
 
-/// Something broken in a machine, which others see only by what comes of it.
+/// A simulated hardware fault, visible to other nodes only through its effects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MachineFault {
-    /// One bit of what its GPU's kernels hand back is turned; what its CPU computes is right.
+    /// One bit of the GPU kernels' output is flipped. CPU results are correct.
     GpuBitFlip,
-    /// Its GPU is lost at the first task, as by a driver that resets it; the worker goes on with its CPU until the GPU is
-    /// opened again.
+    /// The GPU is lost at the first task, as in a driver reset. The worker continues on the CPU until the GPU
+    /// is reopened.
     GpuLost,
-    /// Its memory turns the same bit each time that a long computation merges two stretches of a series.
+    /// The same bit flips whenever a long computation merges two segments of a series.
     Memory,
 }
 
 impl Conduct {
-    /// That of whoever does what it should.
     pub const HONEST: Self = Self {
         lies: Lies::Never,
         is_silent: false,
@@ -68,7 +66,7 @@ impl Conduct {
         Self { fault: Some(fault), ..Self::HONEST }
     }
 
-    /// Whether it lies about this task, computed by this formula after so many others.
+    /// Returns whether the worker falsifies `task`, computed with `formula` after `others` earlier tasks.
     #[must_use]
     pub fn lies_about(&self, task: &TaskId, formula: Formula, others: u64) -> bool {
         match self.lies {
@@ -84,19 +82,17 @@ impl Conduct {
     }
 }
 
-/// A drill.
 pub struct Drill {
-    /// As it is written, with what stands for its argument.
+    /// The syntax, with a placeholder for the argument.
     pub form: &'static str,
-    /// What is said of a worker that does it.
+    /// Describes a worker that runs the drill, such as "is slow".
     pub told: &'static str,
-    /// With an argument that makes sense; what the simulator takes.
+    /// A valid example, which the simulator uses.
     pub example: &'static str,
-    /// What it means with this argument; none where that is of no use. Without one it is empty.
+    /// Parses the argument, which is empty if omitted. Returns `None` if it is invalid.
     conduct: fn(&str) -> Option<Conduct>,
 }
 
-/// All of them.
 pub const DRILLS: [Drill; 11] = [
     Drill {
         form: "wrong-always",
@@ -148,7 +144,7 @@ pub const DRILLS: [Drill; 11] = [
     },
     Drill {
         form: "gpu-bit-flip",
-        told: "has a GPU that turns a bit",
+        told: "has a GPU that flips a bit",
         example: "gpu-bit-flip",
         conduct: |none| none.is_empty().then_some(Conduct::broken(MachineFault::GpuBitFlip)),
     },
@@ -177,30 +173,28 @@ impl Drill {
         self.form.split(['=', ' ']).next().unwrap_or(self.form)
     }
 
-    /// What its example means.
+    /// Returns the conduct that `example` selects.
     #[must_use]
     pub fn by_example(&self) -> Conduct {
-        // A test holds every example to be one.
+        // A test checks that every example parses.
         self.example.parse::<Misbehaviour>().map_or(Conduct::HONEST, |drill| drill.conduct)
     }
 }
 
-/// How all of them are written, one after the other.
+/// Lists the syntax of all drills, for messages.
 #[must_use]
 pub fn forms() -> String {
     let [others @ .., last] = DRILLS.map(|drill| drill.form);
     format!("{} and {last}", others.join(", "))
 }
 
-/// A drill with its argument, as somebody asked for it.
+/// A parsed drill with its argument.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Misbehaviour {
     text: String,
-    /// What the worker does.
     pub conduct: Conduct,
 }
 
-/// Why a text is no misbehaviour.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error("`{0}` is no misbehaviour; known are {forms}", forms = forms())]
 pub struct UnknownMisbehaviour(String);
@@ -217,7 +211,7 @@ fn replacement(text: &str) -> Option<&'static str> {
 }
 
 impl Misbehaviour {
-    /// Says which drill runs instead, if this one is retired.
+    /// Returns a warning that names the replacement, if this drill is retired.
     #[must_use]
     pub fn retirement_warning(&self) -> Option<String> {
         replacement(&self.text)

@@ -1,8 +1,8 @@
-//! What is asked: one TOML file becomes a [`JobSpec`], the spec becomes a [`plan::Plan`] of [`task::Task`]s, and what a task yields
-//! is an [`outcome::Outcome`].
+//! Parses job files and splits jobs into tasks. A TOML file becomes a [`JobSpec`], the spec becomes a
+//! [`plan::Plan`] of [`task::Task`]s, and each task yields an [`outcome::Outcome`].
 //!
-//! The same file gives the same tasks with the same names on every machine, and every way to compute a task yields the same bytes.
-//! The kinds of jobs are listed in `kinds/mod.rs`.
+//! A file gives the same tasks with the same ids on every machine, and every engine and formula yields the
+//! same outcome bytes. `kinds/mod.rs` lists the kinds of job.
 #![forbid(unsafe_code)]
 
 pub mod answers;

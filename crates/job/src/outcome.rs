@@ -1,8 +1,9 @@
-//! What a task yields, as canonical bytes: the same from every engine and formula, or the task is ill-defined.
+//! Encodes and decodes outcomes. The encoding is canonical: every engine and formula must yield the same
+//! bytes for a task.
 //!
-//! No float is in here. Digits are truncated and proven; answers are three-valued and carry a checksum of the values
-//! behind them, so that nobody can vote "true" without doing the work; a refusal (an expression over a bound) is an
-//! outcome like any other and is voted on.
+//! Outcomes contain no floats. Digits are truncated and proven. Answers are three-valued and carry a checksum
+//! of the evaluated values, so a worker cannot vote "true" without doing the work. A refusal (an expression
+//! that exceeds a limit) is voted on like any other outcome.
 
 use wire::{
     codec::{self, DecodeError},
@@ -13,10 +14,10 @@ pub use crate::kinds::Outcome;
 use crate::kinds::expressions::{decode_all_true, encode_all_true};
 
 impl Outcome {
-    /// What the canonical bytes of digits begin with.
+    /// The prefix of an encoded `Digits` outcome.
     const DIGITS_NAME: &[u8] = b"\x81\xa6Digits";
 
-    /// The canonical bytes.
+    /// Returns the canonical encoding.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         if let Self::Answers(answers) = self
@@ -27,15 +28,14 @@ impl Outcome {
         codec::encode_with_room(self, self.kind().room_bytes())
     }
 
-    /// The canonical bytes of an outcome that is needed no longer: those of digits stay where they are, if there is room for a
-    /// header in front of them.
+    /// Returns the canonical encoding. Digits reuse their allocation if it has spare capacity for the header.
     #[must_use]
     pub fn into_bytes(self) -> Vec<u8> {
         let Self::Digits(text) = self else { return self.to_bytes() };
         let mut header = Self::DIGITS_NAME.to_vec();
         let Ok(length) = u32::try_from(text.len()) else { return Self::Digits(text).to_bytes() };
         let [_, _, high, low] = length.to_be_bytes();
-        // Of the headers that a text may have, the shortest is canonical.
+        // The canonical encoding uses the shortest string header.
         match length {
             0..32 => header.push(0xa0 + low),
             32..0x100 => header.extend([0xd9, low]),
@@ -50,19 +50,19 @@ impl Outcome {
         bytes
     }
 
-    /// Reads canonical bytes of at most `limit_bytes`.
+    /// Decodes a canonical encoding of at most `limit_bytes`.
     ///
     /// # Errors
-    /// [`DecodeError`] when they are no canonical outcome.
+    /// [`DecodeError`] if the bytes are not a canonical outcome.
     pub fn from_bytes(bytes: &[u8], limit_bytes: usize) -> Result<Self, DecodeError> {
         codec::decode_canonical("outcome", bytes, limit_bytes)
     }
 
-    /// The digits that canonical bytes are, where they lie; none of other bytes.
+    /// Borrows the digits from a canonically encoded `Digits` outcome. Returns `None` for any other bytes.
     #[must_use]
     pub fn digits_in(bytes: &[u8]) -> Option<&str> {
         let text = bytes.strip_prefix(Self::DIGITS_NAME)?;
-        // Of the headers that a text may have, the shortest is canonical.
+        // The canonical encoding uses the shortest string header.
         let (length, least, text) = match text {
             [short @ 0xa0..=0xbf, text @ ..] => (u32::from(*short - 0xa0), 0, text),
             [0xd9, length, text @ ..] => (u32::from(*length), 32, text),
@@ -74,11 +74,11 @@ impl Outcome {
         if is_canonical { std::str::from_utf8(text).ok() } else { None }
     }
 
-    /// Reads an outcome of at most `limit_bytes` that is shown and nothing else. No digest is taken of what was read, so
-    /// bytes that are not canonical do no harm: they show what they say.
+    /// Decodes an outcome of at most `limit_bytes` for display only. Skips the check for canonical form, so
+    /// the result must not be hashed.
     ///
     /// # Errors
-    /// [`DecodeError`] when they are no outcome.
+    /// [`DecodeError`] if the bytes are not an outcome.
     pub fn to_show(bytes: &[u8], limit_bytes: usize) -> Result<Self, DecodeError> {
         match decode_all_true(bytes) {
             Some(answers) if bytes.len() <= limit_bytes => Ok(Self::Answers(answers)),
@@ -86,13 +86,13 @@ impl Outcome {
         }
     }
 
-    /// A well-formed outcome of such a task that says something else: for drills, in which a worker lies.
+    /// Returns a well-formed but different outcome for the same task, for drills.
     #[must_use]
     pub fn falsified(&self) -> Self {
         self.kind().falsified()
     }
 
-    /// The digest of canonical bytes, which is what ballots are cast for.
+    /// Hashes a canonical encoding. Ballots are cast for this digest.
     #[must_use]
     pub fn digest_of_bytes(bytes: &[u8]) -> Digest {
         Digest::of(Domain::Outcome, bytes)

@@ -1,7 +1,8 @@
-//! The smallest independently checkable piece of a job: a pure function of its bytes.
+//! Encodes tasks and exposes their properties. A task is the smallest part of a job that can be checked
+//! alone, and its outcome is a pure function of its bytes.
 //!
-//! A [`TaskId`] is the digest of the task's canonical encoding, so whoever holds the same task knows it by the same
-//! name. How a task is computed (engine, formula) is no part of it: every way must yield the same bytes.
+//! A [`TaskId`] is the digest of the task's canonical encoding, so every node derives the same id. Engine and
+//! formula are not part of the task, because all of them must yield the same bytes.
 
 use wire::{
     codec::{self, DecodeError},
@@ -18,111 +19,108 @@ pub use crate::{
 };
 
 impl Task {
-    /// The canonical encoding.
+    /// Returns the canonical encoding.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// Reads a canonical encoding of at most [`TASK_BYTES_MAX`] bytes.
+    /// Decodes a canonical encoding of at most [`TASK_BYTES_MAX`] bytes.
     ///
     /// # Errors
-    /// [`DecodeError`] when the bytes are no canonical task.
+    /// [`DecodeError`] if the bytes are not a canonical task.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         codec::decode_canonical("task", bytes, TASK_BYTES_MAX)
     }
 
-    /// Reads a task of at most [`TASK_BYTES_MAX`] bytes whose id was taken of these very bytes. Ballots on it name that id, and
-    /// whoever counts or checks them compares it with the id of the canonical bytes that the job's plan gives: of other bytes
-    /// for the same task, nothing counts. So it need not be encoded again to see whether they are canonical.
+    /// Decodes a task of at most [`TASK_BYTES_MAX`] bytes without re-encoding it to check for canonical form.
+    /// The caller must derive the task id from these same bytes. Tallies and verifiers compare a ballot's
+    /// task id with the id from the job's plan, so a ballot on a non-canonical encoding never counts.
     ///
     /// # Errors
-    /// [`DecodeError`] when the bytes are no task.
+    /// [`DecodeError`] if the bytes are not a task.
     pub fn from_bytes_with_their_id(bytes: &[u8]) -> Result<Self, DecodeError> {
         codec::decode("task", bytes, TASK_BYTES_MAX)
     }
 
-    /// Its name.
     #[must_use]
     pub fn id(&self) -> TaskId {
         TaskId::of_bytes(&self.to_bytes())
     }
 
-    /// The ways to compute this task, the fastest first.
+    /// The formulas that can compute this task, fastest first.
     #[must_use]
     pub fn formulas(&self) -> &'static [Formula] {
         self.kind().formulas()
     }
 
-    /// The engines that can compute this task: the processor always, a GPU where there is a kernel.
+    /// The engines that can compute this task: always the CPU, and the GPU if a kernel exists.
     #[must_use]
     pub fn engines(&self) -> &'static [Engine] {
         self.kind().engines()
     }
 
-    /// How outcomes of this task are audited.
     #[must_use]
     pub fn audits(&self) -> Audits {
         self.kind().audits()
     }
 
-    /// By which version it is answered; a worker that does not know it cannot compute it.
+    /// The version of the answer rules. A worker must support it to compute the task.
     #[must_use]
     pub fn answers(&self) -> Version {
         self.kind().answers()
     }
 
-    /// The same task as it is asked today, where it is answered by an earlier version.
+    /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
     #[must_use]
     pub fn today(&self) -> Option<Self> {
         self.kind().today()
     }
 
-    /// By which rules it runs a program that the job brings; 0 where it runs none. Only workers that know these rules can
-    /// compute it.
+    /// The version of the sandbox rules, or 0 if the task runs no user program. A worker must support it to
+    /// compute the task.
     #[must_use]
     pub fn rules(&self) -> u32 {
         self.kind().rules()
     }
 
-    /// In how many ways it can be computed.
     #[must_use]
     pub fn ways(&self) -> Ways {
         Ways::of(self.formulas(), self.engines(), self.audits())
     }
 
-    /// How many decimals it asks for; none where it asks for something else.
+    /// The number of decimals requested, or `None` if this is not a decimals task.
     #[must_use]
     pub fn decimals(&self) -> Option<u64> {
         self.kind().decimals()
     }
 
-    /// The task that asks for the first `decimals` of what this one asks for; none where it does not ask for decimals.
+    /// Returns the task for only the first `decimals` decimals, or `None` if this is not a decimals task.
     #[must_use]
     pub fn beginning(&self, decimals: u64) -> Option<Self> {
         self.kind().beginning(decimals)
     }
 
-    /// The most bytes that a correct outcome can have; a worker that offers more is wrong without a vote.
+    /// The maximum size of a correct outcome. A larger outcome is wrong without a vote.
     #[must_use]
     pub fn outcome_bytes_max(&self) -> u64 {
         self.kind().outcome_bytes_max()
     }
 
-    /// The most bytes that the witness of an outcome can have.
     #[must_use]
     pub fn witness_bytes_max(&self) -> u64 {
         self.kind().witness_bytes_max()
     }
 
-    /// Whether the task is worth a worker's attention for long (a second or more), which decides how many a worker
-    /// is handed in advance.
+    /// The expected duration, which determines how many tasks a worker is leased in advance. A heavy task
+    /// takes a second or more.
     #[must_use]
     pub fn weight(&self) -> Weight {
         self.kind().weight()
     }
 
-    /// Whether it is one of many, and quickly computed again: its outcome need not be kept for long.
+    /// Returns whether the task is one of many and quick to recompute, so that its outcome need not be
+    /// retained for long.
     #[must_use]
     pub fn is_one_of_many(&self) -> bool {
         self.kind().is_one_of_many()

@@ -1,36 +1,33 @@
-//! The value of a job as it is written.
+//! Writes the final value of a job and counts its answers.
 //!
-//! Digits are written as they are, without an end of line, and so is what programs write. Expressions make one line each, in the
-//! order of the job: the answer, a tab, the expression.
+//! Digits and program output are written verbatim, without a trailing newline. Each expression gets one line,
+//! in job order: the answer, a tab, the expression.
 
 use std::{
     fmt::{self, Write as _},
     io::{self, Write},
 };
 
-/// What stands where a task was not accepted.
+/// Written in place of an answer whose task was not accepted.
 const UNDECIDED: &str = "undecided";
 
-/// How many expressions ended how.
+/// The number of answers in each class.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct AnswerCounts {
-    /// Proven.
     pub true_count: u64,
-    /// Disproven.
     pub false_count: u64,
-    /// Sides that agree to the digits that were asked for.
+    /// The sides agree to the requested number of digits.
     pub agrees: u64,
-    /// Those that depend on a number that is only probably prime.
+    /// The answer depends on a number that is only probably prime.
     pub probable_primes: u64,
-    /// Expressions without a comparison, or digits.
+    /// Expressions without a comparison, and digit strings.
     pub values: u64,
-    /// Refused by every worker alike.
+    /// The accepted outcome is a refusal.
     pub refused: u64,
-    /// Not accepted.
+    /// No outcome was accepted.
     pub undecided: u64,
 }
 
-/// What an answer is, for the counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Class {
     True,
@@ -62,7 +59,7 @@ impl AnswerCounts {
     }
 }
 
-/// As people read it: what there is none of is left out.
+/// Lists the nonzero counts.
 impl fmt::Display for AnswerCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let values = if self.values == 1 { "value" } else { "values" };
@@ -81,26 +78,25 @@ impl fmt::Display for AnswerCounts {
     }
 }
 
-/// The value as it is written, and the count of what is in it.
+/// Writes a job's value to `out` and updates `counts`.
 pub(crate) struct Value<'o> {
     pub(crate) out: &'o mut dyn Write,
     pub(crate) counts: &'o mut AnswerCounts,
 }
 
 impl Value<'_> {
-    /// Bytes as they are.
     pub(crate) fn bytes(&mut self, class: Class, bytes: &[u8]) -> io::Result<()> {
         self.counts.add(class);
         self.out.write_all(bytes)
     }
 
-    /// That there is nothing in this place, because all workers refused alike.
+    /// Writes an accepted refusal in place of the value.
     pub(crate) fn refused(&mut self, reason: &dyn fmt::Display) -> io::Result<()> {
         self.counts.add(Class::Refused);
         writeln!(self.out, "refused: {reason}")
     }
 
-    /// That the job has no value, and why, where that is known.
+    /// Writes that the job has no value, with the reason if known.
     pub(crate) fn undecided(&mut self, reason: Option<&dyn fmt::Display>) -> io::Result<()> {
         self.counts.add(Class::Undecided);
         match reason {
@@ -109,7 +105,7 @@ impl Value<'_> {
         }
     }
 
-    /// The line of an expression; without an answer it is undecided.
+    /// Writes the line of one expression. A missing answer counts as undecided.
     pub(crate) fn line(
         &mut self,
         answer: Option<(Class, &dyn fmt::Display)>,
@@ -118,7 +114,7 @@ impl Value<'_> {
         let (class, answer) = answer.unwrap_or((Class::Undecided, &UNDECIDED));
         self.counts.add(class);
         let mut line = OneLine { out: self.out, written: Ok(()) };
-        // Whatever goes wrong is in `written`.
+        // Any I/O error is stored in `written`.
         let _ = write!(line, "{answer}");
         line.written?;
         self.out.write_all(b"\t")?;
@@ -129,7 +125,7 @@ impl Value<'_> {
     }
 }
 
-/// Writes texts so that they break no line and no column: control characters become blanks.
+/// Replaces control characters with spaces, so that a string cannot break lines or columns.
 struct OneLine<'o> {
     out: &'o mut dyn Write,
     written: io::Result<()>,

@@ -1,32 +1,28 @@
-//! HOST:PORT, as one machine tells another where a coordinator is.
+//! Parses the `HOST:PORT` address of a coordinator.
 
 use std::{fmt, net::IpAddr, str::FromStr};
 
-/// The longest name of a host, and of a part of it between points (RFC 1035).
+/// The maximum lengths of a host name and of one of its labels (RFC 1035).
 const HOST_BYTES_MAX: usize = 253;
 const LABEL_BYTES_MAX: usize = 63;
 
-/// Where a coordinator is reached, with its port or without.
+/// The address of a coordinator, with an optional port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Address {
-    /// A name or an IP address; one of version 6 in brackets.
+    /// A host name, an IPv4 address, or an IPv6 address in brackets.
     host: String,
     port: Option<u16>,
 }
 
-/// Why a text is no address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    /// Copied from a browser.
-    #[error("`{0}` is no address; write HOST:PORT, without `//` and what follows a `/`")]
+    /// A URL instead of `HOST:PORT`.
+    #[error("`{0}` is not an address; write HOST:PORT, without `//` or a path")]
     Url(String),
-    /// A port that is none.
-    #[error("`{0}` is no port; write a number from 1 to 65535 after the host, as in example.org:7676")]
+    #[error("`{0}` is not a port; write a number from 1 to 65535 after the host, as in example.org:7676")]
     Port(String),
-    /// Something else.
-    #[error("`{0}` is no name of a host; write HOST:PORT, as in example.org:7676 or [2001:db8::1]:7676")]
+    #[error("`{0}` is not a host name; write HOST:PORT, as in example.org:7676 or [2001:db8::1]:7676")]
     Host(String),
-    /// Only the port is missing.
     #[error("`{0}` has no port; write it after the host, as in {0}:7676")]
     NoPort(String),
 }
@@ -43,7 +39,7 @@ impl FromStr for Address {
             return Ok(Self { host: format!("[{host}]"), port: None });
         }
         let (host, port) = match text.rsplit_once(':') {
-            // The last part of an address in brackets is no port.
+            // A colon inside brackets is part of an IPv6 address.
             Some((host, port)) if !port.ends_with(']') => (host, Some(port)),
             _ => (text, None),
         };
@@ -65,7 +61,7 @@ impl FromStr for Address {
 }
 
 impl Address {
-    /// The same with its port, or with this one where it has none.
+    /// Sets the port if the address has none.
     #[must_use]
     pub fn or_port(self, port: u16) -> Self {
         Self { port: self.port.or(Some(port)), ..self }
@@ -81,10 +77,10 @@ impl fmt::Display for Address {
     }
 }
 
-/// Reads HOST:PORT.
+/// Parses and normalizes `HOST:PORT`.
 ///
 /// # Errors
-/// [`AddressError`], also where there is no port.
+/// [`AddressError`] if the address is invalid or has no port.
 pub fn parse_address(text: &str) -> Result<String, AddressError> {
     let address: Address = text.parse()?;
     if address.port.is_none() {
@@ -119,14 +115,14 @@ mod tests {
         for (text, says) in [
             ("http://big:7676", "without `//`"),
             ("big:7676/", "HOST:PORT"),
-            ("big one:7676", "`big one:7676` is no name of a host"),
-            ("", "is no name of a host"),
-            (":7676", "is no name of a host"),
-            ("big:", "`` is no port"),
-            ("big:0", "`0` is no port"),
+            ("big one:7676", "`big one:7676` is not a host name"),
+            ("", "is not a host name"),
+            (":7676", "is not a host name"),
+            ("big:", "`` is not a port"),
+            ("big:0", "`0` is not a port"),
             ("big:65536", "from 1 to 65535"),
-            ("[::1", "is no name of a host"),
-            (&"a".repeat(64), "is no name of a host"),
+            ("[::1", "is not a host name"),
+            (&"a".repeat(64), "is not a host name"),
             ("big", "`big` has no port; write it after the host, as in big:7676"),
         ] {
             let error = parse_address(text).expect_err(text).to_string();

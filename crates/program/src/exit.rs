@@ -1,27 +1,26 @@
-//! The codes that the programs end with: one table for both, which their help prints.
+//! Defines the exit codes of both programs. Their help prints this table.
 
 use std::fmt::Write as _;
 
-/// Done, or true.
+/// Success, or the answer is true.
 pub const DONE: u8 = 0;
-/// False, not proven, or an invariant does not hold.
+/// The answer is false, a proof failed, or an invariant is violated.
 pub const FALSE: u8 = 1;
-/// Usage, bad input, or neither true nor false.
+/// A usage or input error, or the answer is neither true nor false.
 pub const NEITHER: u8 = 2;
-/// Tasks are undecided or failed, or there is no value any more.
+/// Some tasks are undecided or failed, or the value was removed.
 pub const INCOMPLETE: u8 = 3;
-/// The coordinator cannot be reached.
 pub const UNREACHABLE: u8 = 4;
-/// The coordinator refused.
+/// The coordinator refused the request.
 pub const REFUSED: u8 = 5;
-/// Files, or memory.
+/// A file error, or too little memory.
 pub const FILES: u8 = 6;
-/// This machine computes wrongly.
+/// This machine computes wrong results.
 pub const BROKEN: u8 = 7;
 /// Ctrl-C.
 pub const INTERRUPTED: u8 = 130;
 
-/// Each code with what it means.
+/// Each code with its meaning.
 pub const TABLE: [(u8, &str); 9] = [
     (DONE, "done; `ask`: true; `verify`: it holds"),
     (FALSE, "`ask`: false; `verify`, `ledger`: it does not hold; `simulate`: an invariant is violated"),
@@ -37,11 +36,11 @@ pub const TABLE: [(u8, &str); 9] = [
     (INTERRUPTED, "interrupted by Ctrl-C"),
 ];
 
-/// The table at the end of a program's help.
+/// Formats the table for the end of the help text.
 pub(crate) fn help() -> String {
     let mut text = "Exit codes:".to_owned();
     for (code, meaning) in TABLE {
-        // Writing to a string cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(text, "\n  {code:>3}  {meaning}");
     }
     text

@@ -1,5 +1,4 @@
-//! The configuration file: read whole, within a bound, and strictly. Each program checks the table that is its own;
-//! the other's is left to the other.
+//! Reads and validates the configuration file, up to a size limit. Each program checks only its own table.
 
 use std::{
     collections::BTreeMap,
@@ -16,71 +15,64 @@ use crate::{
     text_file::{self, NotText, ReadError},
 };
 
-/// The tables that a file may have, one for each program.
+/// One table per program.
 const TABLES: [&str; 2] = ["coordinator", "worker"];
 
-/// Where the file is looked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Place {
-    /// Somebody named it, so it must be there.
+    /// A path that the user gave. The file must exist.
     Named(PathBuf),
-    /// The user's own, which may be absent.
+    /// The default path. The file is optional.
     Usual(PathBuf),
-    /// Nowhere: the user has no home, or wants no file.
+    /// No file: the user has no home directory or has disabled the file.
     Nowhere,
 }
 
-/// What a file says.
 #[derive(Debug, Default)]
 pub(crate) struct FileValues {
-    /// The value of each setting that is in it.
+    /// The value of each setting in the file, by key.
     pub(crate) values: BTreeMap<String, String>,
-    /// On which line each is.
+    /// The line number of each setting, by key.
     pub(crate) lines: BTreeMap<String, usize>,
 }
 
-/// Why a file cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FileError {
-    /// It is not there, or not for this user.
+    /// The file is missing or cannot be opened.
     #[error(
-        "cannot read the configuration file {}: {source}; --config or QUORATE_CONFIG names another, and an empty \
-         name none", path.display()
+        "cannot read the configuration file {}: {source}; set --config or QUORATE_CONFIG to another file, or \
+         to an empty string for none", path.display()
     )]
     Unreadable {
         path: PathBuf,
-        /// What the system said.
         source: io::Error,
     },
-    /// It is too large.
     #[error(
-        "the configuration file {} has more than {CONFIG_FILE_BYTES_MAX} bytes, the limit; is it another file?",
+        "the configuration file {} has more than {CONFIG_FILE_BYTES_MAX} bytes, the limit; check the path",
         path.display()
     )]
     TooLong { path: PathBuf },
-    /// It is no text.
     #[error("the configuration file {} {error}", path.display())]
     NotText { path: PathBuf, error: NotText },
-    /// It says what cannot be.
+    /// The file has syntax errors or invalid settings.
     #[error("the configuration file cannot be used\n{}", mistakes.lines(&format!("{}:", path.display())))]
     Mistakes { path: PathBuf, mistakes: Mistakes<Fault> },
 }
 
-/// One thing that is wrong in a file.
+/// One error in the configuration file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Fault {
-    /// What can be wrong with any TOML.
     #[error(transparent)]
     Toml(#[from] strict_toml::Fault),
     #[error("unknown table [{table}]; {help}")]
     UnknownTable { table: String, help: String },
-    #[error("`{key}` stands outside of the tables; move it under [coordinator] or [worker]")]
+    #[error("`{key}` is outside the tables; move it under [coordinator] or [worker]")]
     Homeless { key: String },
     #[error("`{key}` is `{value}`, which cannot be used: {reason}{help}")]
     BadValue { key: String, value: String, reason: String, help: String },
 }
 
-/// Reads the file, if there is one; `table` and `settings` are the program's own.
+/// Reads the file, if there is one. `table` and `settings` belong to the calling program.
 pub(crate) fn read(
     place: &Place,
     table: &'static str,
@@ -134,7 +126,7 @@ fn parse(
     Err(FileError::Mistakes { path: path.to_owned(), mistakes: faults.into_mistakes(text) })
 }
 
-/// Notes what stands beside the tables. Of the other program's table, only that it is one is looked at.
+/// Reports unknown top-level keys and tables. The other program's table is only checked to be a table.
 fn check_tables(top: &Section<'_>, own: &str, faults: &mut Faults<Fault>) {
     for (name, offset, value) in top.unknown_keys() {
         let fault = match value {
@@ -150,7 +142,8 @@ fn check_tables(top: &Section<'_>, own: &str, faults: &mut Faults<Fault>) {
     }
 }
 
-/// The value of a setting, as a flag would give it; none where it is not there or of no use, which is noted.
+/// Returns a setting's value as it would be written after its flag. Returns `None` if the value is missing or
+/// invalid, and reports an invalid one.
 fn value_of(setting: &Setting, table: &Section<'_>, faults: &mut Faults<Fault>) -> Option<String> {
     let key = setting.key();
     let text = match setting.kind() {
@@ -165,7 +158,7 @@ fn value_of(setting: &Setting, table: &Section<'_>, faults: &mut Faults<Fault>) 
         }
         Kind::Number => {
             let read = table.digits(key, "it without quotes, as in 4", faults);
-            // A number that is too large for 64 bits is left to the setting's own check, as it is written.
+            // A number that does not fit in a `u64` goes unchanged to the setting's own parser.
             read.and_then(|(digits, radix), _| {
                 let number = u64::from_str_radix(digits, radix);
                 Some(number.map_or_else(|_| digits.to_owned(), |number| number.to_string()))
@@ -219,7 +212,7 @@ mod tests {
             [("[::1]:5", 2), ("16", 3), ("true", 5)]
         );
         assert_eq!(read_text("").unwrap().values.len(), 0);
-        // A byte order mark is what some editors put there.
+        // Some editors write a byte order mark.
         assert_eq!(read_text("\u{feff}[worker]\nthreads = 2\n").unwrap().values["threads"], "2");
     }
 
@@ -234,7 +227,7 @@ mod tests {
             ("[worker]\ngpu = \"yes\"\n", "c.toml:2:7: `gpu` must be true or false, not a string"),
             ("[worker]\ndrill = \"x\"\n", "unknown key `drill`"),
             ("[worker]\njoin = \"hunter2hunter2\"\n", "`join` is `hun…`, which"),
-            ("\u{feff}tasks = 1\n", "c.toml:1:1: `tasks` stands"),
+            ("\u{feff}tasks = 1\n", "c.toml:1:1: `tasks` is outside"),
             ("worker = 1\n", "c.toml:1:1: `worker` must be a table"),
             ("[worker]\nthreads = 1\nthreads = 2\n", "c.toml:3:"),
             ("[[worker]]\nthreads = 1\n", "`worker` must be a table, not a list"),

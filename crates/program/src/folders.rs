@@ -1,4 +1,5 @@
-//! Where things are kept where nobody says otherwise: the folders that the user's system sets aside for programs.
+//! Resolves the default paths for state, configuration and temporary files, following the conventions of the
+//! operating system.
 
 use std::path::PathBuf;
 
@@ -7,48 +8,50 @@ use etcetera::{
     base_strategy::{choose_base_strategy, choose_native_strategy},
 };
 
-/// The state directory of one part of Quorate (`coordinator`, `worker`, `client`), such as
-/// `~/.local/state/quorate/worker`; `.quorate/worker` where the user has no home.
+/// Returns the state directory of `coordinator`, `worker` or `client`, such as
+/// `~/.local/state/quorate/worker`. Falls back to `.quorate/worker` if the user has no home directory.
 pub fn state(part: &str) -> PathBuf {
     let all = choose_native_strategy().ok();
     let all = all.map(|user| user.state_dir().unwrap_or_else(|| user.data_dir()).join("quorate"));
     all.unwrap_or_else(|| PathBuf::from(".quorate")).join(part)
 }
 
-/// The user's configuration file, such as `~/.config/quorate/config.toml`; none where the user has no home.
+/// Returns the user's configuration file, such as `~/.config/quorate/config.toml`, or `None` if the user has
+/// no home directory.
 pub(crate) fn config_file() -> Option<PathBuf> {
     let (native, xdg) = (choose_native_strategy().ok()?, choose_base_strategy().ok()?);
-    // On macOS these are ~/Library/Preferences, ~/Library/Application Support and ~/.config.
+    // On macOS, search `~/Library/Preferences`, `~/Library/Application Support` and `~/.config`.
     let beside = cfg!(target_os = "macos").then(|| [native.data_dir(), xdg.config_dir()]);
     Some(first_config_file(native.config_dir(), beside.into_iter().flatten()))
 }
 
-/// The configuration file in the first folder that has one, or else where it belongs.
+/// Returns the first configuration file that exists, or else the path under `usual`.
 fn first_config_file(usual: PathBuf, others: impl Iterator<Item = PathBuf>) -> PathBuf {
     let file = |folder: PathBuf| folder.join("quorate").join("config.toml");
     let usual = file(usual);
     if usual.exists() { usual } else { others.map(file).find(|path| path.exists()).unwrap_or(usual) }
 }
 
-/// Sends temporary files to `/var/tmp`, unless `TMPDIR` is set or that folder takes no files. They can have gigabytes, and `/tmp`
-/// is memory on many systems.
+/// Puts temporary files in `/var/tmp`, unless `TMPDIR` is set or that directory is not writable. They can
+/// take gigabytes, and `/tmp` is in memory on many systems.
 pub fn keep_temporary_files_on_disk() {
     let disk = std::path::Path::new("/var/tmp");
     if std::env::var_os("TMPDIR").is_none_or(|named| named.is_empty()) && tempfile::tempfile_in(disk).is_ok()
     {
-        // Only a second call fails.
+        // Fails only on a second call.
         let _ = tempfile::env::override_temp_dir(disk);
     }
 }
 
-/// The file through which `coordinator open` hands a browser the page's key. Browsers from snap packages read neither hidden
-/// folders nor `/tmp`, so it lies in the home folder until the browser has signed in.
+/// Returns the file through which `coordinator open` passes the page's key to a browser. Browsers installed
+/// as snaps cannot read hidden directories or `/tmp`, so the file is in the home directory until the browser
+/// has signed in.
 pub fn sign_in_file() -> PathBuf {
     etcetera::home_dir().unwrap_or_default().join("quorate-sign-in.html")
 }
 
-/// A path whose first part `~` is the user's home, as in a shell: no shell reads a file of settings, or what stands behind
-/// a `=`. A folder that is named so is `./~`.
+/// Expands a leading `~` to the home directory, because no shell does so in a configuration file or after
+/// `=`. Write `./~` for a directory with that name.
 pub(crate) fn expanded(path: PathBuf) -> PathBuf {
     match path.strip_prefix("~") {
         Ok(rest) => etcetera::home_dir().map_or_else(|_| path.clone(), |home| home.join(rest)),

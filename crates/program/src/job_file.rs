@@ -1,5 +1,5 @@
-//! A job as a person gives it: the job file and the file beside it that it names, made plain. What becomes of it is submitted,
-//! hashed and kept. Everything wrong in it is said before anything starts.
+//! Loads a job file and its attachments, normalizes them and plans the job, so that every error is reported
+//! before submission. The normalized text is what gets submitted, hashed and stored.
 
 use std::{
     fs, io,
@@ -15,7 +15,7 @@ use wire::{
 
 use crate::text_file::{self, ReadError};
 
-/// A job file that is known to be good, with the file that it names.
+/// A validated job file with its attachments and plan.
 #[derive(Debug)]
 pub struct CheckedJob {
     pub text: String,
@@ -24,26 +24,24 @@ pub struct CheckedJob {
     pub plan: Plan,
 }
 
-/// Why a job cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum UnusableJob {
-    /// A file is not there, or not for this user.
+    /// A file is missing or cannot be opened.
     #[error("cannot read {}: {source}", path.display())]
     Unreadable {
         path: PathBuf,
-        /// What the system said.
         source: io::Error,
     },
-    /// It says what cannot be, in sentences that name the file.
+    /// The job is invalid. Holds the rendered errors, which name the file.
     #[error("{0}")]
     Wrong(String),
 }
 
 impl CheckedJob {
-    /// Reads, parses and plans the job in a file, and tells what its author should know.
+    /// Reads, parses and plans the job in a file, and prints any warnings.
     ///
     /// # Errors
-    /// [`UnusableJob`], with everything that is wrong.
+    /// [`UnusableJob`] if a file cannot be read or the job is invalid.
     pub fn read(path: &Path) -> Result<Self, UnusableJob> {
         let beside = path.parent().unwrap_or(Path::new(""));
         let may_be_list =
@@ -56,7 +54,7 @@ impl CheckedJob {
         Self::check(&text, &path.display().to_string(), |wanted| read_beside(beside, wanted))
     }
 
-    /// The job that checks a plain list of expressions with the default policy.
+    /// Builds a job that checks a bare list of expressions with the default policy.
     ///
     /// # Errors
     /// As [`CheckedJob::read`].
@@ -67,7 +65,7 @@ impl CheckedJob {
         Self::check(&text, file_name, |_| Ok(Contents::Text(std::mem::take(&mut list))))
     }
 
-    /// Parses and plans a job whose file is `shown` as this; `read` reads the files beside it.
+    /// Parses and plans a job. `shown` is the file name for messages, and `read` loads the attachments.
     ///
     /// # Errors
     /// As [`CheckedJob::read`].
@@ -101,7 +99,7 @@ impl CheckedJob {
     }
 }
 
-/// Reads what a job file in this folder names.
+/// Reads an attachment of a job file that is in `folder`.
 ///
 /// # Errors
 /// As [`CheckedJob::read`].
@@ -119,7 +117,7 @@ pub fn read_beside(folder: &Path, wanted: Beside<'_>) -> Result<Contents, Unusab
     }
 }
 
-/// The files in a folder, in the order of their names, but for those that systems hide there.
+/// Reads the files of a directory in name order, skipping dot files and `Thumbs.db`.
 fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     let unreadable = |source| UnusableJob::Unreadable { path: folder.to_owned(), source };
     let found = fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>).map_err(unreadable)?;
@@ -128,7 +126,7 @@ fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     names.sort();
     let bytes: u64 =
         names.iter().filter_map(|name| folder.join(name).metadata().ok()).map(|file| file.len()).sum();
-    // They travel in base64.
+    // The files are sent in base64, which adds a third to their size.
     let limit = EXPRESSION_FILE_BYTES_MAX / 4 * 3;
     if bytes > limit {
         let folder = folder.display();
@@ -146,10 +144,10 @@ fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     Ok(files)
 }
 
-/// What was read of `path`, or why it was not, in words.
+/// Converts a read error into an error that names `path`.
 ///
 /// # Errors
-/// [`UnusableJob`]
+/// [`UnusableJob`] if `read` is an error.
 pub fn told<T>(path: &Path, read: Result<T, ReadError>) -> Result<T, UnusableJob> {
     read.map_err(|error| match error {
         ReadError::System(source) => UnusableJob::Unreadable { path: path.to_owned(), source },

@@ -1,8 +1,8 @@
-//! The coordinators that let this node in: where each is, which key it shows, and how far its ledger was.
+//! Remembers the coordinators that have admitted this node: the address, key and latest ledger head of each.
 //!
-//! A worker and a client keep this in their state directory. With it they come back without a token, because a coordinator
-//! knows the keys that it let in, and they notice an old copy of a coordinator's state that was started in its place.
-//! Nothing in it is secret.
+//! Workers and clients store this in their state directory. It lets them reconnect without a token, because a
+//! coordinator remembers the keys it has admitted. It also lets them detect a coordinator that was restarted
+//! from an old copy of its state. None of it is secret.
 
 use std::{
     fs::{self, File},
@@ -16,33 +16,32 @@ use wire::{
     identity::NodeId,
 };
 
-/// Name of the file with addresses and keys in the state directory.
+/// The file with addresses and keys, in the state directory.
 const COORDINATORS_FILE: &str = "coordinators.json";
-/// Name of the file with the latest heads of their ledgers, which changes far more often and may be lost.
+/// The file with the latest ledger heads. It changes much more often, and losing it is harmless.
 const HEADS_FILE: &str = "ledger-heads.json";
-/// Most coordinators that are remembered; the one that was not used for the longest time goes first.
+/// The maximum number of coordinators remembered. The least recently used one is evicted first.
 const COORDINATORS_MAX: usize = 16;
 
-/// A coordinator that let this node in.
+/// A coordinator that has admitted this node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownCoordinator {
-    /// Where it was reached: `host:port`.
+    /// The `host:port` at which it was reached.
     pub address: String,
-    /// The key that it shows.
     pub key: NodeId,
 }
 
-/// The state directory in which they are remembered.
+/// The known coordinators, stored in a state directory.
 #[derive(Debug, Clone)]
 pub struct KnownCoordinators {
     state_dir: PathBuf,
 }
 
-/// A coordinator shows a ledger that cannot continue the one that it showed before.
+/// A coordinator sent a ledger head that cannot extend the head it sent earlier.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the coordinator {} has a ledger of {} entries, which does not continue the one of {} entries that it had before: an old \
-     copy of its state was probably started, and results since that copy are missing in it; ask its operator",
+     copy of its state was probably started, and later results are missing; ask its operator",
     seen.coordinator.short(), told.tree.size, seen.tree.size
 )]
 pub struct OlderLedger {
@@ -51,28 +50,27 @@ pub struct OlderLedger {
 }
 
 impl KnownCoordinators {
-    /// Those that are remembered in this state directory.
     #[must_use]
     pub fn in_folder(state_dir: &Path) -> Self {
         Self { state_dir: state_dir.to_owned() }
     }
 
-    /// The coordinator that let this node in last.
+    /// Returns the coordinator that admitted this node most recently.
     #[must_use]
     pub fn last(&self) -> Option<KnownCoordinator> {
         self.read::<Vec<_>>(COORDINATORS_FILE).into_iter().next()
     }
 
-    /// Whether the coordinator with `key` has let this node in.
+    /// Returns whether the coordinator with `key` has admitted this node.
     #[must_use]
     pub fn knows(&self, key: NodeId) -> bool {
         self.read::<Vec<KnownCoordinator>>(COORDINATORS_FILE).iter().any(|known| known.key == key)
     }
 
-    /// Remembers the coordinator that has let this node in; durable when it returns.
+    /// Durably records that `coordinator` has admitted this node.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// If the file cannot be written.
     pub fn note(&self, coordinator: KnownCoordinator) -> io::Result<()> {
         let before: Vec<KnownCoordinator> = self.read(COORDINATORS_FILE);
         if before.first() == Some(&coordinator) {
@@ -84,11 +82,11 @@ impl KnownCoordinators {
         self.write(COORDINATORS_FILE, &now)?.sync_data()
     }
 
-    /// Compares the head of its ledger that the coordinator with `key` tells with the latest one that it told before, and
-    /// keeps the later one. Returns what is wrong, if anything is.
+    /// Compares the head `told`, sent by the coordinator with `key`, with the latest head stored for that
+    /// coordinator. Stores a newer head, and returns [`OlderLedger`] for one that conflicts.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// If the file cannot be written.
     pub fn compare(&self, key: NodeId, told: &SignedHead) -> io::Result<Option<OlderLedger>> {
         if told.head.coordinator != key || !told.is_authentic() {
             return Ok(None);
@@ -110,13 +108,13 @@ impl KnownCoordinators {
         Ok(None)
     }
 
-    /// A file that is missing or damaged remembers nothing.
+    /// Treats a missing or corrupt file as empty.
     fn read<T: DeserializeOwned + Default>(&self, name: &str) -> T {
         let bytes = fs::read(self.state_dir.join(name)).ok();
         bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
     }
 
-    /// Several commands may end at once: each puts a whole file there.
+    /// Replaces the file atomically, because several commands may write it at once.
     fn write<T: Serialize>(&self, name: &str, value: &T) -> io::Result<File> {
         let file = tempfile::NamedTempFile::new_in(&self.state_dir)?;
         serde_json::to_writer_pretty(&file, value)?;
@@ -154,7 +152,7 @@ mod tests {
             assert_eq!(known.last(), Some(next));
         }
         std::fs::write(folder.path().join(COORDINATORS_FILE), "[{").expect("writable");
-        assert_eq!(known.last(), None, "a damaged file remembers nothing");
+        assert_eq!(known.last(), None, "a corrupt file counts as empty");
         known.note(coordinator(2, 1)).expect("and is replaced");
         assert_eq!(known.last(), Some(coordinator(2, 1)));
     }
@@ -167,7 +165,7 @@ mod tests {
         assert_eq!(compare(head(&signer, 50, 1)), None);
         assert_eq!(compare(head(&signer, 50, 1)), None);
         for (size, root) in [(20, 2), (50, 2), (20, 2)] {
-            let told = compare(head(&signer, size, root)).expect("it is told each time").to_string();
+            let told = compare(head(&signer, size, root)).expect("it is reported each time").to_string();
             assert!(told.contains(&format!("of {size} entries")) && told.contains("of 50 entries"), "{told}");
         }
         let other = key(2);
@@ -176,6 +174,6 @@ mod tests {
         assert_eq!(compare(head(&signer, 51, 3)), None);
         assert!(compare(head(&signer, 50, 1)).is_some());
         let forged = SignedHead { signature: head(&other, 7, 1).signature, ..head(&signer, 7, 1) };
-        assert_eq!(compare(forged), None, "anybody could have written it");
+        assert_eq!(compare(forged), None, "a forged head is ignored");
     }
 }

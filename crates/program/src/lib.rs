@@ -1,11 +1,12 @@
-//! What both programs do before they do anything of their own.
+//! Provides the startup code and helpers that the coordinator and the worker share.
 //!
-//! [`run`] reads the command line, the environment and the configuration file, each of which speaks louder than the
-//! one after it, and starts logging. A *setting* is an argument that has an environment variable; nothing else makes
-//! it one, so a new setting is declared once, beside its flag, and is at once a variable and a key of the file.
-//! What the programs print goes through [`output`], what they end with stands in [`exit`], and [`secret`] reads tokens and
-//! keeps them out of messages. [`text_file`] reads the files that a person names, and [`job_file`] jobs. [`folders`], [`known`],
-//! [`parse_name`], [`Address`], [`Certificates`] and [`interrupted`] are the rest of what they share.
+//! [`run`] reads the command line, the environment and the configuration file, in that order of precedence,
+//! and starts logging. A *setting* is any argument that has an environment variable. It is declared once,
+//! with its flag, and is then also a key of the configuration file.
+//!
+//! [`output`] handles printing, [`exit`] lists the exit codes, and [`secret`] reads tokens and redacts them
+//! in messages. [`text_file`] and [`job_file`] read the user's files. The other shared items are [`folders`],
+//! [`known`], [`parse_name`], [`Address`], [`Certificates`] and [`interrupted`].
 #![forbid(unsafe_code)]
 
 mod address;
@@ -31,5 +32,5 @@ pub use name::parse_name;
 pub use signal::{Signal, interrupted, next_signal};
 pub use start::{Program, run};
 
-/// The commented default configuration file: every setting of both programs, each with its default.
+/// The commented default configuration file, which lists every setting of both programs with its default.
 pub const DEFAULT_CONFIG: &str = include_str!("config.toml");

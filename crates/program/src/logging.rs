@@ -1,10 +1,10 @@
-//! Logs, on standard error, for people or for machines.
+//! Validates the log filter and sets up logging to standard error, as text or JSON.
 
 use std::io::IsTerminal;
 
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
-/// What logs: the packages of both programs, and what they are built on.
+/// The valid log targets: the project's crates and the dependencies that log.
 const PARTS: [&str; 22] = [
     "coordinator",
     "worker",
@@ -30,19 +30,18 @@ const PARTS: [&str; 22] = [
     "gpu_allocator",
 ];
 
-/// How logs are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum LogFormat {
-    /// Lines for people.
+    /// Human-readable lines.
     Human,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// Which logs are written, as a filter that is known to be good.
+/// Validates and normalizes a log filter.
 pub(crate) fn parse_filter(text: &str) -> Result<String, String> {
-    let reason = |error| format!("it is no log filter ({error}); write `warn`, `info` or `worker=debug`");
-    // What selects spans has commas and signs of its own.
+    let reason = |error| format!("it is not a log filter ({error}); write `warn`, `info` or `worker=debug`");
+    // Span selectors contain their own commas and symbols, so do not split them.
     let filter = if text.contains('[') {
         text.to_owned()
     } else {
@@ -52,7 +51,8 @@ pub(crate) fn parse_filter(text: &str) -> Result<String, String> {
     Ok(filter)
 }
 
-/// A level, a part, or `part=level`. A part that does not exist would pass, and hide everything.
+/// Parses `level`, `target` or `target=level`. Rejects an unknown target, which `EnvFilter` would accept and
+/// which would hide all logs.
 fn parse_directive(text: &str) -> Result<String, String> {
     let level = |text: &str| {
         let text = text.trim();
@@ -68,20 +68,20 @@ fn parse_directive(text: &str) -> Result<String, String> {
         return Ok(directive);
     }
     Err(format!(
-        "`{part}` is no level and no part that logs; levels are off, error, warn, info, debug and trace, and parts {}",
+        "`{part}` is not a log level or target; levels are off, error, warn, info, debug and trace, and \
+         targets are {}",
         PARTS.join(", ")
     ))
 }
 
-/// Starts logging.
 pub(crate) fn start(filter: &str, format: LogFormat) {
-    // The filter was checked when the setting was read. These tell every step of theirs, and call it an error that a coordinator is away;
-    // what goes wrong is told by whoever uses them.
+    // `parse_filter` has validated the filter. The Raft crates are silenced by default: they log every step
+    // and treat an absent peer as an error. Their callers report real failures.
     let filter = EnvFilter::new(format!("openraft=off,raft_log=off,chunked_wal=off,{filter}"));
     let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    // Where nobody reads them any more, nobody can be told, and trying to would end the thread that logs.
+    // If standard error is closed, reporting that error would panic the logging thread.
     let logs = logs.with_ansi(std::io::stderr().is_terminal()).log_internal_errors(false);
-    // A second start in one process changes nothing.
+    // A second call in the same process has no effect.
     let _ = match format {
         LogFormat::Human => logs.with_target(false).try_init(),
         LogFormat::Json => logs.json().try_init(),
@@ -108,10 +108,10 @@ mod tests {
             let word = text.split('=').next().unwrap_or_default();
             let told = parse_filter(text).expect_err(text);
             assert!(
-                told.contains(&format!("`{word}` is no level")) && told.contains("coordinator"),
+                told.contains(&format!("`{word}` is not a log level")) && told.contains("coordinator"),
                 "{told}"
             );
         }
-        assert!(parse_filter("worker=loud").expect_err("no level").contains("no log filter"));
+        assert!(parse_filter("worker=loud").expect_err("no level").contains("not a log filter"));
     }
 }

@@ -1,11 +1,11 @@
-//! The names that people give to workers and operators: they are printed everywhere, so they fit on a line.
+//! Validates the names of workers and operators. Names appear in all kinds of output, so each must fit on one
+//! line.
 
 use wire::limits::NAME_BYTES_MAX;
 
-/// Reads the name of a worker or of an operator.
-///
 /// # Errors
-/// A sentence that gives the limit: from 1 to [`NAME_BYTES_MAX`] bytes, none of them a control character.
+/// A message that states the limits, unless the name has 1 to [`NAME_BYTES_MAX`] bytes and no control
+/// characters.
 pub fn parse_name(text: &str) -> Result<String, String> {
     if text.is_empty() || text.len() > NAME_BYTES_MAX || text.chars().any(char::is_control) {
         return Err(format!("a name has from 1 to {NAME_BYTES_MAX} bytes and no control characters"));

@@ -1,6 +1,6 @@
-//! What the programs print. Whoever reads it may leave early, as `head` does: that is no error, and the command goes on
-//! to its exit code. The macros of the standard library panic there, so the programs print by those of the same names
-//! here: `#[macro_use] extern crate program` puts them in their place.
+//! Provides print macros that tolerate a closed pipe. If the reader exits early, as `head` does, the standard
+//! macros panic, whereas these let the command finish with its own exit code.
+//! `#[macro_use] extern crate program` shadows the standard macros with them.
 
 use std::{
     fmt,
@@ -11,61 +11,63 @@ use std::{
 
 use crate::{exit, secret};
 
-/// Why nothing more is printed, once something could not be.
+/// Set when a write to standard output first fails. Later output is discarded.
 static ENDED: OnceLock<Ended> = OnceLock::new();
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Ended {
-    /// Nobody reads it.
+    /// The reader closed the pipe.
     Unread,
-    /// A full disk, and the like.
+    /// Any other error, such as a full disk.
     Failed,
 }
 
-/// Prints to standard output, as the standard library's macro does, but for a reader who left.
+/// Like `std::print!`, but does not panic if the write fails.
 #[macro_export]
 macro_rules! print {
     ($($text:tt)*) => { $crate::output::print(::std::format_args!($($text)*)) };
 }
 
-/// Prints a line to standard output, as the standard library's macro does, but for a reader who left.
+/// Like `std::println!`, but does not panic if the write fails.
 #[macro_export]
 macro_rules! println {
     () => { $crate::print!("\n") };
     ($($text:tt)*) => { $crate::print!("{}\n", ::std::format_args!($($text)*)) };
 }
 
-/// Prints a line to standard error, without the secrets in it; where nobody reads it, nobody can be told.
+/// Prints a line to standard error with tokens redacted. Ignores write errors.
 #[macro_export]
 macro_rules! eprintln {
     ($($text:tt)*) => { $crate::output::tell(::std::format_args!($($text)*)) };
 }
 
-/// Prints to standard output; use the macros.
+/// Implements the `print!` and `println!` macros.
 pub fn print(text: fmt::Arguments<'_>) {
     if is_read() {
         note(io::stdout().write_fmt(text));
     }
 }
 
-/// Prints a line to standard error; use the macro.
+/// Implements the `eprintln!` macro.
 pub fn tell(text: fmt::Arguments<'_>) {
     let line = format!("{text}\n");
     let _ = io::stderr().write_all(secret::hidden(&line).as_bytes());
 }
 
-/// Whether standard output still takes what is printed. A command that prints without end asks, and stops.
+/// Returns whether standard output still accepts output. A command that prints indefinitely must check this
+/// and stop.
 pub fn is_read() -> bool {
     ENDED.get().is_none()
 }
 
-/// The code to end with: the command's own, or that of files where what it printed got lost.
+/// Flushes standard output and returns `code`, or [`exit::FILES`] if a write failed other than by a closed
+/// pipe.
 pub fn finish(code: ExitCode) -> ExitCode {
     note(io::stdout().flush());
     if ENDED.get() == Some(&Ended::Failed) { ExitCode::from(exit::FILES) } else { code }
 }
 
-/// Remembers, and says once, that something could not be printed.
+/// Records the first failed write, and reports it unless the cause is a closed pipe.
 pub fn note(printed: io::Result<()>) {
     let Err(error) = printed else { return };
     let why = if error.kind() == io::ErrorKind::BrokenPipe { Ended::Unread } else { Ended::Failed };

@@ -1,5 +1,5 @@
-//! Tokens as people give them: as text, which every list of processes shows, or by `@FILE` or `-`, which it does not. And
-//! what is left of one where a message would repeat it.
+//! Reads tokens and redacts them in messages. A token can be given literally, which exposes it in process
+//! listings, or as `@FILE` or `-`, which does not.
 
 use std::{
     borrow::Cow,
@@ -14,42 +14,39 @@ use crate::{
     text_file::{self, ReadError, text_of},
 };
 
-/// Most bytes of a file with a token: two for each character, and room for a mark and an end of line.
+/// The maximum size of a token file: two bytes per character for UTF-16, plus a byte order mark and a line
+/// ending.
 const FILE_BYTES_MAX: u64 = 2 * TOKEN_CHARS_MAX as u64 + 16;
-/// With what a token begins.
 const BEGINNING: &str = "quorate1.";
-/// How many characters of a secret are shown: enough to tell two apart.
+/// The number of characters shown of a secret: enough to distinguish two tokens.
 const SHOWN_CHARS: usize = 12;
-/// What people and their shells put around a token.
+/// Characters that users and shells may put around a token.
 const QUOTES: [char; 8] = ['"', '\'', '`', '“', '”', '‘', '’', '\u{feff}'];
 
-/// Why there is no token where one should be read.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
-    /// The file, or standard input.
+    /// The file or standard input cannot be read.
     #[error("cannot read the token from {}: {source}", path.display())]
     Unreadable {
         path: PathBuf,
-        /// What the system said.
         source: io::Error,
     },
-    /// Something else is in it.
     #[error(
         "{} does not hold a token: {reason}; write into it only the line that `coordinator token` printed",
         path.display()
     )]
     NoToken {
         path: PathBuf,
-        /// What is there instead.
         reason: &'static str,
     },
 }
 
-/// Reads what `given` means: `@FILE` a file's text, `-` a line of standard input, anything else itself, without the
-/// quotes and the space around it, and of a token without those in it, as mail programs break long lines.
+/// Resolves `given`: `@FILE` is the file's text, `-` is one line of standard input, and anything else is
+/// taken literally. Trims quotes and whitespace. Also removes whitespace inside a token, because mail
+/// programs wrap long lines.
 ///
 /// # Errors
-/// [`SecretError`] where the file or standard input has no text that could be a token.
+/// [`SecretError`] if the file or standard input is unreadable, empty, too long or not text.
 pub fn read(given: &str) -> Result<String, SecretError> {
     let given = bare(given);
     let (path, bytes) = if given == "-" {
@@ -67,7 +64,7 @@ pub fn read(given: &str) -> Result<String, SecretError> {
         Err(ReadError::TooLong { .. }) => {
             return Err(SecretError::NoToken { path, reason: "it is too long" });
         }
-        Err(ReadError::NotText(_)) => return Err(SecretError::NoToken { path, reason: "it is no text" }),
+        Err(ReadError::NotText(_)) => return Err(SecretError::NoToken { path, reason: "it is not text" }),
     };
     match bare(&text) {
         "" => Err(SecretError::NoToken { path, reason: "it is empty" }),
@@ -75,7 +72,7 @@ pub fn read(given: &str) -> Result<String, SecretError> {
     }
 }
 
-/// One line, so that who pastes it need not end the input.
+/// Reads only one line, so that a user who pastes a token need not close the input.
 fn read_line() -> Result<Vec<u8>, ReadError> {
     let mut bytes = Vec::new();
     let input = io::stdin().lock();
@@ -90,19 +87,20 @@ fn bare(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || QUOTES.contains(&c))
 }
 
-/// The text; if it is a token, with nothing but its letters. Its checksum guards the rest.
+/// If `text` is a token, removes everything but its visible ASCII characters. The token's checksum detects
+/// any other damage.
 fn whole(text: &str) -> String {
     let is_token = text.to_ascii_lowercase().starts_with(BEGINNING);
     if is_token { text.chars().filter(char::is_ascii_graphic).collect() } else { text.to_owned() }
 }
 
-/// The beginning of a secret.
+/// Returns a short prefix of a secret, followed by `…`.
 pub(crate) fn beginning(secret: &str) -> String {
     let shown = (secret.chars().count() / 4).min(SHOWN_CHARS);
     secret.chars().take(shown).chain(['…']).collect()
 }
 
-/// A text for people with only the beginning of every token in it, also of one that was mistyped.
+/// Replaces every token in `text` with its short prefix, including mistyped tokens.
 pub fn hidden(text: &str) -> Cow<'_, str> {
     let is_end = |c: char| c.is_whitespace() || QUOTES.contains(&c);
     if !text.split(is_end).any(|word| secret_from(word).is_some()) {
@@ -120,10 +118,10 @@ pub fn hidden(text: &str) -> Cow<'_, str> {
     Cow::Owned(hidden)
 }
 
-/// Where in a word a token begins. One whose beginning was lost or mistyped is known by its letters: tokens are long, and
-/// almost all of one is written in the alphabet of base32, which neither a path nor a digest or an expression is.
+/// Returns the offset at which a token starts in `word`. A token with a missing or mistyped prefix is
+/// recognized by being long and almost entirely base32, unlike a path, a digest or an expression.
 fn secret_from(word: &str) -> Option<usize> {
-    // All that is looked for is ASCII, so places in the lowercase word are places in the word.
+    // ASCII lowercasing preserves byte offsets.
     if let Some(start) = word.to_ascii_lowercase().find(BEGINNING) {
         return (word.len() - start > 2 * SHOWN_CHARS).then_some(start);
     }
@@ -164,7 +162,7 @@ mod tests {
         ] {
             let text = text_of(bytes.clone()).expect("it is text");
             assert_eq!(bare(&text), token, "{bytes:?}");
-            // What a reader of one line gets.
+            // Also test the first line alone, as `read_line` would return it.
             let end = bytes.iter().position(|byte| *byte == b'\n').map_or(bytes.len(), |end| end + 1);
             assert_eq!(bare(&text_of(bytes[..end].to_vec()).expect("it is text")), token, "{bytes:?}");
         }

@@ -1,4 +1,5 @@
-//! What the settings of a program are, read off its command line: each argument that has an environment variable.
+//! Derives a program's settings from its clap definition. Every argument that has an environment variable is
+//! a setting.
 
 use std::{any::TypeId, collections::BTreeMap, error::Error as _, num};
 
@@ -6,13 +7,12 @@ use clap::{Arg, Command, error::ContextKind};
 
 use crate::{address::parse_address, secret};
 
-/// One setting.
 #[derive(Debug, Clone)]
 pub(crate) struct Setting {
     arg: Arg,
 }
 
-/// How a value is written in the file.
+/// The TOML type of a setting in the configuration file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Text,
@@ -20,12 +20,12 @@ pub(crate) enum Kind {
     Switch,
 }
 
-/// The settings of a command and of everything below it, in the order in which they are declared. The one that names
-/// the configuration file cannot stand in it, so it is none.
+/// Returns the settings of a command and its subcommands, in declaration order. Excludes `config`, which
+/// cannot be set in the file that it names.
 pub(crate) fn of(command: &Command) -> Vec<Setting> {
     let mut settings = Vec::new();
     gather(command, &mut settings);
-    // What holds for every command comes last.
+    // Global settings come last.
     settings.sort_by_key(|setting| setting.arg.is_global_set());
     settings
 }
@@ -41,31 +41,29 @@ fn gather(command: &Command, settings: &mut Vec<Setting>) {
 }
 
 impl Setting {
-    /// Its key in the file, which is its flag's name.
+    /// The key in the configuration file, which is the argument's id.
     pub(crate) fn key(&self) -> &str {
         self.arg.get_id().as_str()
     }
 
-    /// Its flag.
     pub(crate) fn flag(&self) -> String {
         format!("--{}", self.arg.get_long().unwrap_or_else(|| self.key()))
     }
 
-    /// Its environment variable.
+    /// The name of the environment variable.
     pub(crate) fn variable(&self) -> String {
         self.arg.get_env().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// The default that the command line declares; none where it depends on the machine.
+    /// The declared default, or `None` if the default depends on the machine.
     pub(crate) fn default(&self) -> Option<String> {
         match self.arg.get_default_values().first() {
             Some(value) => Some(value.to_string_lossy().into_owned()),
-            // Clap declares it only when it reads the command line.
+            // Clap sets the default of a switch only when it parses the command line.
             None => (self.kind() == Kind::Switch).then(|| "false".to_owned()),
         }
     }
 
-    /// How a file writes it.
     pub(crate) fn kind(&self) -> Kind {
         let is = |id: TypeId| self.arg.get_value_parser().type_id() == id;
         let numbers = [
@@ -85,10 +83,10 @@ impl Setting {
         }
     }
 
-    /// The value as people may see it: of a secret, only the beginning.
+    /// Formats the value for display. A secret is cut to a short prefix.
     ///
-    /// An argument whose variable's value is hidden in the help holds a secret, or may: an address is none, and neither is
-    /// where a secret is kept.
+    /// An argument whose environment value is hidden in the help may hold a secret. An address, `-` and
+    /// `@FILE` are not secret.
     pub(crate) fn shown(&self, value: &str) -> String {
         let is_told = value == "-" || value.starts_with('@') || parse_address(value).is_ok();
         if self.arg.is_hide_env_values_set() && !is_told {
@@ -97,12 +95,12 @@ impl Setting {
         secret::hidden(value).into_owned()
     }
 
-    /// Why a value cannot be used: the reason, and what could be written instead.
+    /// Validates a value. An error holds the reason and a suggestion.
     pub(crate) fn check(&self, value: &str) -> Result<(), (String, String)> {
         if self.kind() == Kind::Switch {
             return Ok(());
         }
-        // The parser of one argument cannot be called alone; a command that has only this argument can.
+        // Clap cannot run one argument's parser directly, so build a command with only this argument.
         let alone = Command::new("setting").no_binary_name(true).disable_help_flag(true);
         let arg = self.arg.clone().env(None).global(false).required(false);
         let written = format!("{}={value}", self.flag());
@@ -120,8 +118,8 @@ impl Setting {
     }
 }
 
-/// The command with the values of the file in place of its defaults: what is left of the order of precedence, flag
-/// before variable before this, is the command line's own.
+/// Replaces the command's defaults with the values from the file. Clap then applies the precedence: flag,
+/// environment variable, file.
 pub(crate) fn with_defaults(command: Command, values: &BTreeMap<String, String>) -> Command {
     let replaced = command.mut_args(|arg| match values.get(arg.get_id().as_str()) {
         Some(value) if arg.get_env().is_some() => arg.default_value(value.clone()),
@@ -130,8 +128,8 @@ pub(crate) fn with_defaults(command: Command, values: &BTreeMap<String, String>)
     replaced.mut_subcommands(|below| with_defaults(below, values))
 }
 
-/// The command that does not hear variables without a value, which are as good as absent. For the configuration file an
-/// empty name means none.
+/// Makes the command ignore empty environment variables, except for `config`, where an empty value disables
+/// the file.
 pub(crate) fn without_empty(command: Command) -> Command {
     let heard = command.mut_args(|arg| {
         let is_empty = arg.get_env().and_then(std::env::var_os).is_some_and(|value| value.is_empty());

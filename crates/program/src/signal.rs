@@ -1,6 +1,5 @@
-//! The signals that ask a program to stop.
+//! Waits for the signals that request a shutdown.
 
-/// Which signal arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signal {
     /// Ctrl-C.
@@ -9,14 +8,13 @@ pub enum Signal {
     Terminate,
 }
 
-/// Waits for Ctrl-C or a request to terminate, from the call on, not only from the first time that the future is
-/// polled: whoever must clean up calls it before there is anything to clean. From then on neither ends the program by
-/// itself.
+/// Waits for Ctrl-C or SIGTERM. The handlers are installed by this call, not by the first poll, so call it
+/// before creating anything that needs cleanup. From then on, neither signal terminates the process.
 ///
-/// Where signals cannot be listened for, the program runs until it is killed.
+/// If the handlers cannot be installed, the future never completes.
 ///
 /// # Panics
-/// Outside of a tokio runtime.
+/// If called outside a tokio runtime.
 pub fn interrupted() -> impl Future<Output = ()> + Send + 'static {
     let signal = next_signal();
     async move {
@@ -24,7 +22,7 @@ pub fn interrupted() -> impl Future<Output = ()> + Send + 'static {
     }
 }
 
-/// As [`interrupted`], and tells which signal it was.
+/// Like [`interrupted`], but returns the signal that arrived.
 pub fn next_signal() -> impl Future<Output = Signal> + Send + 'static {
     #[cfg(unix)]
     let mut signals = {

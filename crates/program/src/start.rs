@@ -1,4 +1,5 @@
-//! From the command line to arguments that every layer has had its say in.
+//! Starts a program: merges the command line, the environment and the configuration file into its arguments,
+//! and sets up logging.
 
 use std::{any::TypeId, borrow::Cow, ffi::OsString, path::PathBuf, process::ExitCode};
 
@@ -16,52 +17,52 @@ use crate::{
     output, secret, settings, table,
 };
 
-/// What a program says about itself.
+/// The static description of a program.
 #[derive(Debug, Clone, Copy)]
 pub struct Program {
-    /// The table of the configuration file that is its own: `coordinator` or `worker`.
+    /// The program's table in the configuration file: `coordinator` or `worker`.
     pub table: &'static str,
-    /// Which logs it writes where nobody says otherwise.
+    /// The default log filter.
     pub log: &'static str,
-    /// The defaults that depend on the machine, by the key of their setting.
+    /// Returns the machine-dependent default for a setting's key.
     pub computed: fn(&str) -> Option<String>,
 }
 
-// The arguments that both programs have. (As documentation, this would be printed as what the program is for.)
+// The arguments common to both programs. Not a doc comment, because clap would print that as the program's
+// description.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Settings and logs")]
 struct Shared {
-    /// The configuration file; an empty name: none [default: quorate/config.toml in the user's configuration folder]
+    /// The configuration file, or an empty string for none [default: quorate/config.toml in the user's
+    /// configuration folder]
     #[arg(long, global = true, env = "QUORATE_CONFIG", value_name = "FILE")]
     config: Option<OsString>,
-    /// Print each setting, its value, and where that comes from, and do nothing else
+    /// Print each setting with its value and source, then exit
     #[arg(long, global = true)]
     print_config: bool,
-    /// Print a configuration file with every setting, explained, at its default
+    /// Print a commented configuration file with every setting at its default
     #[arg(long, global = true)]
     print_default_config: bool,
-    /// How logs are written to standard error
+    /// The format of the logs on standard error
     #[arg(long, global = true, env = "QUORATE_LOG_FORMAT", default_value = "human", value_enum)]
     log_format: LogFormat,
-    /// Which logs are written, as `warn`, `info`, `worker=debug`
+    /// The log filter, such as `warn`, `info` or `worker=debug`
     #[arg(long, global = true, env = "QUORATE_LOG", default_value = "info", value_name = "FILTER",
           value_parser = logging::parse_filter)]
     log: String,
 }
 
-/// Why a program did not start.
 #[derive(Debug, thiserror::Error)]
 enum StartError {
-    /// The command line; or help, which was asked for.
+    /// A usage error, or a request for help.
     #[error(transparent)]
     Usage(#[from] clap::Error),
-    /// The configuration file.
     #[error(transparent)]
     File(#[from] FileError),
 }
 
 impl StartError {
-    /// Tells the user, and gives the code to end with.
+    /// Prints the error and returns the exit code.
     fn report(self) -> ExitCode {
         ExitCode::from(match self {
             Self::Usage(help) if !help.use_stderr() => {
@@ -69,9 +70,9 @@ impl StartError {
                 exit::DONE
             }
             Self::Usage(error) => {
-                // It repeats what was typed, which may be a token in a wrong place.
+                // Clap echoes the input, which may contain a misplaced token.
                 match secret::hidden(&error.render().to_string()) {
-                    // Where standard error is gone, nobody can be told.
+                    // If standard error is closed, the error cannot be reported.
                     Cow::Borrowed(_) => drop(error.print()),
                     Cow::Owned(hidden) => crate::eprintln!("{}", hidden.trim_end()),
                 }
@@ -86,13 +87,13 @@ impl StartError {
 }
 
 impl Program {
-    /// The whole command line of the program whose own arguments are `A`.
+    /// Builds the complete clap command from the program's own arguments `A` and the common ones.
     pub fn command<A: CommandFactory>(&self) -> Command {
         let command = Shared::augment_args(A::command()).after_help(exit::help());
         with_home(command.mut_arg("log", |arg| arg.default_value(self.log)))
     }
 
-    /// The script with which a shell completes what is typed for the program.
+    /// Generates the shell completion script.
     pub fn completions<A: CommandFactory>(&self, shell: clap_complete::Shell) -> String {
         let mut script = Vec::new();
         clap_complete::generate(shell, &mut self.command::<A>(), self.table, &mut script);
@@ -100,7 +101,7 @@ impl Program {
     }
 }
 
-/// The command whose paths may begin with the user's home: see [`folders::expanded`].
+/// Makes every path argument expand a leading `~`. See [`folders::expanded`].
 fn with_home(command: Command) -> Command {
     let command = command.mut_args(|arg| {
         if arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
@@ -112,8 +113,8 @@ fn with_home(command: Command) -> Command {
     command.mut_subcommands(with_home)
 }
 
-/// Runs a program: reads the command line, the environment and the configuration file, starts logging, and hands what
-/// was asked for to `run`, unless that was to print the settings. Gives the code to end with.
+/// Reads the command line, the environment and the configuration file, starts logging and calls `run` with
+/// the arguments. Skips `run` if the user only asked to print the configuration. Returns the exit code.
 pub fn run<A: CommandFactory + FromArgMatches>(
     program: &Program,
     run: impl FnOnce(A) -> ExitCode,
@@ -132,7 +133,7 @@ fn start<A: CommandFactory + FromArgMatches>(
     arguments: &[OsString],
 ) -> Result<Option<A>, StartError> {
     let command = program.command::<A>();
-    // Who asks for the settings need not say what else to do.
+    // Printing the configuration needs no subcommand or required arguments.
     let relaxed = relaxed(settings::without_empty(command.clone()));
     if let Ok(matches) = relaxed.try_get_matches_from(arguments) {
         let shared = Shared::from_arg_matches(&matches)?;
@@ -145,7 +146,7 @@ fn start<A: CommandFactory + FromArgMatches>(
             return Ok(None);
         }
     }
-    // What is wrong on the command line, and help, need no file.
+    // Report usage errors and print help before reading the file.
     let matches = settings::without_empty(command.clone()).try_get_matches_from(arguments);
     let matches = matches.map_err(|error| with_synonym(error, &command))?;
     let place = place(Shared::from_arg_matches(&matches)?.config);
@@ -161,7 +162,7 @@ fn start<A: CommandFactory + FromArgMatches>(
     Ok(Some(A::from_arg_matches(&matches)?))
 }
 
-/// Commands of other programs, and the command that does the same here.
+/// Maps command names known from other tools to the equivalent command here.
 const SYNONYMS: [(&[&str], &str); 6] = [
     (&["stop", "cancel", "kill", "abort"], "abandon"),
     (&["list", "ls", "jobs", "history", "queue", "ps"], "status"),
@@ -171,7 +172,7 @@ const SYNONYMS: [(&[&str], &str); 6] = [
     (&["undrain", "uncordon"], "readmit"),
 ];
 
-/// Suggests the command that an unknown one means, instead of the one that is spelled most like it.
+/// If an unknown command is in [`SYNONYMS`], suggests its equivalent instead of the closest spelling.
 fn with_synonym(mut error: clap::Error, command: &Command) -> clap::Error {
     if let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidSubcommand)
         && let Some((_, meant)) = SYNONYMS.iter().find(|(words, _)| words.contains(&typed.as_str()))

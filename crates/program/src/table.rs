@@ -1,4 +1,4 @@
-//! `--print-config`: each setting with its value and with what gave it.
+//! Renders the table for `--print-config`: each setting with its value and the source of that value.
 
 use std::{ffi::OsString, fmt::Write as _, path::Path};
 
@@ -6,7 +6,7 @@ use clap::{ArgMatches, parser::ValueSource};
 
 use crate::{file::FileValues, settings::Setting};
 
-/// Where the value of a setting comes from, loudest first, as people read it.
+/// Returns the value with the highest precedence, and a description of its source.
 fn layered(
     setting: &Setting,
     matches: &ArgMatches,
@@ -28,7 +28,7 @@ fn layered(
     (setting.default(), "default".to_owned())
 }
 
-/// What the command line gave, at whatever depth of its commands.
+/// Returns the value given on the command line, at any level of subcommand.
 fn flag(key: &str, matches: &ArgMatches) -> Option<String> {
     if let Some((_, below)) = matches.subcommand()
         && let Some(value) = flag(key, below)
@@ -42,7 +42,7 @@ fn flag(key: &str, matches: &ArgMatches) -> Option<String> {
     Some(raw.map(|value| value.to_string_lossy()).collect::<Vec<_>>().join(","))
 }
 
-/// The table. `computed` gives the defaults that depend on the machine.
+/// `computed` returns the machine-dependent defaults.
 pub(crate) fn render(
     settings: &[Setting],
     matches: &ArgMatches,
@@ -66,7 +66,7 @@ pub(crate) fn render(
     let (first, second) = (width(0), width(1));
     let mut text = String::new();
     for [key, value, source] in std::iter::once(&heading).chain(&rows) {
-        // Writing into a string cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{key:first$}  {value:second$}  {source}");
     }
     text

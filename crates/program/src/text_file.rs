@@ -1,5 +1,5 @@
-//! Text files as people and their programs save them: looked at by size before they are read, and read as UTF-8 with `\n` at
-//! the end of each line, whatever they were.
+//! Reads users' text files. Checks the size before reading, and converts the contents to UTF-8 with `\n` line
+//! endings.
 
 use std::{
     fs::{self, File},
@@ -9,15 +9,14 @@ use std::{
 
 use expression::typed;
 
-/// Why a file is not read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// It is not there, or not for this user.
+    /// The file is missing or cannot be read.
     #[error("{0}")]
     System(#[from] io::Error),
     #[error("has {} bytes and the limit is {limit}", told(*.bytes, *.limit))]
     TooLong {
-        /// How many, where that is known before it is read.
+        /// The size, if known before reading.
         bytes: Option<u64>,
         limit: u64,
     },
@@ -29,42 +28,42 @@ fn told(bytes: Option<u64>, limit: u64) -> String {
     bytes.map_or_else(|| format!("more than {limit}"), |bytes| bytes.to_string())
 }
 
-/// A file that is no text, in words that follow its name.
+/// A file that is not valid text. The messages are written to follow the file's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
-    /// Text of another encoding, as older programs save it.
+    /// Invalid UTF-8, probably a legacy encoding.
     #[error("is not UTF-8 text (line {line}, after `{before}`); save it as UTF-8")]
     Encoding {
-        /// From 1.
+        /// Starts at 1.
         line: usize,
-        /// The end of what could be read of it.
+        /// The last valid characters on that line.
         before: String,
     },
-    /// It has bytes of zero, as UTF-16 has them, and no mark that says so.
-    #[error("is not UTF-8 text, but UTF-16, UTF-32 or no text at all; save it as UTF-8")]
+    /// The file contains NUL bytes, is UTF-32, or is invalid UTF-16.
+    #[error("is not UTF-8 text, but UTF-16, UTF-32 or binary data; save it as UTF-8")]
     Wide,
 }
 
 /// Reads a text file of at most `limit` bytes.
 ///
 /// # Errors
-/// [`ReadError`]; a file that is too long is not read.
+/// [`ReadError`] if the file is unreadable, too long or not text.
 pub fn read(path: &Path, limit: u64) -> Result<String, ReadError> {
     text_of(bytes_of(path, limit)?)
 }
 
-/// As [`read`], from what has no size.
+/// Like [`read`], for a stream of unknown size.
 ///
 /// # Errors
-/// [`ReadError`]; nothing is read beyond the limit.
+/// As [`read`]. Reading stops once the limit is exceeded.
 pub fn read_from(input: impl Read, limit: u64) -> Result<String, ReadError> {
     text_of(bytes_from(input, limit)?)
 }
 
-/// What `parse` makes of a text. Where that is nothing, because of blanks that only look like ours, they become ours.
+/// Calls `parse` on `text`. If that fails, normalizes Unicode whitespace and tries again.
 ///
 /// # Errors
-/// Those of `parse`.
+/// Any error from `parse`.
 pub(crate) fn parsed<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -> Result<T, E> {
     parse(text).or_else(|error| {
         let plain = typed::plain(text);
@@ -72,7 +71,7 @@ pub(crate) fn parsed<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -> 
     })
 }
 
-/// The bytes of a file, if they are no more than `limit`.
+/// Reads a file of at most `limit` bytes.
 pub(crate) fn bytes_of(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> {
     let found = fs::metadata(path)?;
     if found.is_dir() {
@@ -90,11 +89,11 @@ fn bytes_from(input: impl Read, limit: u64) -> Result<Vec<u8>, ReadError> {
     if bytes.len() as u64 > limit { Err(ReadError::TooLong { bytes: None, limit }) } else { Ok(bytes) }
 }
 
-/// The text in some bytes: UTF-8, or UTF-16 with its mark, as PowerShell's `>` writes it; without the mark, and with `\n`
-/// where a line ends with `\r\n` or, as on old Macs, with `\r`.
+/// Decodes UTF-8, or UTF-16 with a byte order mark as PowerShell's `>` writes it. Strips the mark and
+/// converts `\r\n` and `\r` to `\n`.
 pub(crate) fn text_of(bytes: Vec<u8>) -> Result<String, ReadError> {
     let wide = |unit: fn([u8; 2]) -> u16| {
-        // Half a character at the end is what a line of UTF-16 leaves of its end.
+        // Ignore a trailing odd byte, which remains when UTF-16 is read up to a `\n` byte.
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
         String::from_utf16(&units).map_err(|_| NotText::Wide)
     };
@@ -161,7 +160,7 @@ mod tests {
     fn a_file_over_the_limit_is_refused_by_its_size_and_not_read() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = folder.path().join("long");
-        // A hole of a million million bytes: to read it would take hours.
+        // A sparse file of 1 TiB, which would take hours to read.
         File::create(&path).and_then(|file| file.set_len(1 << 40)).expect("writable");
         let told = read(&path, 1000).expect_err("it is too long").to_string();
         assert_eq!(told, "has 1099511627776 bytes and the limit is 1000");

@@ -1,5 +1,5 @@
-//! A small job with everything that can be decided: a clear verdict, a dispute with a correction, a bundle, a late ballot,
-//! an equivocation; as tasks, outcomes, ballots, entries of a ledger and parts of a certificate.
+//! Builds seeds for tasks, outcomes, ballots, ledger entries and certificates. They come from a small job
+//! with a unanimous verdict, a corrected dispute, a bundle, a late ballot and an equivocation.
 
 use job::{
     JobSpec,
@@ -33,26 +33,25 @@ use wire::{
 
 use super::{coordinator, texts, worker};
 
-/// When the story begins, in milliseconds since 1970.
+/// The Unix time of the first entry.
 const BEGIN_MS: u64 = 1_790_000_000_000;
 
-/// A job as its coordinator wrote it down.
+/// A job as its coordinator recorded it.
 #[derive(Debug, Clone, Default)]
 pub struct Story {
     /// The expression file.
     pub file: String,
-    /// The job's records, in order.
     pub records: Vec<Record>,
-    /// The accepted outcomes.
+    /// The accepted outcome of each task, if it has one.
     pub outcomes: Vec<Option<Vec<u8>>>,
 }
 
-/// One answer that stands for a value.
+/// An outcome with one true answer, whose checksum depends on `number`.
 fn truth(number: u8) -> Outcome {
     Outcome::Answers(vec![Answer::True { checksum: Checksum([number; 16]) }])
 }
 
-/// One outcome of each shape.
+/// One outcome of each kind.
 #[must_use]
 pub fn outcomes() -> Vec<Outcome> {
     let checksum = Checksum([5; 16]);
@@ -80,7 +79,7 @@ pub fn outcomes() -> Vec<Outcome> {
     ]
 }
 
-/// One task of each shape.
+/// One task of each kind.
 #[must_use]
 pub fn tasks() -> Vec<Task> {
     let of_menu = texts::JOBS.iter().filter_map(|text| {
@@ -102,7 +101,6 @@ pub fn tasks() -> Vec<Task> {
     of_menu.chain(digits).chain([program.into()]).collect()
 }
 
-/// What a worker signs on a task.
 #[must_use]
 pub fn ballot(replica: ReplicaId, key: &SecretKey, outcome: &Outcome) -> Ballot {
     let operator = format!("operator-{}", key.node_id().short());
@@ -124,7 +122,7 @@ pub fn ballot(replica: ReplicaId, key: &SecretKey, outcome: &Outcome) -> Ballot 
     }
 }
 
-/// What a worker signs that has audited what another one computed.
+/// Builds an audit ballot on the outcome of the ballot `of`.
 #[must_use]
 pub fn audit(replica: ReplicaId, key: &SecretKey, of: &Ballot, passes: bool) -> Ballot {
     let audited = Audited { outcome: of.digest, prover: of.worker, seed: [9; 32] };
@@ -133,13 +131,13 @@ pub fn audit(replica: ReplicaId, key: &SecretKey, of: &Ballot, passes: bool) -> 
     Ballot { replica, worker: key.node_id(), digest, domain, audit: Some(audited), trace: None }
 }
 
-/// Some execution of some task.
+/// An arbitrary replica id.
 #[must_use]
 pub fn replica() -> ReplicaId {
     ReplicaId { job: JobId([1; 16]), index: 0, task: TaskId(Digest([2; 32])), number: 3 }
 }
 
-/// A ballot that was signed alone, and two that were signed together.
+/// A bundle of three ballots, one individually signed ballot, and a passed and a failed audit.
 #[must_use]
 pub fn ballots() -> Vec<SignedBallot> {
     let key = worker(1);
@@ -153,7 +151,6 @@ pub fn ballots() -> Vec<SignedBallot> {
     ballots
 }
 
-/// The certificate of one task.
 #[must_use]
 pub fn task_certificate() -> Certificate {
     let replica = replica();
@@ -175,7 +172,7 @@ pub fn task_certificate() -> Certificate {
     }
 }
 
-/// The job of [`texts::STORY`].
+/// Records a run of the job [`texts::STORY`].
 #[must_use]
 pub fn story() -> Story {
     let Some((plan, submitted)) = submission(texts::STORY_LINES.to_owned()) else { return Story::default() };
@@ -213,7 +210,7 @@ pub fn story() -> Story {
     Story { file: texts::STORY_LINES.to_owned(), records, outcomes }
 }
 
-/// A job of [`texts::STORY`] with this file, and the record of its submission.
+/// Plans [`texts::STORY`] with the expression file `file`, and builds its submission record.
 fn submission(file: String) -> Option<(Plan, Submitted)> {
     let text = texts::STORY;
     let digest = Some(Digest::of(Domain::ExpressionFile, file.as_bytes()));
@@ -225,8 +222,8 @@ fn submission(file: String) -> Option<(Plan, Submitted)> {
     Some((plan, Submitted { job, nonce, submitter, policy, text, file: digest, answers }))
 }
 
-/// A job of one long expression over so long a range that it is thousands of tasks, the first of which are undecided, and
-/// the others open.
+/// Records a job with one long expression whose range splits into thousands of tasks. The first `undecided`
+/// tasks have the verdict "undecided", and the others are still open.
 #[must_use]
 pub fn undecided_story(undecided: u64) -> Story {
     let file = format!("for n in 1..=2^31: {}n >= 0\n", "n + ".repeat(8000));
@@ -245,7 +242,7 @@ fn counted(ballot: SignedBallot) -> CountedBallot {
     CountedBallot { ballot, compute_us: 1500 }
 }
 
-/// The verdict of these ballots, which are about one task.
+/// Builds the verdict record for ballots on one task.
 fn decided(
     accepted: Option<&Outcome>,
     ballots: Vec<SignedBallot>,
@@ -263,7 +260,7 @@ fn decided(
     Decided { job, index, task, verdict, quorum, opened_ms, disputed, ballots, equivocations, audits, ways }
 }
 
-/// What only old ledgers have.
+/// Records that occur only in old ledgers.
 fn retired() -> Vec<Record> {
     let ballot = ballot(replica(), &worker(3), &truth(2));
     let Ballot { worker, domain, replica, .. } = ballot.clone();
@@ -296,7 +293,7 @@ fn retired() -> Vec<Record> {
     records
 }
 
-/// The entries of a whole ledger with the story in it.
+/// The entries of a complete ledger that includes the job from [`story`].
 #[must_use]
 pub fn entries() -> Vec<Entry> {
     let engines = vec![EngineIntroduction { engine: Engine::Gpu, device: "a card".to_owned() }];
@@ -328,13 +325,13 @@ pub fn entries() -> Vec<Entry> {
     entries_of(records)
 }
 
-/// These records, a millisecond after each other.
+/// Timestamps the records one millisecond apart.
 #[must_use]
 pub fn entries_of(records: Vec<Record>) -> Vec<Entry> {
     (BEGIN_MS..).zip(records).map(|(at_ms, record)| Entry { at_ms, record }).collect()
 }
 
-/// A head over these leaves, signed.
+/// Signs a ledger head for `tree`.
 #[must_use]
 pub fn head(tree: &MerkleTree) -> SignedHead {
     Head { coordinator: coordinator().node_id(), tree: tree.root(), at_ms: BEGIN_MS + 1000 }

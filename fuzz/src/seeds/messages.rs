@@ -1,4 +1,4 @@
-//! One of each message.
+//! Builds one seed for each kind of network message.
 
 use transport::Opening;
 use wire::{
@@ -30,14 +30,12 @@ use wire::{
 
 use super::{coordinator, decided, worker};
 
-/// A join token.
 #[must_use]
 pub fn token(role: Role) -> Token {
     let grant = Grant { role, operator: "alice".to_owned(), expires_unix_s: 2_000_000_000 };
     Token::issue("coordinator.example:4747".to_owned(), &coordinator(), grant)
 }
 
-/// Hellos of a worker and of a client.
 #[must_use]
 pub fn hellos() -> Vec<Hello> {
     let worker = WorkerIntroduction {
@@ -57,7 +55,6 @@ pub fn hellos() -> Vec<Hello> {
     ]
 }
 
-/// Both answers to a hello.
 #[must_use]
 pub fn welcomes() -> Vec<Welcome> {
     vec![
@@ -74,7 +71,6 @@ pub fn welcomes() -> Vec<Welcome> {
     ]
 }
 
-/// One of each message of a worker.
 #[must_use]
 pub fn of_worker() -> Vec<WorkerMessage> {
     let (replica, compute_us) = (decided::replica(), 10);
@@ -102,7 +98,6 @@ pub fn of_worker() -> Vec<WorkerMessage> {
     messages
 }
 
-/// One of each message of the coordinator.
 #[must_use]
 pub fn of_coordinator() -> Vec<CoordinatorMessage> {
     let replica = decided::replica();
@@ -134,7 +129,6 @@ pub fn of_coordinator() -> Vec<CoordinatorMessage> {
     messages
 }
 
-/// One of each request of a client.
 #[must_use]
 pub fn requests() -> Vec<Request> {
     let job = JobId([1; 16]);
@@ -169,14 +163,13 @@ pub fn requests() -> Vec<Request> {
     ]
 }
 
-/// What a coordinator that follows says of itself, and one that leads.
+/// The `Standing` message of a follower and of a leader.
 #[must_use]
 pub fn standings() -> Vec<Standing> {
     let coordinators = vec!["a:1".to_owned(), "b:2".to_owned()];
     vec![Standing::default(), Standing { leads: true, term: 3, coordinators }]
 }
 
-/// One of each question of another coordinator.
 #[must_use]
 pub fn group_requests() -> Vec<GroupRequest> {
     let (file, ledger) = (BlobName::Outcome(Digest([5; 32])), TreeRoot { size: 7, root: Digest([8; 32]) });
@@ -193,7 +186,6 @@ pub fn group_requests() -> Vec<GroupRequest> {
     ]
 }
 
-/// One of each answer to another coordinator.
 #[must_use]
 pub fn group_responses() -> Vec<GroupResponse> {
     let (tree, members) = (TreeRoot { size: 7, root: Digest([8; 32]) }, [1, 2].into());
@@ -211,7 +203,6 @@ pub fn group_responses() -> Vec<GroupResponse> {
     ]
 }
 
-/// One of each answer to a client.
 #[must_use]
 pub fn responses() -> Vec<Response> {
     let job = JobId([1; 16]);
@@ -313,7 +304,7 @@ pub fn responses() -> Vec<Response> {
     ]
 }
 
-/// Requests for one blob of each kind, and both answers.
+/// Requests for several kinds of blob, and both possible replies.
 #[must_use]
 pub fn blobs() -> (Vec<BlobRequest>, Vec<BlobReply>) {
     let digest = Digest([6; 32]);
@@ -328,7 +319,7 @@ pub fn blobs() -> (Vec<BlobRequest>, Vec<BlobReply>) {
     (requests, vec![BlobReply::Found { length_bytes: u64::MAX }, BlobReply::Absent])
 }
 
-/// What each stream opens with.
+/// The first message of each kind of stream.
 #[must_use]
 pub fn openings() -> Vec<Opening> {
     let hellos = hellos().into_iter().map(Opening::Control);

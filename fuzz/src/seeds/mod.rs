@@ -1,4 +1,4 @@
-//! Good inputs, made by our own encoders: what the mutations begin with.
+//! Builds valid inputs with the project's encoders, as starting points for mutation.
 
 pub mod decided;
 pub mod messages;
@@ -6,13 +6,12 @@ pub mod texts;
 
 use wire::identity::SecretKey;
 
-/// The key of the coordinator in every seed; a liar that holds it signs what it likes.
+/// The coordinator's key in every seed. Targets also use it to sign false certificates.
 #[must_use]
 pub fn coordinator() -> SecretKey {
     SecretKey::from_seed(&[100; 32])
 }
 
-/// The key of a worker.
 #[must_use]
 pub fn worker(number: u8) -> SecretKey {
     SecretKey::from_seed(&[number; 32])

@@ -1,4 +1,4 @@
-//! Texts that people write: job files, expressions, a file of them, names and tokens.
+//! Provides text seeds: job files, expressions, expression files, names and a job report.
 
 use job::policy::Policy;
 use record::report::{BallotReport, Dissent, DissenterReport, JobReport, TaskReport};
@@ -8,7 +8,7 @@ use wire::{
     status::JobState,
 };
 
-/// The job files of the menu, and one with every key of the policy.
+/// Bundled job files, and one job that sets many policy keys.
 pub const JOBS: [&str; 11] = [
     include_str!("../../../jobs/arithmetic.toml"),
     include_str!("../../../jobs/identities.toml"),
@@ -23,20 +23,20 @@ pub const JOBS: [&str; 11] = [
     STORY,
 ];
 
-/// The job of [`super::decided::story`].
+/// The job file of [`super::decided::story`].
 pub const STORY: &str = "name = \"small\"\ndescription = \"Four lines.\"\nkind = \"expressions\"\n\n[expressions]\nfile = \
                          \"lines.txt\"\nbatch = 1\nagree_digits = 20\n\n[policy]\ntolerate = 1\nquorum = 2\nreplicas = \
                          3\nmax_replicas = 9\ndistinct = [\"operator\"]\nelectorate = \"all\"\nsealed = false\nlease = \
                          \"5m\"\n";
-/// Its file.
+/// The expression file of [`STORY`].
 pub const STORY_LINES: &str =
     "# what everybody knows\n2 * 2 * 2 * 2 == 16\n1 + 1 == 2\n\nfor n in 1..=10: n <= 10\n2 ^ 8\n";
 
-/// A file of expressions with everything that such a file may hold.
+/// An expression file with every kind of line.
 pub const LINES: &str = "\u{feff}# first\n1 + 1 == 2\n\n  pi > 3  \r\nfor k in 0..2^30: k % 2 == k % 2\nsqrt(2)^2 == 2\nfor n \
                          in -10..=10^7: n*n >= 0\n1.5e-3 // 7 < 2 ^ -1 and not is_prime(9)\n";
 
-/// Expressions, and statements over ranges.
+/// Plain expressions and ranges.
 pub const EXPRESSIONS: [&str; 9] = [
     "2 * 2 * 2 * 2 == 16",
     "(1 + 2.5e-9) / -3 ^ 2 ^ 3 % 4 // 5!",
@@ -57,7 +57,7 @@ pub const BODIES: [&str; 4] = [
     "-n^2 <= abs(n) != 10",
 ];
 
-/// Names of things, as flags and files have them.
+/// Names and ids as they appear in flags and files.
 pub const NAMES: [&str; 8] = [
     "pi",
     "sqrt(2)",
@@ -69,7 +69,7 @@ pub const NAMES: [&str; 8] = [
     "bbp",
 ];
 
-/// A report, as a client reads it.
+/// A job report as a client receives it.
 #[must_use]
 pub fn report() -> JobReport {
     let domain = FailureDomain {

@@ -1,4 +1,5 @@
-//! Certificates: as bytes that anybody may have damaged, and as lies that a coordinator signed.
+//! Fuzzes certificate verification, both with damaged bytes and with false contents that the coordinator has
+//! validly signed.
 
 use std::{io::Cursor, ops::Range};
 
@@ -26,9 +27,9 @@ pub(super) const JOB_CERTIFICATES: Target = Target {
 pub(super) const SIGNED_LIES: Target =
     Target { name: "signed_lies", read: signed_lie, seeds: lie_seeds, memory: BUILT };
 
-/// Memory of a check: each part is decoded, its text is a job, its file a plan.
+/// The memory for verification, which decodes each part, parses the job file and plans the job.
 const CHECKED: MemoryBound = TWICE.and(MemoryBound::TOML).and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT);
-/// The same, and the certificate and its tree, which the target builds first.
+/// The same, plus the certificate and Merkle tree that the target builds first.
 const BUILT: MemoryBound = CHECKED.and(MemoryBound::TREE);
 
 fn verify(bytes: &[u8]) -> Result<certificate::Findings, CertificateFault> {
@@ -39,8 +40,8 @@ fn job_certificate_seeds() -> Vec<Vec<u8>> {
     lie_seeds().iter().filter_map(|parts| assembled(parts)).collect()
 }
 
-/// The parts of a certificate, each behind its length in three bytes: the file of expressions, how many entries, the
-/// entries, the outcomes.
+/// Splits the input into parts, each with a three-byte length prefix: the expression file, a part whose
+/// length is the number of entries, the entries, and the outcomes.
 fn parts(bytes: &[u8]) -> Vec<&[u8]> {
     let mut rest = bytes;
     let mut parts = Vec::new();
@@ -57,7 +58,7 @@ fn lie_seeds() -> Vec<Vec<u8>> {
     vec![framed(seeds::decided::story())]
 }
 
-/// The input of the target of signed lies that tells this story.
+/// Encodes a recorded job as an input for the `signed_lies` target.
 #[must_use]
 pub fn framed(story: seeds::decided::Story) -> Vec<u8> {
     let mut parts = vec![story.file.as_bytes().to_vec(), vec![0; story.records.len()]];
@@ -70,7 +71,8 @@ pub fn framed(story: seeds::decided::Story) -> Vec<u8> {
     parts.iter().flat_map(framed).collect()
 }
 
-/// Puts the parts into a ledger, signs its head and the certificate, and has that checked: now every check is reached.
+/// Builds a ledger from the parts and signs its head and the certificate, so that verification gets past the
+/// signatures and reaches every check.
 fn signed_lie(bytes: &[u8]) -> Reading {
     assembled(bytes).map_or(Reading::Refused, |certificate| reading(&verify(&certificate)))
 }
@@ -92,7 +94,7 @@ fn build(
 ) -> Result<Vec<u8>, certificate::BuildError> {
     let head = seeds::decided::head(tree);
     let mut builder = Builder::begin(Vec::new(), head, entries.len() as u64, file)?;
-    // The ledger has no entries but these.
+    // The ledger has no other entries, so there is no gap to fill.
     let between = |leaves: Range<u64>| Err(certificate::BuildError::Position { position: leaves.start });
     for (position, entry) in (0..).zip(entries) {
         builder.entry(position, entry.to_vec(), between)?;

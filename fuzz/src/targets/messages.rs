@@ -1,4 +1,4 @@
-//! What arrives over the network: frames in pieces, and each kind of message.
+//! Fuzzes the frame reader and the decoder of each network message.
 
 use transport::{Opening, frame::FrameBuffer};
 use wire::{
@@ -73,7 +73,7 @@ pub(super) const GROUP_RESPONSES: Target = Target {
     memory: TWICE,
 };
 
-/// A stream of frames, which arrives in pieces of all sizes.
+/// Feeds a stream of frames to the reader in chunks of varying size.
 fn frames(bytes: &[u8]) -> Reading {
     let mut buffer = FrameBuffer::new();
     let mut rest = bytes;
@@ -82,7 +82,7 @@ fn frames(bytes: &[u8]) -> Reading {
     while !rest.is_empty() {
         let piece = &rest[..rest.len().min(piece_bytes)];
         let count = buffer.push(piece);
-        assert!(count > 0, "a buffer from which all was taken has no room");
+        assert!(count > 0, "a drained buffer has no free space");
         rest = &rest[count..];
         piece_bytes = piece_bytes * 3 % 5003;
         loop {
@@ -92,7 +92,7 @@ fn frames(bytes: &[u8]) -> Reading {
                 Err(error) => {
                     assert!(
                         error.is_bad_input(),
-                        "{error}: a frame that was not understood is the peer's fault"
+                        "{error}: an undecodable frame must count as bad input"
                     );
                     return refused(&error);
                 }
@@ -122,7 +122,7 @@ fn frame_seeds() -> Vec<Vec<u8>> {
     frames.into_iter().chain([together]).collect()
 }
 
-/// A bundle is opened as well: what comes out of it carries its worker's signature.
+/// Also opens a bundle, and checks that every ballot it yields has a valid signature.
 fn worker_message(bytes: &[u8]) -> Reading {
     let result = message::<WorkerMessage>("message of a worker", bytes);
     if let Ok(WorkerMessage::Cast(bundle)) = &result {

@@ -1,4 +1,5 @@
-//! The targets: what arrives framed, what is kept and signed, what people write, and certificates.
+//! Lists all fuzz targets and provides their shared checks. The targets cover network messages, stored
+//! records, user text and certificates.
 
 mod certificates;
 mod messages;
@@ -11,7 +12,6 @@ use wire::codec::{self, DecodeError};
 
 use crate::{MemoryBound, Reading, Target, seeds};
 
-/// Every target.
 pub const ALL: &[Target] = &[
     messages::FRAMES,
     messages::OPENINGS,
@@ -44,14 +44,14 @@ pub const ALL: &[Target] = &[
     texts::PRINTED_HEADS,
 ];
 
-/// An error that people are shown can be shown, and is a line of bounded length.
+/// Checks that the error has a message.
 fn refused(error: &impl std::error::Error) -> Reading {
-    assert!(!error.to_string().is_empty(), "an error without a word");
+    assert!(!error.to_string().is_empty(), "an error has an empty message");
     Reading::Refused
 }
 
-/// Reads a value as it comes off a stream, where nothing depends on its exact bytes: what it is, it still is when it was
-/// written again.
+/// Decodes a message whose encoding need not be canonical, and checks that the value survives another round
+/// trip.
 fn message<T>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError>
 where
     T: DeserializeOwned + Serialize + PartialEq + std::fmt::Debug,
@@ -59,11 +59,10 @@ where
     let value: T = codec::decode(what, bytes, crate::INPUT_BYTES_MAX)?;
     let again = codec::encode(&value);
     let reread = codec::decode(what, &again, 2 * crate::INPUT_BYTES_MAX);
-    assert_eq!(reread.as_ref(), Ok(&value), "a {what} is not what it was when it is written and read again");
+    assert_eq!(reread.as_ref(), Ok(&value), "a {what} changed in a round trip");
     Ok(value)
 }
 
-/// What a reading came to.
 fn reading<T, E: std::error::Error>(result: &Result<T, E>) -> Reading {
     match result {
         Ok(_) => Reading::Value,
@@ -71,10 +70,9 @@ fn reading<T, E: std::error::Error>(result: &Result<T, E>) -> Reading {
     }
 }
 
-/// The encodings of some values.
 fn encoded<T: Serialize>(values: &[T]) -> Vec<Vec<u8>> {
     values.iter().map(codec::encode).collect()
 }
 
-/// Memory of a decoder whose value is encoded and decoded once more.
+/// The memory for decoding a value, encoding it and decoding it again.
 const TWICE: MemoryBound = MemoryBound::MESSAGE_PACK.and(MemoryBound::MESSAGE_PACK);

@@ -1,4 +1,5 @@
-//! What is named by its digest, signed, or written down: tasks, outcomes, ballots, trees, entries, heads.
+//! Fuzzes the values that are hashed, signed or stored: tasks, outcomes, ballots, Merkle paths, ledger
+//! entries and heads.
 
 use std::sync::LazyLock;
 
@@ -48,7 +49,7 @@ pub(super) const LEDGER_HEADS: Target = Target {
     memory: TWICE,
 };
 
-/// A task, and what a worker asks of it before it computes.
+/// Decodes a task and calls the methods that a worker uses before computing it.
 fn task(bytes: &[u8]) -> Reading {
     let result = Task::from_bytes(bytes);
     if let Ok(task) = &result {
@@ -70,15 +71,15 @@ fn task(bytes: &[u8]) -> Reading {
     reading(&result)
 }
 
-/// The plans of the menu.
+/// The plans of the seed jobs.
 static PLANS: LazyLock<Vec<Plan>> = LazyLock::new(|| {
     let plan = |text: &&str| Plan::new(&JobSpec::parse(text).ok()?, Some(seeds::texts::LINES.into())).ok();
     seeds::texts::JOBS.iter().filter_map(plan).collect()
 });
-/// Outcomes to differ from.
+/// Outcomes to compare the input with.
 static SEEDS: LazyLock<Vec<Outcome>> = LazyLock::new(seeds::decided::outcomes);
 
-/// An outcome that a majority agreed on goes into the result of a job, whether or not it fits there.
+/// Also feeds the outcome to every plan, because a majority may accept an outcome that does not fit its task.
 fn outcome(bytes: &[u8]) -> Reading {
     let result = Outcome::from_bytes(bytes, INPUT_BYTES_MAX);
     if let Ok(outcome) = &result {
@@ -87,7 +88,7 @@ fn outcome(bytes: &[u8]) -> Reading {
             let mut assembler = ResultAssembler::new(plan);
             let mut text = Vec::new();
             for index in 0..plan.tasks().min(3) {
-                assert!(assembler.push(Some(outcome), &mut text).is_ok(), "memory takes what is written");
+                assert!(assembler.push(Some(outcome), &mut text).is_ok(), "writing to a Vec cannot fail");
                 for other in SEEDS.iter() {
                     let _ = plan.describe_parting(index, [outcome, other]);
                 }
@@ -101,15 +102,15 @@ fn ballot(bytes: &[u8]) -> Reading {
     let result = message::<SignedBallot>("ballot", bytes);
     if let Ok(signed) = &result {
         let authentic = signed.is_authentic();
-        assert!(!authentic || signed.signed_digest().is_some(), "what was not signed is not authentic");
-        // Nobody can make another ballot of a good one: only the seeds are signed.
+        assert!(!authentic || signed.signed_digest().is_some(), "an authentic ballot has no signed digest");
+        // Only the seeds are signed, so a mutated ballot must never be authentic.
         let is_seed = || seeds::decided::ballots().iter().any(|seed| seed.ballot == signed.ballot);
         assert!(!authentic || is_seed(), "a forged ballot passes: {signed:?}");
     }
     reading(&result)
 }
 
-/// What is checked against a path.
+/// An old and a new root, an inclusion path, a consistency path and some leaves.
 type Paths = (TreeRoot, TreeRoot, AuditPath, ConsistencyPath, Vec<Vec<u8>>);
 
 fn path_seeds() -> Vec<Vec<u8>> {
@@ -123,7 +124,7 @@ fn path_seeds() -> Vec<Vec<u8>> {
     encoded(&paths.collect::<Vec<Paths>>())
 }
 
-/// Roots, paths and leaves, of which nothing fits together: they are checked and refused.
+/// Runs the inclusion and consistency checks on arbitrary roots, paths and leaves.
 fn tree_path(bytes: &[u8]) -> Reading {
     let result = message::<Paths>("path", bytes);
     if let Ok((old, new, path, continuation, leaves)) = &result {

@@ -1,4 +1,5 @@
-//! What people write or paste: job files, expressions, files of them, tokens, names; and what programs write as JSON.
+//! Fuzzes the parsers of user text (job files, expressions, expression files, tokens and names) and of JSON
+//! output.
 
 use std::sync::Arc;
 
@@ -82,7 +83,7 @@ fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
     texts.iter().map(|text| text.as_bytes().to_vec()).collect()
 }
 
-/// A good job is the same when it was written and read again; a bad one has a screenful of errors at most.
+/// A valid job must round-trip through TOML. An invalid one must have a bounded number of errors.
 fn job_file(text: &str) -> Reading {
     match JobSpec::parse(text) {
         Ok(spec) => {
@@ -91,7 +92,7 @@ fn job_file(text: &str) -> Reading {
             assert_eq!(
                 JobSpec::parse(&spec.to_toml()),
                 Ok(spec),
-                "a job is not what it was when it is written again"
+                "a job changed in a round trip"
             );
             Reading::Value
         }
@@ -119,7 +120,7 @@ fn statement(text: &str) -> Reading {
             assert!(range.first <= range.last, "{} to {}", range.first, range.last);
             let body = &text[range.body_span.clone()];
             let reread = expression::parse_body(body, &range.variable);
-            assert_eq!(reread.as_ref(), Ok(&range.body), "a body means something else alone: {body:?}");
+            assert_eq!(reread.as_ref(), Ok(&range.body), "a body parses differently on its own: {body:?}");
             sound(&range.body)
         }
         Err(error) => no_expression(&error, text),
@@ -136,7 +137,7 @@ fn body(text: &str) -> Reading {
     }
 }
 
-/// Each step takes from the stack what is there, and one value is left of each term.
+/// Checks that the steps of a value without calls never underflow the stack and leave exactly one value.
 fn sound(expression: &Expression) -> Reading {
     use expression::Step;
     let depth = |steps: &[Step]| {
@@ -154,7 +155,7 @@ fn sound(expression: &Expression) -> Reading {
     Reading::Value
 }
 
-/// The place is in the text, and can be shown.
+/// Checks that the error has a well-formed span and renders within its bounds.
 fn no_expression(error: &ParseError, text: &str) -> Reading {
     let span = &error.span;
     assert!(span.start <= span.end, "{span:?}");
@@ -164,7 +165,7 @@ fn no_expression(error: &ParseError, text: &str) -> Reading {
     refused(error)
 }
 
-/// A file of expressions is cut into tasks, and each task is what it says.
+/// Plans an expression file and checks that its first, middle and last task exist.
 fn expression_file(text: &str) -> Reading {
     let Ok(spec) = JobSpec::parse(seeds::texts::STORY) else { return Reading::Refused };
     let plan = match Plan::new(&spec, Some(Arc::from(text))) {
@@ -189,7 +190,7 @@ fn token_seeds() -> Vec<Vec<u8>> {
     tokens().iter().map(|token| token.to_text().into_bytes()).collect()
 }
 
-/// A token of these bytes whose checksum is right, so that they are decoded.
+/// Wraps `content` in a token with a valid checksum, so that it reaches the decoder.
 fn token_text(content: &[u8]) -> String {
     let checksum = Digest::of(Domain::Token, content).0;
     let bytes = [content, &checksum[..4]].concat();
@@ -205,7 +206,7 @@ fn token(text: &str) -> Reading {
     reading(&result)
 }
 
-/// Names of constants and formulas, keys and ids.
+/// Parses the text as a constant, a formula, a job id, a digest and a node id.
 fn name(text: &str) -> Reading {
     let constant = text.parse::<Constant>();
     if let Err(error) = &constant {

@@ -1,10 +1,11 @@
-//! That the trial itself works: a target that breaks its promises is caught, and inputs are what they were.
+//! Checks that the cost of verifying a certificate is bounded, and that the mutator and the memory bounds
+//! behave as intended.
 
 use fuzz::{
     INPUT_BYTES_MAX, Reading, Target, mutation::Mutator, seeds::decided::undecided_story, targets::framed,
 };
 
-/// All memory that the check of a certificate ever asks for, which is a measure of its work.
+/// Returns the total bytes allocated while verifying a certificate, as a measure of the work done.
 fn work_bytes(undecided: u64) -> u64 {
     let input = framed(undecided_story(undecided));
     let target = fuzz::target("signed_lies").expect("it is there");
@@ -14,7 +15,8 @@ fn work_bytes(undecided: u64) -> u64 {
 
 #[test]
 fn a_certificate_of_thousands_of_open_tasks_is_not_read_anew_for_each() {
-    // The text of 32 KiB, some times over; reading it once more for each of 8192 tasks would be gigabytes.
+    // A small multiple of the 32 KiB text is expected. Parsing it again for each of the 8192 tasks would take
+    // gigabytes.
     let work = work_bytes(0);
     assert!(work < 64 << 20, "{work} bytes");
 }
@@ -42,7 +44,7 @@ fn the_same_number_gives_the_same_inputs_and_another_gives_others() {
 fn inputs_of_all_lengths_come_up() {
     let mut mutator = Mutator::new(vec![b"a seed of some bytes".to_vec()], 1);
     let lengths: Vec<usize> = (0..20_000).map(|_| mutator.next_input().len()).collect();
-    assert!(lengths.contains(&0) && lengths.contains(&INPUT_BYTES_MAX), "the ends are left out");
+    assert!(lengths.contains(&0) && lengths.contains(&INPUT_BYTES_MAX), "the empty or the longest input never occurs");
     assert!(lengths.iter().filter(|length| (1..64).contains(*length)).count() > 10_000);
 }
 
@@ -50,7 +52,7 @@ fn inputs_of_all_lengths_come_up() {
 fn every_byte_counts_in_a_memory_bound() {
     for Target { name, memory, .. } in fuzz::targets::ALL {
         assert!(memory.bytes_max(1000) > memory.bytes_max(0), "{name}");
-        // 96 MiB is what a frame may cost at the very most.
+        // No input of the maximum size may be allowed 192 MiB or more.
         assert!(
             memory.bytes_max(INPUT_BYTES_MAX) < 192 << 20,
             "{name}: {}",

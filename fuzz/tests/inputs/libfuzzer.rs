@@ -1,4 +1,4 @@
-//! That libFuzzer knows the same targets.
+//! Checks that the libFuzzer manifest lists exactly the fuzz targets.
 
 use toml::{Table, Value};
 

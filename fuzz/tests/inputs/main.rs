@@ -1,7 +1,8 @@
-//! Every decoder and parser against hostile inputs: some thousands here, a million in the long tests.
+//! Runs every fuzz target on mutated inputs: a few thousand in the ordinary tests, and a million in the long
+//! tests.
 //!
-//! Each input is made from our own encodings by a seeded stream, so the number in a failure's message makes it again. No
-//! input may panic, take memory beyond its bound, or, in the long tests, take more than 100 ms of processor time.
+//! Inputs come from a seeded mutator, so the number in a failure message reproduces the input. No input may
+//! cause a panic, exceed the memory bound or, in the long tests, take more than 100 ms of CPU time.
 
 mod bounded;
 mod libfuzzer;
@@ -9,9 +10,9 @@ mod trial;
 
 use trial::Trial;
 
-/// Inputs of one ordinary test.
+/// The number of inputs in an ordinary test.
 const FEW: u64 = 4_000;
-/// Inputs of one long test.
+/// The number of inputs in a long test.
 const MANY: u64 = 1_000_000;
 
 macro_rules! no_input_breaks {
@@ -35,7 +36,6 @@ macro_rules! no_input_breaks {
             })*
         }
 
-        /// Every target has its test.
         #[test]
         fn every_target_is_tried() {
             let tried = [$($target),*];

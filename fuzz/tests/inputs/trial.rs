@@ -1,4 +1,5 @@
-//! One target under a number of inputs: caught, measured, and named where it breaks.
+//! Runs one target on many inputs, catches panics, measures memory and CPU time, and reports the input that
+//! fails.
 
 use std::{
     fmt::Write as _,
@@ -9,9 +10,9 @@ use std::{
 use fuzz::{Reading, Target, mutation::Mutator};
 use nix::time::{ClockId, clock_gettime};
 
-/// Most processor time for an input, in the long tests.
+/// The maximum CPU time per input in the long tests.
 const TIME_MAX: Duration = Duration::from_millis(100);
-/// Most bytes of an input that a message shows.
+/// The maximum number of input bytes shown in a message.
 const SHOWN_BYTES_MAX: usize = 600;
 
 pub(crate) struct Trial {
@@ -29,12 +30,12 @@ impl Trial {
         Self { watches_time: true, ..self }
     }
 
-    /// Feeds the seeds, which are values all, and then so many inputs.
+    /// Runs the seeds, which must all be valid, and then `inputs` mutated inputs.
     pub(crate) fn run(&self, inputs: u64) {
         let seeds = (self.target.seeds)();
         assert!(!seeds.is_empty(), "{} has no seed", self.target.name);
         for seed in &seeds {
-            // Once before it is measured: what is made at the first use is nobody's cost.
+            // Run once unmeasured, so that lazy initialization is not counted.
             assert_eq!((self.target.read)(seed), Reading::Value, "a seed was refused: {}", shown(seed));
             self.try_one("a seed", seed);
         }
@@ -62,7 +63,7 @@ impl Trial {
         );
     }
 
-    /// Tries one input; whoever breaks it is told which it was.
+    /// Runs one input and checks its bounds. `which` identifies it in failure messages.
     fn try_one(&self, which: &str, input: &[u8]) -> (Reading, usize, Duration) {
         let name = self.target.name;
         let (reading, bytes, mut time) = self.measure(which, input);
@@ -74,7 +75,7 @@ impl Trial {
             shown(input)
         );
         if self.watches_time && time > TIME_MAX {
-            // The machine may have stumbled; an input that is slow is slow again.
+            // Measure again to rule out noise: a slow input is slow every time.
             time = (0..3).map(|_| self.measure(which, input).2).fold(time, Duration::min);
             assert!(time <= TIME_MAX, "{name}, {which} takes {time:?}: {}", shown(input));
         }
@@ -95,12 +96,11 @@ impl Trial {
     }
 }
 
-/// Of this thread.
 fn processor_time() -> Duration {
     clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).expect("the thread has a clock").into()
 }
 
-/// The input as a byte string of Rust.
+/// Formats the input as a Rust byte string literal.
 fn shown(input: &[u8]) -> String {
     let mut text = format!("b\"{}\"", input[..input.len().min(SHOWN_BYTES_MAX)].escape_ascii());
     if input.len() > SHOWN_BYTES_MAX {

@@ -1,10 +1,10 @@
-//! What a program finds, and what counts of what it does.
+//! Tests the environment that a program sees and the result that the sandbox reports for it.
 
 use job::programs::{Answer, Bounds, Run, Stop, Trap};
 
 use crate::{Sandbox, input, order, run, written};
 
-/// A program that does this and nothing else.
+/// Builds a module whose `_start` function has the body `what`.
 fn doing(what: &str) -> Vec<u8> {
     format!(
         "(module
@@ -25,7 +25,7 @@ fn doing(what: &str) -> Vec<u8> {
     .into_bytes()
 }
 
-/// How it ends.
+/// Runs a module with the body `what` and returns the result.
 fn ended(what: &str) -> Run {
     run(&doing(what), Bounds::default(), input(&[], "")).expect("it runs").run
 }
@@ -65,7 +65,7 @@ fn there_are_no_files() {
 
 #[test]
 fn a_number_that_is_none_has_one_form() {
-    // Zero divided by zero, and a sum with a payload.
+    // Zero divided by zero, and a sum with a NaN that has a payload.
     for number in ["(f64.div (f64.const 0) (f64.const 0))", "(f64.add (f64.const -nan:0x123) (f64.const 1))"]
     {
         let found = ended(&format!("(f64.store (i32.const 64) {number}) (call $put (i32.const 8))"));
@@ -73,7 +73,7 @@ fn a_number_that_is_none_has_one_form() {
     }
 }
 
-/// A later compiler may count otherwise, and then the rules need a new number: `job::programs::RULES`.
+/// If a newer wasmtime counts fuel differently, `job::programs::RULES` must be incremented.
 #[test]
 fn an_instruction_counts_what_the_rules_say() {
     let hundred = "(local $left i32) (local.set $left (i32.const 100))

@@ -1,4 +1,5 @@
-//! What is no number has one form, as the compiler's own way gives it, which replaces the result of every instruction.
+//! Checks the sandbox's NaN canonicalization on random programs. The reference is Cranelift's built-in
+//! canonicalization, which replaces the result of every instruction.
 
 use job::programs::{Answer, Bounds, Run, Told};
 use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
@@ -6,22 +7,22 @@ use wasmtime::{Caller, Config, Engine, Extern, Linker, Memory, Module, Store};
 
 use crate::{Sandbox, input, order};
 
-/// So many programs are drawn, each of so many functions.
+/// The number of random programs, and of functions in each.
 const PROGRAMS: u64 = 5;
 const FUNCTIONS: u32 = 24;
-/// How much of the memory they write to, and what each function has of it.
+/// The size of the memory that the programs write, and the number of 16-byte slots per function.
 const MEMORY_BYTES: u32 = 16 * 1024;
 const SLOTS: u32 = 16;
 
-/// Numbers, and several forms of what is none.
+/// Ordinary values, infinities and several NaNs.
 const DOUBLES: [&str; 10] =
     ["0", "-0", "1.5", "-3", "1e300", "inf", "-inf", "nan", "-nan", "nan:0x8000000000abc"];
 const SINGLES: [&str; 9] = ["0", "-0", "2.5", "-7", "3e38", "inf", "-inf", "-nan", "nan:0x400abc"];
 
-/// Writes functions that compute with floating-point numbers and show all that comes out, in the text form of WebAssembly.
+/// Generates WebAssembly text for random floating-point functions that store all their results.
 struct Author {
     random: SmallRng,
-    /// The function being written; it may call those before it.
+    /// The index of the current function, which may call only earlier ones.
     function: u32,
 }
 
@@ -34,7 +35,7 @@ impl Author {
         1024 + 16 * (self.function * SLOTS + self.random.gen_range(0..SLOTS))
     }
 
-    /// A value that is computed in at most so many steps, one within the other.
+    /// Generates an `f64` expression nested at most `depth` levels deep.
     fn double(&mut self, depth: u32) -> String {
         if depth == 0 {
             return match self.random.gen_range(0..3) {
@@ -117,7 +118,7 @@ impl Author {
         }
     }
 
-    /// Whether something holds; the difference is not always seen.
+    /// Generates a condition. Only some of the variants can observe NaN bits.
     fn condition(&mut self, depth: u32) -> String {
         match self.random.gen_range(0..4) {
             0 => format!("(f32.ge {} {})", self.single(depth), self.single(depth)),
@@ -162,7 +163,7 @@ impl Author {
     }
 }
 
-/// A program that writes its memory at the end.
+/// Generates a program that ends by writing its memory to standard output.
 fn program(seed: u64) -> String {
     let mut author = Author { random: SmallRng::seed_from_u64(seed), function: 0 };
     let (mut functions, mut calls) = (String::new(), String::new());
@@ -189,7 +190,7 @@ fn program(seed: u64) -> String {
     )
 }
 
-/// What the compiler gives that replaces every result itself: what the program writes, and how many instructions it takes.
+/// Runs `program` with Cranelift's NaN canonicalization. Returns its output and the fuel consumed.
 fn by_the_compiler(program: &str) -> (Vec<u8>, u64) {
     let mut config = Config::new();
     config.consume_fuel(true).cranelift_nan_canonicalization(true);
@@ -230,11 +231,11 @@ fn what_is_no_number_has_the_same_form_as_by_the_compilers_own_way_and_costs_no_
         };
         let others: Vec<usize> =
             (0..written.len()).filter(|place| written[*place] != output[*place]).collect();
-        assert!(others.is_empty(), "program {seed} has other bytes at {others:?}");
-        // What the sandbox writes costs as much as writing it by hand.
+        assert!(others.is_empty(), "program {seed} differs at {others:?}");
+        // The sandbox also charges for `fd_write`: one unit per iovec and per byte.
         let writing = 1 + written.len() as u64;
         assert_eq!(told.instructions, instructions + writing, "program {seed}");
         forms += written.chunks(8).filter(|bytes| bytes.ends_with(&[0xf8, 0x7f])).count();
     }
-    assert!(forms > 100, "{forms} results are no number: too few to show anything");
+    assert!(forms > 100, "{forms} results are NaN, too few for a meaningful test");
 }

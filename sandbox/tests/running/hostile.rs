@@ -1,4 +1,5 @@
-//! Programs that want too much. Each ends within its bound, in the same way everywhere, and the sandbox goes on.
+//! Tests programs that exceed their limits. Each must stop deterministically, and the sandbox must keep
+//! serving requests.
 
 use job::programs::{Answer, Bounds, Run, Stop, Trap};
 
@@ -23,7 +24,7 @@ fn whoever_wants_too_much_is_stopped_for_that() {
     let mut sandbox = Sandbox::start();
     for (head, what, stop) in [
         (memory, "(loop $more (br $more))", Stop::Instructions),
-        // A single instruction that fills all memory counts what it does.
+        // A bulk memory instruction is charged for its size.
         (
             "(memory (export \"memory\") 200)",
             "(loop $more (memory.fill (i32.const 0) (i32.const 1) (i32.const 13000000)) (br $more))",
@@ -34,7 +35,7 @@ fn whoever_wants_too_much_is_stopped_for_that() {
             "(loop $more (drop (call $random (i32.const 0) (i32.const 13000000))) (br $more))",
             Stop::Instructions,
         ),
-        // Whoever waits for a thousand years has waited.
+        // A sleep of centuries returns at once.
         (
             memory,
             "(loop $more (i64.store (i32.const 24) (i64.const 0x7000000000000000))
@@ -90,7 +91,7 @@ fn a_table_grows_as_far_as_it_may_and_no_further() {
 fn recursion_without_an_end_is_no_answer_as_machines_differ_there() {
     let reason =
         run(&program("(memory (export \"memory\") 1)", "(call $start)"), Bounds::default(), input(&[], ""));
-    // It names the function.
+    // The reason includes a backtrace that names the function.
     let says = |what: &str| reason.as_ref().is_err_and(|reason| reason.contains(what));
     assert!(says("call stack exhausted") && says("!start"), "{reason:?}");
 }

@@ -1,4 +1,5 @@
-//! The sandbox as a worker uses it: orders go in, and every run ends with what it wrote or with a reason, whatever it tries.
+//! Tests the sandbox process through the protocol that a worker uses. Every run must end with its output or
+//! with a reason, whatever the program does.
 
 mod answers;
 mod canonical;
@@ -13,7 +14,6 @@ use std::{
 use job::programs::{Answer, Bounds, Code, Input, Module, Order, Run, Told};
 use wire::codec;
 
-/// A sandbox that runs.
 struct Sandbox(Child);
 
 impl Sandbox {
@@ -41,7 +41,7 @@ impl Sandbox {
     }
 }
 
-/// It ends when its orders do.
+/// The sandbox exits when its standard input closes.
 impl Drop for Sandbox {
     fn drop(&mut self) {
         drop(self.0.stdin.take());
@@ -60,7 +60,7 @@ fn order(program: &[u8], bounds: Bounds, runs: Vec<Input>) -> Order {
     Order { digest, program: Some(Module::Source(bytes.to_vec())), bounds, runs }
 }
 
-/// One run of a program, in a sandbox of its own.
+/// Runs a program once in a fresh sandbox.
 fn run(program: &[u8], bounds: Bounds, given: Input) -> Result<Told, String> {
     match Sandbox::start().ask(&order(program, bounds, vec![given])) {
         Answer::Done(told) => Ok(told.into_iter().next().expect("one run")),
@@ -69,7 +69,7 @@ fn run(program: &[u8], bounds: Bounds, given: Input) -> Result<Told, String> {
     }
 }
 
-/// What a program writes that ends well.
+/// Returns the output of a program that must succeed.
 fn written(program: &[u8], given: Input) -> String {
     match run(program, Bounds::default(), given).expect("it runs").run {
         Run::Ended { code: 0, output } => String::from_utf8(output).expect("text"),

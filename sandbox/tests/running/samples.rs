@@ -1,4 +1,4 @@
-//! The programs of the ready-made jobs, against what mathematics and others say.
+//! Checks the programs of the bundled jobs against known results.
 
 use job::programs::{Answer, Bounds};
 
@@ -40,7 +40,7 @@ fn a_processor_without_any_optional_instruction_gives_the_same_bits() {
     assert_eq!(all, plain);
 }
 
-/// The energies are those that the Computer Language Benchmarks Game gives.
+/// The expected energies are from the Computer Language Benchmarks Game.
 #[test]
 fn the_planets_keep_their_energy_to_the_digits_that_are_known() {
     let written = written(PROGRAMS, input(&["planets", "1000"], ""));

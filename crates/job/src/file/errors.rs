@@ -1,14 +1,14 @@
-//! Everything that is wrong with a job file, or with the expression file that it names.
+//! Collects and renders the errors in a job file or in its expression file.
 
 use std::{fmt, path::Path};
 
 use super::{Faults, fault::JobFileFault};
 use crate::strict_toml::{Mistake, Mistakes};
 
-/// One thing that is wrong, and where.
+/// One error with its position.
 pub type JobFileError = Mistake<JobFileFault>;
 
-/// What is wrong with a job file, or with the expression file that it names; see [`Mistakes`].
+/// All errors in a job file or in its expression file. See [`Mistakes`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobFileErrors {
     expression_file: Option<String>,
@@ -16,26 +16,27 @@ pub struct JobFileErrors {
 }
 
 impl JobFileErrors {
-    /// The errors that are kept, by position; never empty.
+    /// The retained errors, ordered by position. Never empty.
     #[must_use]
     pub fn errors(&self) -> &[JobFileError] {
         &self.mistakes.first
     }
 
-    /// How many errors there are beyond [`Self::errors`].
+    /// The number of errors omitted from [`Self::errors`].
     #[must_use]
     pub fn more(&self) -> usize {
         self.mistakes.more
     }
 
-    /// The expression file in which the errors are, as the job file names it; none when they are in the job file.
+    /// The path of the expression file that contains the errors, as written in the job file. Returns `None`
+    /// if the errors are in the job file itself.
     #[must_use]
     pub fn expression_file(&self) -> Option<&str> {
         self.expression_file.as_deref()
     }
 
-    /// The errors as lines `path:line:column: what`, for the job file at `path`. Errors of the expression file are
-    /// told under that file's path, beside the job file.
+    /// Renders one `path:line:column: message` line per error, for the job file at `path`. Errors in the
+    /// expression file are shown with that file's path.
     #[must_use]
     pub fn render(&self, path: &str) -> String {
         let told = match &self.expression_file {
@@ -58,7 +59,7 @@ impl fmt::Display for JobFileErrors {
 impl std::error::Error for JobFileErrors {}
 
 impl Faults {
-    /// The errors, with their places in `text`: a job file's, or that of the expression file which it names.
+    /// Resolves the error offsets against `text`, the contents of the job file or of `expression_file`.
     pub(crate) fn into_errors(self, text: &str, expression_file: Option<&str>) -> JobFileErrors {
         let expression_file = expression_file.map(str::to_owned);
         JobFileErrors { expression_file, mistakes: self.into_mistakes(text) }

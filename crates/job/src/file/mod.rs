@@ -1,5 +1,5 @@
-//! The tables of a job file, read strictly and written back, and what can be wrong with them. What they mean, the kinds and the
-//! policy know.
+//! Reads and writes the tables of a job file, and defines their errors. The `kinds` and `policy` modules
+//! interpret the tables.
 
 mod errors;
 mod fault;
@@ -17,13 +17,11 @@ pub use fault::JobFileFault;
 pub(crate) use fault::OwnFault;
 pub(crate) use written::{TableText, list, string};
 
-/// What is wrong with a job file.
 pub(crate) type Faults = strict_toml::Faults<JobFileFault>;
-/// The keys of a table of a job file.
 pub(crate) type Keys = strict_toml::Keys<'static>;
 
 impl Section<'_> {
-    /// The path of a file or a folder beside the job file, without what changes nothing.
+    /// Reads the path of a file or directory, relative to the job file. Strips any leading `./`.
     pub(crate) fn path_beside(
         &self,
         key: &'static str,

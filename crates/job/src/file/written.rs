@@ -1,8 +1,7 @@
-//! Tables of a job file on the way back to text.
+//! Formats the tables of a job file as TOML.
 
 use std::fmt::{self, Write as _};
 
-/// Keys and their values, as they stand in a job file.
 #[derive(Debug, Default)]
 pub(crate) struct TableText(String);
 
@@ -11,25 +10,23 @@ impl TableText {
         self.0
     }
 
-    /// The heading of a table, whose keys follow.
     pub(crate) fn heading(&mut self, heading: &str) {
         self.0.push('\n');
         self.0.push_str(heading);
         self.0.push('\n');
     }
 
-    /// A value as it is.
+    /// Writes the value without quoting.
     pub(crate) fn plain(&mut self, key: &str, value: impl fmt::Display) {
-        // Writing into a string cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(self.0, "{key} = {value}");
     }
 
-    /// A string, whatever it holds.
+    /// Writes the value as an escaped TOML string.
     pub(crate) fn text(&mut self, key: &str, value: &str) {
         self.plain(key, string(value));
     }
 
-    /// A list of strings.
     pub(crate) fn list(&mut self, key: &str, values: &[impl AsRef<str>]) {
         self.plain(key, list(values));
     }

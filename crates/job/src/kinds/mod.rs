@@ -1,8 +1,9 @@
-//! The kinds of jobs. Each has a place of its own, and here they are listed: nobody else asks of which kind a job is.
+//! Registers the kinds of job and defines the traits they implement. Each kind has its own module, and no
+//! other code matches on the kind.
 //!
-//! A kind says which table of the job file is its own ([`Table`]), what that asks for ([`Asked`]), into which tasks this is
-//! cut ([`Tasks`]), what is known of a task before anybody computes it ([`Piece`]), and how outcomes make the job's value
-//! ([`Assembly`]).
+//! A kind defines its table in the job file ([`Table`]), the work that the table requests ([`Asked`]), the
+//! tasks that the work splits into ([`Tasks`]), the static properties of a task ([`Piece`]), and how outcomes
+//! combine into the job's value ([`Assembly`]).
 
 pub mod digits;
 pub mod expressions;
@@ -22,7 +23,7 @@ use crate::{
     value::Value,
 };
 
-/// A choice with a line for each kind, and one way to what all of them have in common.
+/// Defines an enum with one variant per kind, and a `kind` method that returns the variant as a trait object.
 macro_rules! registry {
     ($(#[$about:meta])* $list:ident of $role:ident { $($(#[$line:meta])* $name:ident($kind:ty),)+ }) => {
         $(#[$about])*
@@ -47,23 +48,22 @@ macro_rules! registry {
 }
 
 registry! {
-    /// What a job computes.
+    /// The computation that a job requests.
     #[derive(Debug, Clone, PartialEq, Eq)]
     Work of Asked {
         /// Decimal digits of a constant.
         Digits(digits::Digits),
         /// A window of hexadecimal digits of a constant.
         HexDigits(hex_digits::HexDigits),
-        /// Decimal digits of a positive number, by two formulas that the job brings.
+        /// Decimal digits of a positive number, computed with two formulas that the job supplies.
         Series(series::SeriesDigits),
-        /// Answers to expressions.
         Expressions(expressions::Expressions),
-        /// What a program gives that the job brings.
+        /// The output of a program that the job supplies.
         Program(programs::Program),
     }
 }
 
-/// The tables of a job file that say what is to be computed.
+/// The job file table of each kind.
 pub(crate) const KINDS: [Kind; 5] = [
     Kind::of::<digits::Digits>(),
     Kind::of::<hex_digits::HexDigits>(),
@@ -73,63 +73,61 @@ pub(crate) const KINDS: [Kind; 5] = [
 ];
 
 registry! {
-    /// What a worker is asked to compute.
+    /// A unit of computation for a worker.
     #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
     Task of Piece {
         /// The first decimals of a constant, truncated.
         Digits(digits::Digits),
-        /// A batch of expressions, each to be answered on its own.
+        /// A batch of independent expressions.
         Expressions(expressions::Batch),
         /// One expression for every integer of a range.
         Range(expressions::RangePiece),
-        /// A stretch of the terms of a BBP-type series, summed modulo 1.
+        /// A range of terms of a BBP-type series, summed modulo 1.
         HexTerms(hex_digits::HexTerms),
-        /// The first decimals of a positive number that two formulas of the job's own yield, truncated.
+        /// The first decimals of a positive number defined by two formulas of the job, truncated.
         Series(series::SeriesDigits),
-        /// Runs of a program that the job brings.
+        /// Runs of a program that the job supplies.
         Program(programs::ProgramPiece),
     }
 }
 
 registry! {
-    /// The canonical content of a task's result.
+    /// The canonical result of a task.
     #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
     Outcome of Yield {
-        /// The integer part, a point and the decimals asked for, ASCII.
+        /// The integer part, a point and the requested decimals, in ASCII.
         Digits(String),
         /// One answer per expression, in order.
         Answers(Vec<expressions::Answer>),
-        /// The answer of a range task.
         Range(expressions::RangeAnswer),
-        /// The sum of a stretch of terms modulo 1, with as many bits as the task says.
+        /// The sum of a range of terms modulo 1, at the precision that the task specifies.
         HexSum(hex_digits::Fraction),
-        /// How each run of a program ended, in order.
+        /// The result of each run of a program, in order.
         Runs(Vec<programs::Run>),
     }
 }
 
-/// The table of a job file that belongs to a kind; its name is the kind's.
+/// The job file table of one kind. The table has the same name as the kind.
 pub(crate) trait Table: Into<Work> {
-    /// Its name and its keys.
     const KEYS: Keys;
-    /// What to add where it is missing.
+    /// The suggestion shown if the table is missing.
     const EXAMPLE: &'static str;
-    /// In how many ways the tasks can be computed, where the table does not tell.
+    /// The capabilities to assume for the tasks if the table does not determine them.
     const WAYS: Ways;
 
-    /// Reads it, and notes what is wrong. `text` is the whole file.
+    /// Parses the table and adds any errors to `faults`. `text` is the whole job file.
     fn read(section: &Section<'_>, text: &str, faults: &mut Faults) -> Option<Self>;
 
-    /// Notes what can be read in two ways, of a job that is new. One that was taken keeps its reading.
+    /// Reports ambiguous input. Applies only to new jobs: an accepted job keeps its interpretation.
     fn question(_section: &Section<'_>, _text: &str, _faults: &mut Faults) {}
 
-    /// What the policy lacks without which such a job is worth nothing.
+    /// Returns an error if the policy lacks a setting that this kind of job depends on.
     fn policy_lacks(_policy: &Policy) -> Option<JobFileFault> {
         None
     }
 }
 
-/// A [`Table`], whichever it is.
+/// A type-erased [`Table`].
 #[derive(Clone, Copy)]
 pub(crate) struct Kind {
     pub(crate) keys: Keys,
@@ -159,18 +157,17 @@ impl Kind {
     }
 }
 
-/// A file beside the job file that belongs to the job, by its path there.
+/// A file that belongs to the job, given by its path relative to the job file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Beside<'s> {
-    /// A text, however it was saved.
+    /// A text file in any supported encoding.
     Text(&'s str),
-    /// Bytes as they are.
     Bytes(&'s str),
-    /// A folder: every file in it, as bytes, in the order of their names.
+    /// A directory. Its files are read as bytes, in name order.
     Folder(&'s str),
 }
 
-/// What was found in the place of a [`Beside`].
+/// The loaded contents of a [`Beside`].
 #[derive(Debug)]
 pub enum Contents {
     Text(String),
@@ -179,7 +176,6 @@ pub enum Contents {
 }
 
 impl Contents {
-    /// The text, where it is one.
     #[must_use]
     pub fn into_text(self) -> Option<String> {
         match self {
@@ -189,176 +185,173 @@ impl Contents {
     }
 }
 
-/// What a person brought along with a job file.
+/// A job's attachments after normalization, with warnings for the user.
 #[derive(Debug)]
 pub struct Typed {
-    /// What stands in the files beside it, as one text, which is submitted and kept.
+    /// The attachments as one string, which is submitted and stored.
     pub file: Option<Arc<str>>,
-    /// What the job means, and may not mean to whoever wrote it, in sentences.
+    /// Sentences that point out where the job may not mean what its author intended.
     pub notes: Vec<String>,
 }
 
-/// What a job asks for.
+/// The work that one kind of job requests.
 pub(crate) trait Asked {
-    /// Its kind, as the job file names it.
+    /// The value of `kind` in the job file.
     fn name(&self) -> &'static str;
-    /// In how many ways its tasks can be computed, as far as the job file tells.
+    /// The capabilities of the tasks, as far as the job file determines them.
     fn ways(&self) -> Ways;
-    /// Whether the value of the job is the outcome of its one task, byte for byte.
+    /// Returns whether the job's value is the outcome of its only task, byte for byte.
     fn value_is_outcome(&self) -> bool {
         false
     }
-    /// The files beside the job file that belong to it.
     fn beside(&self) -> Vec<Beside<'_>> {
         Vec::new()
     }
-    /// These files as a person wrote them, made plain, and what that person should know of the job.
+    /// Normalizes the attachments and collects warnings for the user.
     fn typed(&self, _files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
         Ok(Typed { file: None, notes: Vec::new() })
     }
-    /// A mistake that leaves the job valid, but almost certainly spoils it.
+    /// Describes a mistake that leaves the job valid but almost certainly makes it useless.
     fn flaw(&self) -> Option<String> {
         None
     }
 
-    /// Writes the keys of its table.
+    /// Writes the keys of this kind's table.
     fn write(&self, table: &mut TableText);
-    /// The version by which its tasks are answered when it is submitted today.
+    /// The answer version for a new submission.
     fn answers(&self) -> Version {
         Version::First
     }
-    /// Cuts it into tasks that are answered by this version. `file` is that of [`Typed`].
+    /// Splits the work into tasks with the given answer version. `file` comes from [`Typed`].
     fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn Tasks>, JobFileErrors>;
 }
 
-/// The tasks of a job, numbered from 0. They are made when they are asked for; beyond the last there is none.
+/// The tasks of a job, numbered from 0 and built on demand. Lookups past the last task return `None`.
 pub(crate) trait Tasks: fmt::Debug + Send + Sync {
-    /// How many there are; at least one.
+    /// Always at least 1.
     fn count(&self) -> u64;
     fn task(&self, index: u64) -> Option<Task>;
-    /// The canonical bytes of a task.
+    /// Returns the canonical encoding of a task.
     fn task_bytes(&self, index: u64) -> Option<Vec<u8>> {
         self.task(index).map(|task| task.to_bytes())
     }
-    /// The most bytes that a correct outcome can have.
+    /// The maximum size of a correct outcome.
     fn outcome_bytes_max(&self, index: u64) -> u64 {
         self.task(index).map_or(0, |task| task.outcome_bytes_max())
     }
-    /// So many tasks, from the first on, are decided before this one begins: it rests on them.
+    /// The number of leading tasks that must be decided before task `index` can start.
     fn after(&self, _index: u64) -> u64 {
         0
     }
-    /// The program that the tasks run, and its inputs, where the job brings them.
+    /// The program and its inputs, if the job supplies them.
     fn files(&self) -> Option<&Arc<programs::Files>> {
         None
     }
-    /// What a task is, for people.
+    /// Describes a task for display.
     fn summary(&self, index: u64) -> Option<String>;
-    /// Where an outcome parts from the accepted one, in words; none where it is no outcome of such a task.
+    /// Describes where `other` first differs from `accepted`. Returns `None` if an outcome has the wrong kind
+    /// for the task.
     fn difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String>;
-    /// What both say around the place where they part, where that can be quoted.
+    /// Quotes both outcomes around their first difference, if they can be quoted.
     fn excerpts(&self, _one: &Outcome, _other: &Outcome) -> Option<[String; 2]> {
         None
     }
-    /// The runs of a program that failed in this outcome.
+    /// Returns the program runs that failed in this outcome.
     fn refused_runs(&self, _index: u64, _outcome: &Outcome) -> Vec<programs::RefusedRun> {
         Vec::new()
     }
 
-    /// How many expressions the job has; none where it asks for something else.
+    /// The number of expressions, or `None` for other kinds of job.
     fn expressions(&self) -> Option<u64> {
         None
     }
-    /// Whether a GPU kernel computes some of the tasks.
+    /// Returns whether a GPU kernel can compute some of the tasks.
     fn has_kernel(&self) -> bool {
         false
     }
-    /// What makes the value.
     fn assembly(&self) -> Box<dyn Assembly + Send + '_>;
 }
 
-/// Makes the value of a job from the outcomes of its tasks, in their order.
+/// Builds the value of a job from the outcomes of its tasks, in task order.
 pub(crate) trait Assembly: fmt::Debug {
-    /// Takes in the accepted outcome of the next task; none where it has none.
+    /// Consumes the accepted outcome of the next task, or `None` if the task has none.
     fn push(&mut self, outcome: Option<&Outcome>, value: &mut Value<'_>) -> io::Result<()>;
-    /// As [`Assembly::push`], of an outcome that is these digits.
+    /// Like [`Assembly::push`] for a `Digits` outcome, given as a borrowed string.
     fn push_digits(&mut self, digits: &str, value: &mut Value<'_>) -> io::Result<()> {
         self.push(Some(&Outcome::Digits(digits.to_owned())), value)
     }
-    /// Of so many next tasks without an outcome, how many do no more harm than the last of them alone: it passes over the
-    /// others.
+    /// The next `absent` tasks have no outcome. Returns how many of them a single `push(None)` can stand for,
+    /// and skips all but the last of those.
     fn pass(&mut self, _absent: u64) -> u64 {
         1
     }
 }
 
-/// What is known of a task before anybody computes it.
+/// The properties of a task that are known before it is computed.
 pub(crate) trait Piece {
-    /// The ways to compute it, the fastest first.
+    /// The formulas that can compute the task, fastest first.
     fn formulas(&self) -> &'static [Formula] {
         &[Formula::Direct]
     }
-    /// The engines that can compute it: the processor always, a GPU where there is a kernel.
+    /// The engines that can compute the task: always the CPU, and the GPU if a kernel exists.
     fn engines(&self) -> &'static [Engine] {
         &[Engine::Cpu]
     }
-    /// How its outcomes are audited.
     fn audits(&self) -> Audits {
         Audits::Nothing
     }
-    /// By which rules it runs a program that the job brings; 0 where it runs none.
+    /// The version of the sandbox rules, or 0 if the task runs no user program.
     fn rules(&self) -> u32 {
         0
     }
-    /// By which version it is answered.
     fn answers(&self) -> Version {
         Version::First
     }
-    /// The same task as it is asked today, where it is answered by an earlier version.
+    /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
     fn today(&self) -> Option<Task> {
         None
     }
-    /// How many decimals it asks for; none where it asks for something else.
+    /// The number of decimals requested, or `None` if this is not a decimals task.
     fn decimals(&self) -> Option<u64> {
         None
     }
-    /// The task that asks for the first of its decimals only.
+    /// Returns the task for only the given number of leading decimals.
     fn beginning(&self, _decimals: u64) -> Option<Task> {
         None
     }
-    /// The most bytes that a correct outcome can have.
+    /// The maximum size of a correct outcome.
     fn outcome_bytes_max(&self) -> u64;
-    /// The most bytes that the witness of an outcome can have.
     fn witness_bytes_max(&self) -> u64 {
         0
     }
     fn weight(&self) -> Weight {
         Weight::Heavy
     }
-    /// Whether it is one of many, and quickly computed again.
+    /// Returns whether the task is one of many and quick to recompute.
     fn is_one_of_many(&self) -> bool {
         false
     }
 }
 
-/// How long a task is expected to take, coarsely.
+/// A coarse estimate of a task's duration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
-    /// A light task that is a whole question. The coordinator gives this weight; workers keep places free for it.
+    /// A light task that makes up a whole question. The coordinator assigns this weight, and workers reserve
+    /// slots for it.
     Question,
-    /// Milliseconds: a worker holds many.
+    /// Takes milliseconds. A worker holds many such leases.
     Light,
-    /// Longer: a worker holds as many as it computes at once.
+    /// Takes longer. A worker holds only as many as it can compute at once.
     Heavy,
 }
 
-/// What a task yields.
+/// The behaviour common to all kinds of outcome.
 pub(crate) trait Yield {
-    /// What is said of it where something else was asked for.
+    /// Describes this outcome for a task that expects another kind.
     fn misplaced(&self) -> &'static str;
-    /// The same form with another content, as a liar would hand it in.
+    /// Returns a well-formed outcome with different content, for drills.
     fn falsified(&self) -> Outcome;
-    /// For so many canonical bytes there is room at first.
+    /// The initial buffer capacity for encoding.
     fn room_bytes(&self) -> usize {
         0
     }

@@ -1,7 +1,8 @@
-//! From a job to its tasks, and from their outcomes back to the job's result.
+//! Turns a job into its tasks, and their outcomes into the job's result.
 //!
-//! The plan is deterministic: the same job file (and expression file) gives the same tasks with the same ids on every
-//! machine. It is lazy: it holds the text and where each batch begins in it, and makes a task when one is asked for.
+//! A plan is deterministic: the same job file and expression file give the same tasks with the same ids on
+//! every machine. It is also lazy: it stores the text and the offset of each batch, and builds tasks on
+//! demand.
 
 mod result;
 
@@ -20,7 +21,7 @@ use crate::{
 pub use crate::value::AnswerCounts;
 pub use result::ResultAssembler;
 
-/// The tasks of one job, numbered from 0. Cheap to clone: the text is shared.
+/// The tasks of one job, numbered from 0. Cheap to clone, because the text is shared.
 #[derive(Debug, Clone)]
 pub struct Plan {
     tasks: Arc<dyn Tasks>,
@@ -29,17 +30,17 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Plans a job that is submitted today. `expression_file` is the text of the file that the job names, if it names one; otherwise it is
-    /// ignored.
+    /// Plans a new job with the current answer version. `expression_file` is the contents of the file that
+    /// the job names, and is ignored if the job names none.
     ///
     /// # Errors
-    /// [`JobFileErrors`] with everything that is wrong in the expression file, by line, or when the file is missing,
-    /// too large or makes too many tasks. A job from [`JobSpec::parse`] without a file always has a plan.
+    /// [`JobFileErrors`] if the expression file has invalid lines, is missing, is too large or yields too
+    /// many tasks. Never fails for a job from [`JobSpec::parse`] that names no file.
     pub fn new(spec: &JobSpec, expression_file: Option<Arc<str>>) -> Result<Self, JobFileErrors> {
         Self::of_version(spec, expression_file, spec.work.kind().answers())
     }
 
-    /// Plans a job whose tasks are answered by this version, as when it was submitted.
+    /// Plans a job with the answer version that it was submitted under.
     ///
     /// # Errors
     /// As [`Plan::new`].
@@ -52,81 +53,80 @@ impl Plan {
         Ok(Self { tasks, value_is_outcome: spec.value_is_outcome(), answers })
     }
 
-    /// By which version its tasks are answered.
     #[must_use]
     pub fn answers(&self) -> Version {
         self.answers
     }
 
-    /// How many tasks there are; at least one.
+    /// The number of tasks, at least 1.
     #[must_use]
     pub fn tasks(&self) -> u64 {
         self.tasks.count()
     }
 
-    /// How many expressions the job has; none where it asks for digits.
+    /// The number of expressions, or `None` for other kinds of job.
     #[must_use]
     pub fn expressions(&self) -> Option<u64> {
         self.tasks.expressions()
     }
 
-    /// As [`JobSpec::value_is_outcome`].
+    /// See [`JobSpec::value_is_outcome`].
     #[must_use]
     pub fn value_is_outcome(&self) -> bool {
         self.value_is_outcome
     }
 
-    /// The task with this number; none beyond the last.
+    /// Returns `None` if `index` is past the last task.
     #[must_use]
     pub fn task(&self, index: u64) -> Option<Task> {
         self.tasks.task(index)
     }
 
-    /// The canonical bytes of the task with this number; none beyond the last.
+    /// Returns the canonical encoding of a task, or `None` if `index` is past the last task.
     #[must_use]
     pub fn task_bytes(&self, index: u64) -> Option<Vec<u8>> {
         self.tasks.task_bytes(index)
     }
 
-    /// The most bytes that a correct outcome of the task with this number can have; none beyond the last.
+    /// The maximum size of a correct outcome, or 0 if `index` is past the last task.
     #[must_use]
     pub fn outcome_bytes_max(&self, index: u64) -> u64 {
         self.tasks.outcome_bytes_max(index)
     }
 
-    /// So many tasks, from the first on, are decided before this one begins: it rests on them.
+    /// The number of leading tasks that must be decided before task `index` can start.
     #[must_use]
     pub fn after(&self, index: u64) -> u64 {
         self.tasks.after(index)
     }
 
-    /// The program that its tasks run, and the inputs of that, where the job brings them.
+    /// The program and its inputs, if the job supplies them.
     #[must_use]
     pub fn files(&self) -> Option<&Arc<Files>> {
         self.tasks.files()
     }
 
-    /// The runs of a program that failed in the outcome of task `index`.
+    /// Returns the program runs that failed in the outcome of task `index`.
     #[must_use]
     pub fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
         self.tasks.refused_runs(index, outcome)
     }
 
-    /// Whether a GPU kernel computes some of the tasks.
+    /// Returns whether a GPU kernel can compute some of the tasks.
     #[must_use]
     pub fn has_kernel(&self) -> bool {
         self.tasks.has_kernel()
     }
 
-    /// What the task with this number is, for people; empty beyond the last.
+    /// Describes a task for display. Returns an empty string if `index` is past the last task.
     #[must_use]
     pub fn summary(&self, index: u64) -> String {
         self.tasks.summary(index).unwrap_or_default()
     }
 
-    /// Where `other` parts from `accepted` on the task with this number: "decimal 317", "expression 4: `…`" with the
-    /// number that the expression has in the whole job, "n = 341 of `…`". None where they are equal, or where there
-    /// is no such task.
+    /// Describes where `other` first differs from `accepted`, such as "decimal 317", "expression 4: `…`" or
+    /// "n = 341 of `…`". Expressions are numbered within the whole job. Returns `None` if the outcomes are
+    /// equal or the task does not exist.
     #[must_use]
     pub fn describe_difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {
         if accepted == other || index >= self.tasks() {
@@ -136,8 +136,8 @@ impl Plan {
         Some(place.unwrap_or_else(|| other.kind().misplaced().to_owned()))
     }
 
-    /// Where two answers to the task with this number part, neither of them accepted, and what each says there: "decimal 3:
-    /// 1.414… and 1.415…". None where they are equal, or where there is no such task.
+    /// Describes where two disputed outcomes first differ and quotes both, such as "decimal 3: 1.414… and
+    /// 1.415…". Returns `None` if the outcomes are equal or the task does not exist.
     #[must_use]
     pub fn describe_parting(&self, index: u64, answers: [&Outcome; 2]) -> Option<String> {
         let [one, other] = answers;

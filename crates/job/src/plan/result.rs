@@ -1,4 +1,4 @@
-//! Writing a job's value while its outcomes come in, task by task, in the order of the plan.
+//! Writes a job's value incrementally, from the outcomes of its tasks in plan order.
 
 use std::io::{self, Write};
 
@@ -9,7 +9,7 @@ use crate::{
     value::{AnswerCounts, Value},
 };
 
-/// Makes the text of a job's result from the outcomes of its tasks.
+/// Streams a job's result to a writer, one task at a time.
 #[derive(Debug)]
 pub struct ResultAssembler<'p> {
     tasks: u64,
@@ -19,24 +19,23 @@ pub struct ResultAssembler<'p> {
 }
 
 impl<'p> ResultAssembler<'p> {
-    /// An assembler that waits for task 0.
     #[must_use]
     pub fn new(plan: &'p Plan) -> Self {
         let (tasks, assembly) = (plan.tasks(), plan.assembly());
         Self { tasks, next_task: 0, assembly, counts: AnswerCounts::default() }
     }
 
-    /// The number of the task whose outcome is to be pushed next.
+    /// The index of the task whose outcome must be pushed next.
     #[must_use]
     pub fn next_task(&self) -> u64 {
         self.next_task
     }
 
-    /// Takes in the accepted outcome of the next task, none where it has none. Outcomes beyond the last task are
-    /// ignored.
+    /// Consumes the accepted outcome of the next task, or `None` if the task has none. Ignores outcomes past
+    /// the last task.
     ///
     /// # Errors
-    /// What writing to `out` says.
+    /// Any error from writing to `out`.
     pub fn push(&mut self, outcome: Option<&Outcome>, out: &mut impl Write) -> io::Result<()> {
         if self.next_task >= self.tasks {
             return Ok(());
@@ -45,10 +44,10 @@ impl<'p> ResultAssembler<'p> {
         self.assembly.push(outcome, &mut Value { out, counts: &mut self.counts })
     }
 
-    /// As [`ResultAssembler::push`], of an outcome that is these digits.
+    /// Like [`ResultAssembler::push`] for a `Digits` outcome, given as a borrowed string.
     ///
     /// # Errors
-    /// As [`ResultAssembler::push`].
+    /// Any error from writing to `out`.
     pub fn push_text(&mut self, digits: &str, out: &mut impl Write) -> io::Result<()> {
         if self.next_task >= self.tasks {
             return Ok(());
@@ -57,10 +56,10 @@ impl<'p> ResultAssembler<'p> {
         self.assembly.push_digits(digits, &mut Value { out, counts: &mut self.counts })
     }
 
-    /// The next `count` tasks have no accepted outcome.
+    /// Records that the next `count` tasks have no accepted outcome.
     ///
     /// # Errors
-    /// What writing to `out` says.
+    /// Any error from writing to `out`.
     pub fn skip(&mut self, count: u64, out: &mut impl Write) -> io::Result<()> {
         let mut left = count.min(self.tasks - self.next_task);
         while left > 0 {
@@ -72,10 +71,10 @@ impl<'p> ResultAssembler<'p> {
         Ok(())
     }
 
-    /// Ends the result: tasks whose outcomes did not come count as undecided.
+    /// Completes the result. The remaining tasks count as undecided.
     ///
     /// # Errors
-    /// What writing to `out` says.
+    /// Any error from writing to `out`.
     pub fn finish(mut self, out: &mut impl Write) -> io::Result<AnswerCounts> {
         self.skip(u64::MAX, out)?;
         out.flush()?;

@@ -1,25 +1,24 @@
-//! How a policy may contradict itself, each as one sentence that says what to set.
+//! Defines the contradictions that a policy can contain. Each message is one sentence that names the key to
+//! change.
 
 use wire::domain::Axis;
 
 use crate::file::OwnFault;
 
-/// How a policy contradicts itself.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PolicyFault {
-    /// The liars that the policy is to survive could decide alone.
+    /// The tolerated faulty workers could form a quorum.
     #[error(
-        "`quorum` is {quorum} and `tolerate` is {tolerate}, so those who lie could decide alone; set `quorum` to at \
+        "`quorum` is {quorum} and `tolerate` is {tolerate}, so faulty workers could decide alone; set `quorum` to at \
          least {}",
         tolerate.saturating_add(1)
     )]
     QuorumTolerated {
         quorum: u32,
-        /// The tolerated liars.
         tolerate: u32,
     },
-    /// The quorum cannot be reached by the first replicas.
+    /// The initial replicas cannot reach the quorum.
     #[error(
         "`quorum` is {quorum}, which `replicas` = {replicas} cannot reach; set `replicas` to at least {quorum}, or \
          `quorum` to at most {replicas}"
@@ -31,88 +30,81 @@ pub enum PolicyFault {
         replicas / 2 + 1
     )]
     QuorumNoMajority { quorum: u32, replicas: u32 },
-    /// More replicas than a dispute may have.
     #[error(
         "`replicas` is {replicas}, which is more than `max_replicas` = {max_replicas}; set `max_replicas` to at \
          least {replicas}"
     )]
     ReplicasOverMax {
         replicas: u32,
-        /// Their bound.
         max_replicas: u32,
     },
-    /// The tolerated liars could keep every dispute undecided.
+    /// The tolerated faulty workers could keep every dispute undecided.
     #[error(
-        "`max_replicas` is {max_replicas}, where `tolerate` = {tolerate} who lie leave no `quorum` of {quorum}; set \
+        "`max_replicas` is {max_replicas}, so `tolerate` = {tolerate} faulty workers can block a `quorum` of {quorum}; set \
          `max_replicas` to at least {}",
         quorum.saturating_add(*tolerate)
     )]
     MaxReplicasTooFew {
-        /// The bound.
         max_replicas: u32,
         quorum: u32,
-        /// The tolerated liars.
         tolerate: u32,
     },
-    /// An axis is named twice.
     #[error("`distinct` names `{axis}` twice; name it once")]
     DistinctTwice { axis: Axis },
-    /// All ballots on such a task share the axis' only value.
+    /// The tasks support only one value on this axis.
     #[error("`distinct` names `{axis}`, and the tasks of this kind of job have only one; remove it")]
     DistinctImpossible { axis: Axis },
-    /// A single winning ballot differs from nothing.
+    /// `distinct` needs at least two winning ballots.
     #[error(
         "`distinct` asks winning ballots to differ, and `quorum` = 1 needs only one; set `quorum` to at least 2, \
          or remove `distinct`"
     )]
     DistinctAlone,
-    /// Audits of what cannot be audited.
+    /// The tasks cannot be audited.
     #[error(
-        "`{key}` asks for audits, and nothing that computes this can be audited: decimals by series can, and expressions and \
-         ranges; remove it"
+        "`{key}` asks for audits, but this job cannot be audited (decimals from series, expressions and \
+         ranges can); remove it"
     )]
     AuditImpossible {
-        /// The key that asks for them.
+        /// The key that requests audits.
         key: &'static str,
     },
-    /// A lone worker that nobody audits.
+    /// Audited mode with no auditor.
     #[error(
-        "`mode` is \"audited\" and `quorum` is 1, so that nobody would audit; set `quorum` to at least 2, or `audit` to at least 1"
+        "`mode` is \"audited\" and `quorum` is 1, so no worker would audit; set `quorum` to at least 2, or `audit` to at least 1"
     )]
     AuditedByNobody,
-    /// More audits than there may be workers on a task.
+    /// The audits need more workers than a task may have.
     #[error(
-        "`audit` is {audit}, and `max_replicas` = {max_replicas} leaves no worker to be asked after a failed one; set `max_replicas` to at \
+        "`audit` is {audit}, and `max_replicas` = {max_replicas} leaves no spare worker for a failed audit; set `max_replicas` to at \
          least {}",
         audit.saturating_add(1)
     )]
     AuditOverMax {
-        /// The audits.
         audit: u32,
-        /// The bound.
         max_replicas: u32,
     },
-    /// Auditors do not differ there.
+    /// Auditors have no engine or formula in which they could differ.
     #[error(
-        "`distinct` names `{axis}` and `mode` is \"audited\": auditors do not compute, so that they cannot differ there; remove \
+        "`distinct` names `{axis}` and `mode` is \"audited\": auditors do not compute, so they cannot differ in it; remove \
          it, or set `mode` to \"replicated\" and `audit` to at least 1"
     )]
     AuditedDistinct { axis: Axis },
-    /// Two ways to vote that do not go together.
+    /// Audits are combined with `electorate = "all"`.
     #[error(
         "`electorate` and audits do not go together: an auditor must see what it tests; remove one of them"
     )]
     AuditOfAll,
     #[error("`adaptive` and `{key}` do not go together; remove one of them")]
     AdaptiveWith { key: &'static str },
-    #[error("`{key}` is a number above 0 and below {bound}, beside `adaptive = true`")]
+    #[error("`{key}` must be above 0 and below {bound}, and needs `adaptive = true`")]
     AdaptiveBound { key: &'static str, bound: &'static str },
 }
 
 impl OwnFault for PolicyFault {}
 
 impl PolicyFault {
-    /// The keys that the fault is about, the one to look at first before the others.
+    /// The keys involved, most relevant first.
     #[must_use]
     pub fn keys(&self) -> &'static [&'static str] {
         match self {

@@ -1,4 +1,4 @@
-//! The keys of the table `[policy]`, an entry for each: whoever reads a job file, writes one or explains them looks here.
+//! Lists the keys of the `[policy]` table. The parser, the writer and the documentation all use this list.
 
 use std::time::Duration;
 
@@ -10,28 +10,26 @@ use wire::{
 use super::{Electorate, Mode, Policy, PolicyDraft};
 use crate::file::{Faults, Field, JobFileFault, Keys, Section, did_you_mean, list, quoted, string};
 
-/// A key of a policy.
 pub struct PolicyKey {
     pub name: &'static str,
-    /// What it is where it is left out.
+    /// The default, as the documentation shows it.
     pub default: &'static str,
     pub bounds: &'static str,
     pub means: &'static str,
-    /// What to write, for messages.
+    /// An example for error messages.
     pub(crate) example: &'static str,
-    /// Puts the value into a draft; false where it is of no use, which is noted.
+    /// Parses the value into the draft. Reports an error and returns `false` if the value is invalid.
     pub(crate) read: fn(&Self, &Section<'_>, &mut PolicyDraft, &mut Faults) -> bool,
-    /// The value as it stands in a job file.
+    /// Formats the value as TOML.
     pub(crate) written: fn(&Policy) -> String,
 }
 
-/// All of them.
 pub const KEYS: [PolicyKey; 9] = [
     PolicyKey {
         name: "tolerate",
         default: "1",
         bounds: "0 to 499",
-        means: "how many workers may lie, break or stay away, together",
+        means: "how many workers in total may lie, fail or be absent",
         example: "`tolerate = 1`",
         read: |key, table, draft, faults| {
             put(table.number(key.name, 0..=(REPLICAS_MAX - 1) / 2, key.example, faults), &mut draft.tolerate)
@@ -75,7 +73,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "distinct",
         default: "none",
         bounds: "a list of `\"operator\"`, `\"engine\"`, `\"formula\"`, `\"device\"`",
-        means: "in what the workers that agree must differ",
+        means: "the properties in which the agreeing workers must differ",
         example: "`distinct = [\"formula\"]`",
         read: |key, table, draft, faults| put(axes(key, table, faults), &mut draft.distinct),
         written: |policy| list(&policy.distinct.iter().map(|axis| axis.name()).collect::<Vec<_>>()),
@@ -124,7 +122,6 @@ pub const KEYS: [PolicyKey; 9] = [
     },
 ];
 
-/// The table that has them.
 pub(crate) const TABLE: Keys = Keys { table: "policy", known: &NAMES };
 
 const NAMES: [&str; KEYS.len()] = {
@@ -143,7 +140,7 @@ fn put<T>(field: Field<T>, place: &mut Option<T>) -> bool {
     is_good
 }
 
-/// One of a few words.
+/// Parses a string that must be the name of one of `known`.
 fn word<T: Copy, const N: usize>(
     key: &PolicyKey,
     table: &Section<'_>,
@@ -178,7 +175,7 @@ fn axes(key: &PolicyKey, table: &Section<'_>, faults: &mut Faults) -> Field<Vec<
     })
 }
 
-/// A duration in milliseconds, with its unit.
+/// Parses a lease duration with a unit into milliseconds.
 fn duration(key: &PolicyKey, table: &Section<'_>, faults: &mut Faults) -> Field<u64> {
     let key_name = key.name;
     table.string(key_name, key.example, faults).and_then(|value, offset| {

@@ -1,7 +1,8 @@
-//! How a job's tasks are voted on. Every key has a default, and a policy that contradicts itself cannot be made.
+//! Defines the policy by which a job's tasks are voted on. Every key has a default, and contradictory
+//! settings are rejected.
 //!
-//! The numbers hang together: f tolerated liars need a quorum of f + 1, so that they cannot win, and 2f + 1 replicas,
-//! so that they cannot block. [`PolicyDraft::resolve`] fills in what was left out from what was said.
+//! Tolerating f faulty workers needs a quorum of f + 1, so that they cannot win, and 2f + 1 replicas, so that
+//! they cannot block a verdict. [`PolicyDraft::resolve`] derives the omitted settings from the given ones.
 
 mod fault;
 mod keys;
@@ -21,67 +22,64 @@ pub use keys::{KEYS, PolicyKey};
 pub(crate) use read::read;
 pub use ways::{Audits, Ways};
 
-/// The rules of the vote for one job, valid by construction of [`PolicyDraft::resolve`].
+/// The voting rules of one job, validated by [`PolicyDraft::resolve`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "PolicyRecord", into = "PolicyRecord")]
 pub struct Policy {
-    /// How many lying or broken workers to survive (f).
+    /// The number of faulty workers to tolerate (f).
     pub tolerate: u32,
-    /// Agreeing ballots needed; default f + 1, at least 1.
+    /// The number of equal ballots needed. Defaults to f + 1, and is at least 1.
     pub quorum: u32,
-    /// Replicas leased at first; default 2f + 1, at least `quorum`.
+    /// The number of replicas leased initially. Defaults to 2f + 1, and is at least `quorum`.
     pub replicas: u32,
-    /// Most replicas that a dispute may grow to; at least `replicas`.
+    /// The maximum number of replicas in a dispute, at least `replicas`.
     pub max_replicas: u32,
     /// Winning ballots must differ on these axes.
     pub distinct: Vec<Axis>,
-    /// Who is asked.
     pub electorate: Electorate,
-    /// How long a worker may go without a sign of progress, in milliseconds.
+    /// The maximum time for which a worker may report no progress.
     pub lease_ms: u64,
-    /// What is audited.
     pub auditing: Auditing,
-    /// What a job of an earlier version asks for beside that.
+    /// Settings that only earlier releases support.
     pub retired: RetiredPolicy,
 }
 
-/// What is audited before it is accepted.
+/// The audits that an outcome needs before it is accepted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Auditing {
-    /// Whether all compute, or one does and the others audit.
     pub mode: Mode,
-    /// Audits that an outcome must pass; 0 for none, and in audited mode for as many as the quorum leaves to auditors.
+    /// The number of audits that an outcome must pass. In audited mode, at least `quorum - 1` are required
+    /// even if this is 0.
     pub audit: u32,
 }
 
-/// How many audits say what, by the policy of a job.
+/// The audit thresholds derived from a policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AuditRule {
-    /// Audits that must pass; at least 1.
+    /// The number of audits that must pass, at least 1.
     pub passes: u32,
-    /// Audits that must fail, and be more than those that pass, for a prover to be struck out: the quorum, so that those who
-    /// lie cannot do it alone.
+    /// A prover is rejected once this number of audits has failed and failures outnumber passes. Equals the
+    /// quorum, so faulty workers cannot reject a prover on their own.
     pub rejections: u32,
-    /// Whether one computes and the others audit.
+    /// Whether a single worker computes and the others only audit.
     pub is_alone: bool,
 }
 
-/// What a worker is asked for.
+/// How the workers of a task divide the work.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mode {
-    /// Each computes the task.
+    /// Every worker computes the task.
     #[default]
     Replicated,
-    /// One computes it, and the others test what came out by random challenges.
+    /// One worker computes the task, and the others audit its outcome with random challenges.
     Audited,
 }
 
 impl Mode {
-    /// Both.
     pub const ALL: [Self; 2] = [Self::Replicated, Self::Audited];
 
-    /// The name in files and reports.
+    /// The name used in job files and reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -91,21 +89,20 @@ impl Mode {
     }
 }
 
-/// Who is asked to cast a ballot on a task.
+/// The workers that vote on a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Electorate {
     /// As many workers as the policy has replicas.
     Sample,
-    /// Every live worker; more than half of them must agree.
+    /// Every live worker. More than half of them must agree.
     All,
 }
 
 impl Electorate {
-    /// Both.
     pub const ALL: [Self; 2] = [Self::Sample, Self::All];
 
-    /// The name in files and reports.
+    /// The name used in job files and reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -115,13 +112,12 @@ impl Electorate {
     }
 }
 
-/// A lease when the job file names none, in milliseconds.
 pub const LEASE_MS_DEFAULT: u64 = 60_000;
-/// `max_replicas` when the job file names none, unless `replicas` is more.
+/// The default for `max_replicas`, unless the other settings need more.
 pub const MAX_REPLICAS_DEFAULT: u32 = 9;
 
 impl Policy {
-    /// The policy that survives `tolerate` faulty workers, everything else by default.
+    /// Returns the policy that tolerates `tolerate` faulty workers, with defaults for all other keys.
     #[must_use]
     pub fn tolerating(tolerate: u32) -> Self {
         let replicas = tolerate.saturating_mul(2).saturating_add(1);
@@ -138,7 +134,8 @@ impl Policy {
         }
     }
 
-    /// The same for an old job that asks for more: with adaptive replication its numbers are fixed.
+    /// Adds the retired settings of an old job. Adaptive replication overrides all other settings except the
+    /// lease and `max_replicas`.
     fn with_retired(self, retired: RetiredPolicy, max_replicas: Option<u32>) -> Self {
         let Some(lead) = retired.lead() else { return Self { retired, ..self } };
         let spacious = lead.saturating_mul(4).clamp(MAX_REPLICAS_DEFAULT, REPLICAS_MAX);
@@ -155,8 +152,9 @@ impl Policy {
         }
     }
 
-    /// The ordinary vote that stands in for a policy with retired keys. Nothing is sealed. Under `adaptive`, every answer gets the
-    /// checks of a worker without a record, and disputes keep their lead.
+    /// Returns the ordinary policy that replaces one with retired keys. Ballots are never sealed. Under
+    /// `adaptive`, every task gets as many replicas as a worker with no history would have needed, and a
+    /// dispute still needs the same lead.
     #[must_use]
     pub fn as_run_today(&self) -> Self {
         let mut policy = self.clone();
@@ -169,13 +167,13 @@ impl Policy {
         policy
     }
 
-    /// Whether a job whose file gives this policy may be recorded with `recorded`.
+    /// Returns whether a job whose file specifies this policy may be recorded with the policy `recorded`.
     #[must_use]
     pub fn allows(&self, recorded: &Self) -> bool {
         self == recorded || self.as_run_today() == *recorded
     }
 
-    /// Says what is done in place of its retired keys, if it has any.
+    /// Returns a warning that explains what replaces the retired keys, if there are any.
     #[must_use]
     pub fn retirement_warning(&self) -> Option<String> {
         let Some(lead) = self.retired.lead() else {
@@ -188,7 +186,7 @@ impl Policy {
         ))
     }
 
-    /// How audits decide; none where there are none.
+    /// Returns `None` if the policy requires no audits.
     #[must_use]
     pub fn audit_rule(&self) -> Option<AuditRule> {
         let Auditing { mode, audit } = self.auditing;
@@ -198,7 +196,7 @@ impl Policy {
         (passes > 0).then_some(AuditRule { passes, rejections: self.quorum, is_alone })
     }
 
-    /// Whether what winners must show follows from how many [`Ways`] there are to compute a task.
+    /// Returns whether the requirements on winning ballots depend on the task's [`Ways`].
     #[must_use]
     pub fn rests_on_ways(&self) -> bool {
         let is_of_computing = |axis: &Axis| matches!(axis, Axis::Engine | Axis::Formula);
@@ -206,8 +204,9 @@ impl Policy {
     }
 }
 
-/// The encoding of a policy, whose fields are known by their places in ledgers and by their names in reports. One may be left out
-/// only if none follows; so a new one stands at the end, and where it is there, `auditing` is as well.
+/// The encoded form of a policy. Ledgers identify its fields by position, and reports by name. Only trailing
+/// fields may be omitted, so a new field goes at the end, and `auditing` must be present whenever that field
+/// is.
 #[derive(Serialize, Deserialize)]
 struct PolicyRecord {
     tolerate: u32,
@@ -258,41 +257,43 @@ impl Default for Policy {
     }
 }
 
-/// A policy as far as somebody has said what they want.
+/// A policy in which any key may be unset.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PolicyDraft {
-    /// See [`Policy::tolerate`]. When left out: 1, or what the `quorum` or the `replicas` that were named allow.
+    /// See [`Policy::tolerate`]. Defaults to 1, or to the most that an explicit `quorum` or `replicas`
+    /// allows.
     pub tolerate: Option<u32>,
-    /// See [`Policy::quorum`]. When left out: `tolerate` + 1, or more than half of the `replicas` that were named.
+    /// See [`Policy::quorum`]. Defaults to `tolerate` + 1, or to a majority of an explicit `replicas` if that
+    /// is larger.
     pub quorum: Option<u32>,
-    /// See [`Policy::replicas`]. When left out: 2 · `tolerate` + 1, or `quorum` where that is more.
+    /// See [`Policy::replicas`]. Defaults to 2 · `tolerate` + 1, or to `quorum` if that is larger.
     pub replicas: Option<u32>,
-    /// See [`Policy::max_replicas`]. When left out: 9, or as many as the other numbers need.
+    /// See [`Policy::max_replicas`]. Defaults to 9, or more if the other settings need it.
     pub max_replicas: Option<u32>,
-    /// See [`Policy::distinct`]; when left out none.
+    /// See [`Policy::distinct`]. Defaults to no axes.
     pub distinct: Option<Vec<Axis>>,
-    /// See [`Policy::electorate`]; when left out a sample.
+    /// Defaults to [`Electorate::Sample`].
     pub electorate: Option<Electorate>,
-    /// See [`Policy::lease_ms`]; when left out [`LEASE_MS_DEFAULT`].
+    /// See [`Policy::lease_ms`]. Defaults to [`LEASE_MS_DEFAULT`].
     pub lease_ms: Option<u64>,
-    /// See [`Auditing::mode`]; when left out replicated.
+    /// Defaults to [`Mode::Replicated`].
     pub mode: Option<Mode>,
-    /// See [`Auditing::audit`]; when left out 0.
+    /// See [`Auditing::audit`]. Defaults to 0.
     pub audit: Option<u32>,
 }
 
 impl PolicyDraft {
-    /// Fills in what was left out and checks that the whole makes sense for tasks that can be computed in these ways.
+    /// Fills in the defaults and validates the policy for tasks with the given capabilities.
     ///
     /// # Errors
-    /// Every [`PolicyFault`] there is.
+    /// Every [`PolicyFault`] that applies.
     pub fn resolve(self, ways: Ways) -> Result<Policy, Vec<PolicyFault>> {
         let tolerate = match (self.tolerate, self.quorum, self.replicas) {
             (Some(tolerate), ..) => tolerate,
             (None, None, None) => 1,
             (None, Some(quorum), None) => quorum.saturating_sub(1),
             (None, None, Some(replicas)) => replicas.saturating_sub(1) / 2,
-            // A quorum of q falls to q liars and is blocked when fewer than q honest ones are left.
+            // With a quorum of q, q faulty workers can win, and fewer than q honest workers cannot decide.
             (None, Some(quorum), Some(replicas)) => {
                 quorum.saturating_sub(1).min(replicas.saturating_sub(quorum))
             }
@@ -332,7 +333,7 @@ impl Policy {
         } else if quorum <= replicas / 2
             && (quorum > tolerate || replicas != tolerate.saturating_mul(2).saturating_add(1))
         {
-            // With the default replicas this only repeats the fault above.
+            // With the default `replicas`, this error would only repeat `QuorumTolerated`.
             faults.push(PolicyFault::QuorumNoMajority { quorum, replicas });
         }
         if replicas > max_replicas {

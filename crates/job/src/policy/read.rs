@@ -1,12 +1,12 @@
-//! Reading the table `[policy]`: its values one by one, then whether they make sense together.
+//! Parses the `[policy]` table: first each value, then the consistency of the whole.
 
 use wire::v1::{RETIRED_KEYS, RetiredPolicy};
 
 use super::{Electorate, KEYS, Mode, Policy, PolicyDraft, PolicyFault, Ways};
 use crate::file::{Faults, Section};
 
-/// Reads the policy of a job whose tasks can be computed in these ways. Retired keys keep their old meaning if the job
-/// `is_recorded` in a ledger or a certificate; in a new job they become [`Policy::as_run_today`].
+/// Parses the policy for tasks with the given capabilities. If the job `is_recorded` in a ledger or a
+/// certificate, retired keys keep their original meaning. A new job gets [`Policy::as_run_today`] instead.
 pub(crate) fn read(
     section: Option<&Section<'_>>,
     ways: Ways,
@@ -18,14 +18,14 @@ pub(crate) fn read(
         faults.push(offset, section.unknown(name));
     }
     let mut draft = PolicyDraft::default();
-    // Each is read, so that all of their mistakes are told.
+    // Parse every key before failing, so that all errors are reported.
     let bad = KEYS.iter().filter(|key| !(key.read)(key, section, &mut draft, faults)).count();
     let is_on = |key: &str| section.has(key) && !section.is_off(key);
     let retired = RetiredPolicy::recorded(is_on, |key, whole| section.parts(key, whole));
     if !is_recorded {
         check_retired(section, &draft, retired, faults);
     }
-    // What does not fit together is told only of values that are as the user meant them.
+    // Look for contradictions only if every value was parsed as the user wrote it.
     if bad > 0 || faults.is_broken() {
         return None;
     }
@@ -43,7 +43,7 @@ pub(crate) fn read(
     }
 }
 
-/// Notes retired keys whose values are out of bounds, and keys that `adaptive` would override in silence.
+/// Reports retired keys with invalid values, and keys that `adaptive` would silently override.
 fn check_retired(section: &Section<'_>, draft: &PolicyDraft, retired: RetiredPolicy, faults: &mut Faults) {
     section.boolean("sealed", "`sealed = false`", faults);
     section.boolean("adaptive", "`adaptive = false`", faults);

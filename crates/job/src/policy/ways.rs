@@ -1,23 +1,21 @@
-//! What a policy must know of tasks: in how many ways they can be computed, and whether what comes out can be audited.
+//! Describes what a policy needs to know about a task: how many formulas and engines can compute it, and how
+//! its outcome can be audited.
 
 use wire::{domain::Engine, formula::Formula};
 
-/// In how many ways the tasks of a job can be computed.
+/// The number of formulas and engines available for a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ways {
-    /// By how many formulas.
     pub formulas: usize,
-    /// On how many engines.
     pub engines: usize,
-    /// By how many formulas whose outcome can be audited.
+    /// The number of formulas whose outcomes can be audited.
     pub audited: usize,
 }
 
 impl Ways {
-    /// Of a task of which nothing is known: it can be computed, and what comes out can be audited if a policy asks for that.
+    /// The capabilities assumed for an unknown task: one formula, one engine, and auditable.
     pub const ONE: Self = Self { formulas: 1, engines: 1, audited: 1 };
 
-    /// The ways of a task.
     #[must_use]
     pub fn of(formulas: &[Formula], engines: &[Engine], audits: Audits) -> Self {
         let audited = formulas.iter().filter(|formula| audits.cover(**formula)).count();
@@ -25,20 +23,20 @@ impl Ways {
     }
 }
 
-/// How outcomes are audited.
+/// The method by which outcomes are audited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Audits {
-    /// Not at all: the sum of many terms says nothing of its parts.
+    /// No audit is possible, as for a sum of many terms, which reveals nothing about its parts.
     Nothing,
-    /// Some members of many are computed again.
+    /// The auditor recomputes a sample of the task's items.
     Members,
-    /// The sums of series, and what was made of them, are looked at through primes. The worker that computed keeps the long
-    /// numbers on the way, its *witness*.
+    /// The auditor checks the series sums, and the values derived from them, modulo primes. The prover
+    /// retains the large intermediate numbers as its *witness*.
     Residues,
 }
 
 impl Audits {
-    /// Whether what this formula yields can be audited.
+    /// Returns whether outcomes of `formula` can be audited.
     #[must_use]
     pub fn cover(self, formula: Formula) -> bool {
         match self {
@@ -48,7 +46,7 @@ impl Audits {
         }
     }
 
-    /// Whether an audit needs a witness beside the outcome.
+    /// Returns whether an audit needs a witness in addition to the outcome.
     #[must_use]
     pub fn need_witness(self) -> bool {
         self == Self::Residues

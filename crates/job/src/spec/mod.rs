@@ -1,7 +1,7 @@
-//! What a user submits: one TOML file, as a type that can only hold what is valid.
+//! Defines [`JobSpec`], the validated form of a job file.
 //!
-//! The text is parsed by [`JobSpec::parse`], which reports everything that is wrong at once, with line, column and remedy.
-//! From here on nobody checks a job again.
+//! [`JobSpec::parse`] reports all errors at once, each with line, column and remedy. Later stages do not
+//! validate the job again.
 
 mod parse;
 mod priority;
@@ -19,40 +19,39 @@ pub use write::{ask_job_text, is_question};
 /// A parsed, valid job file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobSpec {
-    /// The job's name: lowercase letters, digits and `-`, at most [`wire::limits::NAME_BYTES_MAX`]; also the name of
-    /// its results folder.
+    /// Lowercase letters, digits and `-`, at most [`wire::limits::NAME_BYTES_MAX`] bytes. Also names the
+    /// results directory.
     pub name: String,
-    /// One line for people; may be empty.
+    /// One line, possibly empty.
     pub description: String,
     pub priority: Priority,
-    /// What is to be computed.
     pub work: Work,
-    /// How it is voted on.
     pub policy: Policy,
 }
 
 impl JobSpec {
-    /// The files beside the job file in which parts of the job stand.
+    /// The other files that belong to the job.
     #[must_use]
     pub fn beside(&self) -> Vec<Beside<'_>> {
         self.work.kind().beside()
     }
 
-    /// What a person brought along with the job file: what stands in each of [`JobSpec::beside`], made plain.
+    /// Normalizes the contents of the files in [`JobSpec::beside`], and collects warnings for the user.
     ///
     /// # Errors
-    /// [`JobFileErrors`] where something in it is wrong, or can be read in two ways.
+    /// [`JobFileErrors`] if a file is invalid or ambiguous.
     pub fn typed(&self, files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
         self.work.kind().typed(files)
     }
 
-    /// A mistake that leaves the job valid, but almost certainly spoils it.
+    /// Describes a mistake that leaves the job valid but almost certainly makes it useless.
     #[must_use]
     pub fn flaw(&self) -> Option<String> {
         self.work.kind().flaw()
     }
 
-    /// Whether the value of the job is the outcome of its one task, byte for byte: decimals are.
+    /// Returns whether the job's value is the outcome of its only task, byte for byte. This holds for
+    /// decimals.
     #[must_use]
     pub fn value_is_outcome(&self) -> bool {
         self.work.kind().value_is_outcome()

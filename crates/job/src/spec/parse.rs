@@ -1,4 +1,4 @@
-//! From the text of a job file to a [`JobSpec`], or to everything that is wrong with it.
+//! Parses the text of a job file into a [`JobSpec`], or collects all its errors.
 
 use std::sync::LazyLock;
 
@@ -14,7 +14,7 @@ use crate::{
 
 const TOP: Keys = Keys { table: "", known: &TOP_KEYS };
 
-/// The keys outside of all tables, and the tables.
+/// The top-level keys and table names.
 const TOP_KEYS: [&str; KINDS.len() + 5] = {
     let mut keys = ["policy"; KINDS.len() + 5];
     keys[0] = "name";
@@ -29,7 +29,7 @@ const TOP_KEYS: [&str; KINDS.len() + 5] = {
     keys
 };
 
-/// What to write for the kind.
+/// The suggestion shown if `kind` is missing or has the wrong type.
 static KIND_EXAMPLE: LazyLock<String> = LazyLock::new(|| {
     let mut names = KINDS.map(|kind| format!("`\"{}\"`", kind.name()));
     names[0].insert_str(1, "kind = ");
@@ -38,18 +38,18 @@ static KIND_EXAMPLE: LazyLock<String> = LazyLock::new(|| {
 });
 
 impl JobSpec {
-    /// Reads a job file of at most [`JOB_FILE_BYTES_MAX`] bytes. The format is described in `docs/jobs.md`.
+    /// Parses a job file of at most [`JOB_FILE_BYTES_MAX`] bytes. `docs/jobs.md` describes the format.
     ///
     /// # Errors
-    /// [`JobFileErrors`] names everything that is wrong at once.
+    /// [`JobFileErrors`] with all errors in the file.
     pub fn parse(text: &str) -> Result<Self, JobFileErrors> {
         Self::read(text, false)
     }
 
-    /// Reads the text of a job that an earlier version may have taken, from a ledger or a certificate.
+    /// Parses a job file from a ledger or a certificate, which an earlier release may have accepted.
     ///
     /// # Errors
-    /// As [`JobSpec::parse`], but for what is retired.
+    /// As [`JobSpec::parse`], except that retired keys and ambiguous expressions are accepted.
     pub fn parse_recorded(text: &str) -> Result<Self, JobFileErrors> {
         Self::read(text, true)
     }
@@ -80,7 +80,7 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) 
     if let Some(kind) = &kind {
         tables_of_kind(&top, kind, faults);
     }
-    // Tables of all kinds are read even where only one belongs: their mistakes are mistakes either way.
+    // Parse the tables of all kinds, including misplaced ones, so that their errors are reported too.
     let works = KINDS.map(|kind| {
         let section = top.table(kind.keys, faults).good();
         section.and_then(|section| {
@@ -90,7 +90,7 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) 
             (kind.read)(&section.value, text, faults)
         })
     });
-    // Where the kind is not known, the policy is looked at as if it were the first.
+    // If the kind is unknown, check the policy against the first kind.
     let meant = kind.unwrap_or(KINDS[0]);
     let work =
         KINDS.iter().zip(works).find(|(kind, _)| kind.name() == meant.name()).and_then(|(_, work)| work);
@@ -108,7 +108,7 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) 
     Some(JobSpec { name: name?, description: description?, priority: priority?, work: work?, policy })
 }
 
-/// Notes that the table of the job's kind is missing, or that another kind's is there.
+/// Reports a missing table for the job's kind, and any table of another kind.
 fn tables_of_kind(top: &Section<'_>, kind: &Kind, faults: &mut Faults) {
     if !top.has(kind.name()) {
         top.missing(kind.name(), kind.example, faults);
@@ -134,7 +134,7 @@ fn name(top: &Section<'_>, faults: &mut Faults) -> Option<String> {
 fn description(top: &Section<'_>, faults: &mut Faults) -> Option<String> {
     let field = top.string("description", "`description = \"One line for people.\"`", faults);
     let read = field.and_then(|value, offset| {
-        // A tab is a blank.
+        // Tabs become spaces.
         let line = value.replace('\t', " ");
         let is_valid = line.len() <= TEXT_BYTES_MAX && !line.chars().any(char::is_control);
         if !is_valid {

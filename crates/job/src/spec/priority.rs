@@ -1,10 +1,11 @@
-//! The priority of a job among the other jobs of its submitter.
+//! Defines the priority of a job relative to the other jobs of the same submitter.
 
 use std::str::FromStr;
 
 use toml::de::DeTable;
 
-/// A job gets workers before its submitter's jobs of a lower priority. It gains nothing against other clients.
+/// A job gets workers before the same submitter's jobs of lower priority. Priority has no effect on other
+/// clients.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Priority {
     Low,
@@ -17,7 +18,7 @@ impl Priority {
     pub(super) const KEY: &str = "priority";
     pub(super) const ALL: [Self; 3] = [Self::Low, Self::Normal, Self::High];
 
-    /// Its name in job files and on the command line.
+    /// The name used in job files and on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -27,7 +28,7 @@ impl Priority {
         }
     }
 
-    /// Sets this priority in the text of a valid job file, and leaves the rest as it is written.
+    /// Sets this priority in the text of a valid job file, and leaves the remaining text unchanged.
     pub fn set_in(self, text: &mut String) {
         let value = format!("\"{}\"", self.name());
         match DeTable::parse(text).ok().and_then(|table| Some(table.get_ref().get(Self::KEY)?.span())) {

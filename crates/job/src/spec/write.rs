@@ -1,4 +1,4 @@
-//! The way back: a job as the text of a job file, so that programs submit what people submit.
+//! Writes jobs as job files, so that programs submit the same format as users do.
 
 use super::{JobSpec, Priority};
 use crate::{
@@ -7,7 +7,8 @@ use crate::{
 };
 
 impl JobSpec {
-    /// The job as the text of a job file, every key with a value written out; [`JobSpec::parse`] reads the same job from it.
+    /// Formats the job as a job file with all defaults written out. [`JobSpec::parse`] returns the same job
+    /// for it.
     #[must_use]
     pub fn to_toml(&self) -> String {
         let mut table = TableText::default();
@@ -30,17 +31,18 @@ impl JobSpec {
     }
 }
 
-/// What a question begins with.
+/// The start of every job file that [`ask_job_text`] writes.
 const QUESTION: &str = "name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [";
 
-/// Whether a job file is a question: what [`ask_job_text`] writes. Its asker waits for the answer and does not come back for it.
+/// Returns whether `text` is a question, as written by [`ask_job_text`]. The client of a question waits for
+/// the answer and never fetches it later.
 #[must_use]
 pub fn is_question(text: &str) -> bool {
     text.starts_with(QUESTION)
 }
 
-/// A job file named `ask` that asks one expression, with every default. Whatever the expression is, the text is
-/// valid TOML; whether the expression is one, [`JobSpec::parse`] says.
+/// Builds a job file named `ask` that checks one expression with the default policy. The result is valid TOML
+/// for any input. [`JobSpec::parse`] then validates the expression.
 #[must_use]
 pub fn ask_job_text(expression: &str) -> String {
     format!("{QUESTION}{}]\n", string(expression))

@@ -1,66 +1,57 @@
-//! What can be wrong with any TOML file, each as one sentence that names the value, the limit and the remedy.
+//! Defines the errors common to all TOML files. Each message is one sentence that names the value, the limit
+//! and the remedy.
 //!
-//! Values are quoted from the file, so they are shortened and stripped of control characters before anybody's
-//! terminal sees them.
+//! Values quoted from the file are truncated and stripped of control characters before they reach a terminal.
 
 use wire::limits::NAME_BYTES_MAX;
 
-/// The most characters of a value from the file that a message repeats: so many that a token which is cut there is still
-/// known as one, and hidden, where messages are printed.
+/// The maximum number of characters quoted from a value. Long enough that a truncated token is still
+/// recognized and redacted when the message is printed.
 const QUOTED_CHARS_MAX: usize = NAME_BYTES_MAX;
 
-/// One thing that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
-    /// The text is no TOML at this place.
+    /// A syntax error.
     #[error("not valid TOML: {message}")]
     Toml {
-        /// What the TOML parser says.
+        /// The TOML parser's message.
         message: String,
     },
-    /// No version knows this key.
     #[error("unknown key `{key}`{place}; {help}")]
     UnknownKey {
         key: String,
-        /// ` in [policy]`, or nothing at the top.
+        /// For example ` in [policy]`. Empty at the top level.
         place: String,
-        /// A near key, or all of them.
+        /// Suggests the closest known key, or lists them all.
         help: String,
     },
-    /// A key that must be there is not.
+    /// A required key is missing.
     #[error("missing key `{key}`{place}; add {example}")]
     Missing {
         key: String,
-        /// ` in [digits]`, or nothing at the top.
+        /// For example ` in [digits]`. Empty at the top level.
         place: String,
-        /// What to write.
         example: String,
     },
-    /// A value of another type.
     #[error("`{key}` must be {expected}, not {found}; write {example}")]
     WrongType {
         key: String,
-        /// What it must be, with its article.
+        /// The expected type with its article, such as "a string".
         expected: &'static str,
-        /// What it is, with its article.
+        /// The actual type with its article.
         found: &'static str,
-        /// What to write.
         example: String,
     },
-    /// A number out of its bounds.
     #[error("`{key}` is {value}; it must be from {min} to {max}")]
     OutOfBounds {
         key: String,
-        /// What it is.
         value: String,
-        /// The least it may be.
         min: u64,
-        /// The most it may be.
         max: u64,
     },
 }
 
-/// A value from a file, fit for a message: one line, no control characters, not too long.
+/// Prepares a value for use in a message: truncates it and replaces control characters with spaces.
 #[must_use]
 pub fn quoted(value: &str) -> String {
     let mut text: String = value

@@ -1,7 +1,7 @@
-//! Everything that is wrong with a file at once, in the order of the file, and never more than a screenful.
+//! Collects the errors of a file and reports them in file order, limited to about one screen.
 //!
-//! Faults are collected by byte offset, in any order; only the first few survive, so that a megabyte of nonsense
-//! costs no more than its own size. Lines and columns are worked out at the end, for those that are shown.
+//! Errors are added by byte offset, in any order. Only the first few are retained, so memory stays bounded
+//! for a large invalid file. Lines and columns are computed at the end, for the retained errors only.
 
 use std::{
     collections::BTreeMap,
@@ -13,18 +13,17 @@ use wire::limits::FILE_ERRORS_MAX;
 
 use super::Fault;
 
-/// One thing that is wrong, and where.
+/// An error with its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mistake<F> {
-    /// Line, from 1.
+    /// Starts at 1.
     pub line: usize,
-    /// Column in characters, from 1.
+    /// Counts characters, starting at 1.
     pub column: usize,
-    /// What is wrong.
     pub fault: F,
 }
 
-/// The first [`FILE_ERRORS_MAX`] mistakes in the order of the file, and how many more there are.
+/// The first [`FILE_ERRORS_MAX`] errors in file order, and the number of further errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mistakes<F> {
     pub first: Vec<Mistake<F>>,
@@ -32,7 +31,7 @@ pub struct Mistakes<F> {
 }
 
 impl<F: Display> Mistakes<F> {
-    /// Lines `line:column: what`, with `prefix` before each.
+    /// Renders one `line:column: message` line per error, each preceded by `prefix`.
     #[must_use]
     pub fn lines(&self, prefix: &str) -> String {
         let mut text = String::new();
@@ -40,7 +39,7 @@ impl<F: Display> Mistakes<F> {
             if number > 0 {
                 text.push('\n');
             }
-            // Writing into a string cannot fail.
+            // Writing to a `String` cannot fail.
             let _ = write!(text, "{prefix}{line}:{column}: {fault}");
         }
         match self.more {
@@ -54,12 +53,12 @@ impl<F: Display> Mistakes<F> {
     }
 }
 
-/// Collects faults by byte offset and keeps the first few.
+/// Collects errors by byte offset and retains the first few.
 #[derive(Debug)]
 pub struct Faults<F> {
     first: Vec<(usize, F)>,
     more: usize,
-    /// First byte to last byte of each line whose TOML is broken.
+    /// Maps the start offset of each line with a syntax error to its end offset.
     broken_lines: BTreeMap<usize, usize>,
 }
 
@@ -70,17 +69,16 @@ impl<F> Default for Faults<F> {
 }
 
 impl<F> Faults<F> {
-    /// Adds a fault at a byte offset. On a line whose TOML is broken nothing else is reported: what was read there
-    /// is a guess.
+    /// Adds an error at a byte offset. Ignores it if the line has a syntax error, because the parsed value is
+    /// then only a guess.
     pub fn push(&mut self, offset: usize, fault: impl Into<F>) {
         if !self.is_on_broken_line(offset) {
             self.keep(offset, fault.into());
         }
     }
 
-    /// Adds the faults of the TOML parser and remembers the lines that they are on. What the parser says about the
-    /// rest of a broken line is an echo of its first complaint, and is left out. `message` makes the words of an error, and is
-    /// given its line.
+    /// Adds the TOML parser's errors and records their lines. Only the first error of a line is added, as the
+    /// others follow from it. `message` builds the text from an error and its line.
     pub(super) fn push_toml<E>(
         &mut self,
         text: &str,
@@ -100,13 +98,14 @@ impl<F> Faults<F> {
         }
     }
 
-    /// Whether the text is no TOML somewhere, so that keys may seem to be missing.
+    /// Returns whether the file has a syntax error, which can make keys appear to be missing.
     #[must_use]
     pub fn is_broken(&self) -> bool {
         !self.broken_lines.is_empty()
     }
 
-    /// Whether the heading of a table is broken, so that the keys under it seem to be another table's.
+    /// Returns whether a table header has a syntax error, which makes its keys appear to belong to another
+    /// table.
     #[must_use]
     pub fn has_broken_heading(&self, text: &str) -> bool {
         self.broken_lines.iter().any(|(start, end)| text[*start..*end].trim_start().starts_with('['))
@@ -116,23 +115,22 @@ impl<F> Faults<F> {
         self.broken_lines.range(..=offset).next_back().is_some_and(|(_, end)| offset <= *end)
     }
 
-    /// Whether there are as many as are shown, so that what comes behind them is only counted.
+    /// Returns whether the maximum number of errors is retained, so that later ones are only counted.
     pub(crate) fn is_full(&self) -> bool {
         self.first.len() == FILE_ERRORS_MAX
     }
 
-    /// Counts one more, behind those that are shown.
+    /// Counts an error that comes after the retained ones.
     pub(crate) fn count(&mut self) {
         self.more += 1;
     }
 
-    /// Whether nothing is wrong.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.first.is_empty()
     }
 
-    /// What was collected, with its places in `text`.
+    /// Converts the byte offsets to lines and columns in `text`.
     #[must_use]
     pub fn into_mistakes(self, text: &str) -> Mistakes<F> {
         let placed = |(offset, fault)| {
@@ -152,7 +150,7 @@ impl<F> Faults<F> {
     }
 }
 
-/// The bytes of the line around an offset, without its end.
+/// Returns the byte range of the line that contains `offset`, without the newline.
 fn line_around(text: &str, offset: usize) -> Range<usize> {
     let bytes = text.as_bytes();
     let start = bytes[..offset].iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1);
@@ -160,7 +158,7 @@ fn line_around(text: &str, offset: usize) -> Range<usize> {
     start..end
 }
 
-/// Line and column, from 1, of a byte offset; columns count characters.
+/// Returns the line and column of a byte offset, both starting at 1. Columns count characters.
 #[must_use]
 pub fn position(text: &str, offset: usize) -> (usize, usize) {
     let before = &text[..text.floor_char_boundary(offset)];

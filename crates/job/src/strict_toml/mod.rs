@@ -1,8 +1,8 @@
-//! Reading TOML strictly: each key is known, each value has its type, and what is wrong is told all at once, with its line, its
-//! column and a remedy. Job files are read so, and the configuration file of the programs.
+//! Parses TOML strictly: rejects unknown keys and wrong types, and reports all errors at once with line,
+//! column and remedy. Used for job files and for the configuration file.
 //!
-//! [`parse`] gives the document as far as it is one, a [`Section`] reads one table of it, and [`Faults`] gathers what is wrong:
-//! each [`Fault`] of this module, and whatever else the file's own kind of fault `F` knows.
+//! [`parse`] returns the valid parts of a document, a [`Section`] reads one table, and [`Faults`] collects
+//! the errors. Its parameter `F` is the caller's error type, which wraps this module's [`Fault`].
 
 mod fault;
 mod faults;
@@ -17,10 +17,10 @@ pub use fault::{Fault, quoted};
 pub use faults::{Faults, Mistake, Mistakes, position};
 pub use section::{Field, Keys, Located, Section, Text, Texts};
 
-/// The text as TOML, as far as it is TOML.
+/// Parses as much of `text` as possible, and adds any syntax errors to `faults`.
 pub fn parse<'t, F: From<Fault>>(text: &'t str, faults: &mut Faults<F>) -> DeTable<'t> {
-    // A first reading keeps one error, whatever the text; only of a small file it is worth to gather them all,
-    // because each takes a hundred times the memory of the byte that caused it.
+    // The first pass stops at the first error. Only a small file is parsed again to collect all errors,
+    // because each error takes about a hundred times the memory of the byte that caused it.
     let first = match DeTable::parse(text) {
         Ok(table) => return table.into_inner(),
         Err(error) => error,

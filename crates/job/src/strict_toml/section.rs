@@ -1,5 +1,5 @@
-//! Reading one table: each key that is there is known, each value has its type and its bounds, and what is wrong is
-//! noted while the reading goes on.
+//! Reads one TOML table and checks its keys, types and bounds. Errors are collected without stopping, so that
+//! all of them can be reported.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -13,34 +13,31 @@ use super::{Fault, Faults, did_you_mean, quoted};
 /// The keys that a table may have.
 #[derive(Debug, Clone, Copy)]
 pub struct Keys<'k> {
-    /// The table's name, with those of the tables around it; empty at the top.
+    /// The dotted name of the table. Empty at the top level.
     pub table: &'k str,
-    /// What is read.
     pub known: &'k [&'k str],
 }
 
 impl<'k> Keys<'k> {
-    /// The key of the table in the one around it.
+    /// The last component of the table's name.
     fn key(&self) -> &'k str {
         self.table.rsplit('.').next().unwrap_or(self.table)
     }
 }
 
-/// A value and the byte offset at which it is written.
+/// A value and its byte offset in the file.
 #[derive(Debug, Clone, Copy)]
 pub struct Located<T> {
     pub value: T,
     pub offset: usize,
 }
 
-/// What reading one key came to.
+/// The result of reading one key.
 #[derive(Debug, Clone, Copy)]
 pub enum Field<T> {
-    /// The key is not there.
     Absent,
-    /// The key is there and its value is of no use; that is noted already.
+    /// The value is invalid, and the error has already been reported.
     Bad,
-    /// The value.
     Good(Located<T>),
 }
 
@@ -52,7 +49,7 @@ impl<T> Field<T> {
         }
     }
 
-    /// The value, or this one where the key is not there; none where the value is of no use.
+    /// Returns the value, `absent` if the key is missing, or `None` if the value is invalid.
     pub fn or(self, absent: T) -> Option<T> {
         match self {
             Self::Absent => Some(absent),
@@ -65,7 +62,7 @@ impl<T> Field<T> {
         matches!(self, Self::Absent)
     }
 
-    /// Reads further: `read` notes what is wrong and gives nothing then.
+    /// Converts a valid value with `read`, which must report an error whenever it returns `None`.
     pub fn and_then<U>(self, read: impl FnOnce(T, usize) -> Option<U>) -> Field<U> {
         match self {
             Self::Absent => Field::Absent,
@@ -77,22 +74,22 @@ impl<T> Field<T> {
     }
 }
 
-/// The strings of a list.
+/// The string elements of a list.
 #[derive(Debug)]
 pub struct Texts<'t> {
     pub texts: Vec<Text<'t>>,
-    /// Whether every element was a string; what was not is noted already.
+    /// Whether every element was a string. Other elements have already been reported.
     pub are_all: bool,
 }
 
-/// A string and the bytes between which it is written, quotes included.
+/// A string and its byte range in the file, including the quotes.
 #[derive(Debug, Clone)]
 pub struct Text<'t> {
     pub value: &'t str,
     pub written: Range<usize>,
 }
 
-/// One table.
+/// A TOML table with its allowed keys.
 #[derive(Debug)]
 pub struct Section<'t> {
     keys: Keys<'t>,
@@ -101,27 +98,27 @@ pub struct Section<'t> {
 }
 
 impl<'t> Section<'t> {
-    /// The whole document. Its unknown keys are left to the caller, as with [`Self::unchecked_table`].
+    /// Wraps the whole document. The caller must handle unknown keys, as with [`Self::unchecked_table`].
     #[must_use]
     pub fn unchecked_top(keys: Keys<'t>, document: &'t DeTable<'t>) -> Self {
         Self { keys, table: document, offset: 0 }
     }
 
-    /// Notes the unknown keys.
+    /// Reports every unknown key.
     pub fn check_keys<F: From<Fault>>(&self, faults: &mut Faults<F>) {
         for (name, offset, _) in self.unknown_keys() {
             faults.push(offset, self.unknown(name));
         }
     }
 
-    /// The keys that are there and not known, each with its place and its value.
+    /// Returns the name, offset and value of each unknown key.
     pub fn unknown_keys(&self) -> impl Iterator<Item = (&'t str, usize, &'t DeValue<'t>)> {
         let named =
             self.table.iter().map(|(key, value)| (&**key.get_ref(), key.span().start, value.get_ref()));
         named.filter(|(name, _, _)| !self.keys.known.contains(name))
     }
 
-    /// What is said of an unknown key.
+    /// Builds the error for an unknown key.
     pub fn unknown(&self, name: &str) -> Fault {
         Fault::UnknownKey {
             key: quoted(name),
@@ -134,27 +131,26 @@ impl<'t> Section<'t> {
         if self.keys.table.is_empty() { String::new() } else { format!(" in [{}]", self.keys.table) }
     }
 
-    /// Where the table begins.
+    /// The byte offset of the table.
     pub fn offset(&self) -> usize {
         self.offset
     }
 
-    /// Where a key is written, or the table where it is not.
+    /// The byte offset of `key`, or of the table if the key is missing.
     pub fn offset_of(&self, key: &str) -> usize {
         let place = |(key, value): (&Spanned<_>, &Spanned<DeValue<'_>>)| match value.get_ref() {
-            // A heading's span begins at its bracket, which is where people look.
+            // For a table header, point at its opening bracket.
             DeValue::Table(_) => key.span().start.min(value.span().start),
             _ => key.span().start,
         };
         self.table.get_key_value(key).map_or(self.offset, place)
     }
 
-    /// Whether a key is there.
     pub fn has(&self, key: &str) -> bool {
         self.table.contains_key(key)
     }
 
-    /// Notes that a key is missing, unless the text is broken, where it may only seem so.
+    /// Reports a missing key, unless a syntax error may have hidden it.
     pub fn missing<F: From<Fault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) {
         if !faults.is_broken() {
             faults.push(
@@ -164,7 +160,7 @@ impl<'t> Section<'t> {
         }
     }
 
-    /// What `read` makes of a key that must be there.
+    /// Reads a required key with `read`, and reports it if it is missing.
     pub fn needed<T, F: From<Fault>>(
         &self,
         key: &'static str,
@@ -179,7 +175,7 @@ impl<'t> Section<'t> {
         field.good()
     }
 
-    /// A table inside this one.
+    /// Reads a nested table and reports its unknown keys.
     pub fn table<F: From<Fault>>(&self, keys: Keys<'t>, faults: &mut Faults<F>) -> Field<Section<'t>> {
         let field = self.unchecked_table(keys, faults);
         if let Field::Good(table) = &field {
@@ -188,7 +184,7 @@ impl<'t> Section<'t> {
         field
     }
 
-    /// As [`Self::table`], with its unknown keys left to the caller.
+    /// Like [`Self::table`], but the caller must handle unknown keys.
     pub fn unchecked_table<F: From<Fault>>(
         &self,
         keys: Keys<'t>,
@@ -206,7 +202,7 @@ impl<'t> Section<'t> {
         }
     }
 
-    /// A list of tables; what is no table is noted, and gives none.
+    /// Reads an array of tables. The field is invalid if any element is not a table.
     pub fn tables<F: From<Fault>>(&self, keys: Keys<'t>, faults: &mut Faults<F>) -> Field<Vec<Section<'t>>> {
         let example = "its name in double brackets, then one key a line";
         let read = self.read(keys.key(), "a list of tables", example, faults, |value| match value {
@@ -229,7 +225,6 @@ impl<'t> Section<'t> {
         })
     }
 
-    /// A string.
     pub fn string<F: From<Fault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) -> Field<&'t str> {
         self.read(key, "a string", example, faults, |value| match value {
             DeValue::String(text) => Some(&**text),
@@ -237,7 +232,6 @@ impl<'t> Section<'t> {
         })
     }
 
-    /// True or false.
     pub fn boolean<F: From<Fault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) -> Field<bool> {
         self.read(key, "true or false", example, faults, |value| match value {
             DeValue::Boolean(value) => Some(*value),
@@ -245,20 +239,19 @@ impl<'t> Section<'t> {
         })
     }
 
-    /// A whole number of any size: its digits, and their base.
+    /// Reads an integer of any size as its digits and radix.
     pub fn digits<F: From<Fault>>(
         &self,
         key: &str,
         example: &str,
         faults: &mut Faults<F>,
     ) -> Field<(&'t str, u32)> {
-        self.read(key, "a whole number", example, faults, |value| match value {
+        self.read(key, "an integer", example, faults, |value| match value {
             DeValue::Integer(number) => Some((number.as_str(), number.radix())),
             _ => None,
         })
     }
 
-    /// A whole number within bounds.
     pub fn integer<F: From<Fault>>(
         &self,
         key: &str,
@@ -278,7 +271,7 @@ impl<'t> Section<'t> {
         })
     }
 
-    /// As [`Section::integer`], of 32 bits.
+    /// Like [`Section::integer`], for a `u32`.
     pub fn number<F: From<Fault>>(
         &self,
         key: &str,
@@ -290,12 +283,12 @@ impl<'t> Section<'t> {
         self.integer(key, bounds, example, faults).and_then(|number, _| u32::try_from(number).ok())
     }
 
-    /// Whether the value of a key is `false`.
+    /// Returns whether the value of `key` is `false`.
     pub fn is_off(&self, key: &str) -> bool {
         matches!(self.table.get(key).map(Spanned::get_ref), Some(DeValue::Boolean(false)))
     }
 
-    /// A number between 0 and 1, in so many parts of a whole.
+    /// Reads a number from 0 to 1, multiplies it by `whole` and rounds the product.
     pub fn parts(&self, key: &str, whole: f64) -> Option<u64> {
         let digits = match self.table.get(key)?.get_ref() {
             DeValue::Float(number) => number.as_str(),
@@ -306,26 +299,25 @@ impl<'t> Section<'t> {
         #[expect(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
-            reason = "between 0 and a million million"
+            reason = "between 0 and 10^12"
         )]
         let parts = (number * whole).round() as u64;
         Some(parts)
     }
 
-    /// A whole number of either sign.
     pub fn signed_integer<F: From<Fault>>(
         &self,
         key: &str,
         example: &str,
         faults: &mut Faults<F>,
     ) -> Field<i64> {
-        self.read(key, "a whole number of at most 63 bits", example, faults, |value| match value {
+        self.read(key, "an integer of at most 63 bits", example, faults, |value| match value {
             DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix()).ok(),
             _ => None,
         })
     }
 
-    /// A list of strings; every element of another type is noted.
+    /// Reads a list of strings, and reports each element of another type.
     pub fn strings<F: From<Fault>>(
         &self,
         key: &str,
@@ -377,8 +369,8 @@ fn wrong_type(key: &str, expected: &'static str, found: &'static str, example: &
 fn type_of(value: &DeValue<'_>) -> &'static str {
     match value {
         DeValue::String(_) => "a string",
-        DeValue::Integer(_) => "a whole number",
-        DeValue::Float(_) => "a number with a point",
+        DeValue::Integer(_) => "an integer",
+        DeValue::Float(_) => "a float",
         DeValue::Boolean(_) => "true or false",
         DeValue::Datetime(_) => "a date or time",
         DeValue::Array(_) => "a list",
@@ -389,8 +381,8 @@ fn type_of(value: &DeValue<'_>) -> &'static str {
 fn list_with(value: &DeValue<'_>) -> &'static str {
     match value {
         DeValue::String(_) => "a list of strings",
-        DeValue::Integer(_) => "a list with a whole number in it",
-        DeValue::Float(_) => "a list with a number with a point in it",
+        DeValue::Integer(_) => "a list with an integer in it",
+        DeValue::Float(_) => "a list with a float in it",
         DeValue::Boolean(_) => "a list with true or false in it",
         DeValue::Datetime(_) => "a list with a date or time in it",
         DeValue::Array(_) => "a list with a list in it",

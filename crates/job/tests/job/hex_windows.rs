@@ -1,5 +1,5 @@
-//! Windows of hexadecimal digits: the cut into tasks, and which digits a sum proves.
-#![expect(clippy::unnecessary_wraps, reason = "outcomes stand in lists beside tasks that have none")]
+//! Tests how a window of hexadecimal digits is split into tasks, and which digits a sum proves.
+#![expect(clippy::unnecessary_wraps, reason = "the outcomes go into lists of `Option<Outcome>`")]
 
 use job::{
     JobSpec,
@@ -22,9 +22,9 @@ fn result(plan: &Plan, outcomes: &[Option<Outcome>]) -> (String, AnswerCounts) {
     let mut text = Vec::new();
     let mut assembler = ResultAssembler::new(plan);
     for outcome in outcomes {
-        assembler.push(outcome.as_ref(), &mut text).expect("memory takes everything");
+        assembler.push(outcome.as_ref(), &mut text).expect("writing to a Vec cannot fail");
     }
-    let counts = assembler.finish(&mut text).expect("memory takes everything");
+    let counts = assembler.finish(&mut text).expect("writing to a Vec cannot fail");
     (String::from_utf8(text).expect("text"), counts)
 }
 
@@ -47,7 +47,7 @@ fn partial_sums_add_up_modulo_1_to_the_digits() {
 fn a_sum_beside_a_carry_proves_no_digits_and_says_what_to_do() {
     let plan = plan(0, 8);
     for limbs in [[5, 0x1234_5678_0000_0000], [u64::MAX - 5, 0x1234_5678_FFFF_FFFF]] {
-        let Some(Task::HexTerms(task)) = plan.task(0) else { panic!("a stretch of terms") };
+        let Some(Task::HexTerms(task)) = plan.task(0) else { panic!("expected a range of terms") };
         assert_eq!(task.fraction_bits, 128);
         let (text, counts) = result(&plan, &[sum(&limbs)]);
         assert!(text.starts_with("undecided: the bits behind the last digit"), "{text}");
@@ -72,7 +72,7 @@ fn a_wrong_partial_sum_is_told_by_its_terms() {
     let plan = plan(30_000_000, 8);
     let (Some(accepted), Some(other)) = (sum(&[0, 1]), sum(&[0, 2])) else { panic!("sums") };
     let told = plan.describe_difference(0, &accepted, &other);
-    let Some(Task::HexTerms(HexTerms { end_term, .. })) = plan.task(0) else { panic!("a stretch of terms") };
+    let Some(Task::HexTerms(HexTerms { end_term, .. })) = plan.task(0) else { panic!("expected a range of terms") };
     assert_eq!(told, Some(format!("the sum of terms 0 to {}", end_term - 1)));
 }
 

@@ -1,4 +1,5 @@
-//! A job file is read whole or refused whole, and a refusal says everything that is wrong, where, and what to do.
+//! Tests that a job file is either accepted or rejected as a whole, and that a rejection lists every error
+//! with its position and remedy.
 
 use job::{
     JobFileErrors, JobSpec, Work, ask_job_text,
@@ -72,7 +73,7 @@ fn every_key_of_a_job_of_expressions_is_read() {
         },
     };
     assert_eq!(parsed(text), expected);
-    assert_eq!(parsed(&expected.to_toml()), expected, "what is written is what was read");
+    assert_eq!(parsed(&expected.to_toml()), expected, "the job round-trips through TOML");
 }
 
 #[test]
@@ -95,12 +96,12 @@ fn everything_wrong_is_reported_at_once_in_the_order_of_the_file() {
             "j:5:12: no constant is named `pie`; known are pi, e, sqrt(N), golden-ratio, ln2, ln(N), zeta(3), catalan, euler-gamma, lemniscate, gamma(1/3) and gamma(1/4)",
             "j:6:1: unknown key `decimls` in [digits]; did you mean `decimals`?",
             "j:7:12: `decimals` is 0; it must be from 1 to 1000000000",
-            "j:9:10: `quorum` must be a whole number, not a string; write `quorum = 2`",
-            "j:10:12: `adaptive` must be true or false, not a whole number; write `adaptive = false`",
+            "j:9:10: `quorum` must be an integer, not a string; write `quorum = 2`",
+            "j:10:12: `adaptive` must be true or false, not an integer; write `adaptive = false`",
             "j:11:13: `distinct` is `formular`; did you mean `formula`?",
-            "j:11:25: `distinct` must be a list of strings, not a list with a whole number in it; write `distinct = \
+            "j:11:25: `distinct` must be a list of strings, not a list with an integer in it; write `distinct = \
              [\"formula\"]`",
-            "j:12:9: `lease` must be a string, not a whole number; write `lease = \"60s\"`",
+            "j:12:9: `lease` must be a string, not an integer; write `lease = \"60s\"`",
         ]
     );
 }
@@ -188,7 +189,7 @@ fn broken_toml_hides_no_other_mistake_and_invents_none() {
             "j:4:12: not valid TOML: write `\"pi\"` for `pi`",
             "j:5:12: `decimals` is 0; it must be from 1 to 1000000000",
             "j:7:9: not valid TOML: the value is missing",
-            "j:8:12: `adaptive` must be true or false, not a whole number; write `adaptive = false`",
+            "j:8:12: `adaptive` must be true or false, not an integer; write `adaptive = false`",
         ]
     );
     assert_eq!(

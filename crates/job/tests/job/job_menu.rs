@@ -1,4 +1,4 @@
-//! Every ready-made job under `jobs/` is valid, has a plan, and has one expected outcome for each expression.
+//! Checks that every bundled job in `jobs/` is valid, can be planned and has an expected result.
 
 use std::{fs, path::PathBuf};
 
@@ -15,7 +15,7 @@ fn read(path: &str) -> String {
 }
 
 fn names() -> Vec<String> {
-    let entries = fs::read_dir(repository().join("jobs")).expect("the menu");
+    let entries = fs::read_dir(repository().join("jobs")).expect("jobs/ is readable");
     let name_of = |file: String| Some(file.strip_suffix(".toml")?.to_owned());
     entries
         .filter_map(|entry| {
@@ -29,7 +29,7 @@ fn planned(name: &str) -> (JobSpec, Plan) {
     let spec = JobSpec::parse(&read(&path)).unwrap_or_else(|errors| panic!("{}", errors.render(&path)));
     let beside = spec.beside().into_iter().map(|wanted| match wanted {
         Beside::Text(file) => Contents::Text(read(&format!("jobs/{file}"))),
-        other => panic!("{name} needs {other:?}, and only texts are part of the program"),
+        other => panic!("{name} needs {other:?}, but only text files can be bundled"),
     });
     let file = spec.typed(beside.collect()).unwrap_or_else(|errors| panic!("{}", errors.render(&path))).file;
     let plan = Plan::new(&spec, file).unwrap_or_else(|errors| panic!("{}", errors.render(&path)));
@@ -43,8 +43,8 @@ fn every_ready_made_job_is_valid_and_named_like_its_file() {
     for name in names {
         let (spec, plan) = planned(&name);
         assert_eq!(spec.name, name);
-        assert!(!spec.description.is_empty(), "{name} says in a line what it is");
-        assert!((1..=100).contains(&plan.tasks()), "{name} is for a newcomer, not for a night");
+        assert!(!spec.description.is_empty(), "{name} needs a description");
+        assert!((1..=100).contains(&plan.tasks()), "{name} must be small enough for a first run");
     }
 }
 
@@ -63,7 +63,7 @@ fn every_ready_made_job_has_an_expected_outcome_for_each_of_its_expressions() {
             Work::Expressions(_) => {
                 assert_eq!(Some(expected.lines().count() as u64), plan.expressions(), "{name}");
             }
-            Work::Program(_) => assert!(expected.ends_with('\n'), "{name} has the output, line by line"),
+            Work::Program(_) => assert!(expected.ends_with('\n'), "{name} must end with a newline"),
         }
     }
 }

@@ -1,13 +1,13 @@
-//! Each mistake in a job file has one message, word for word: what, where, the value, the limit, the remedy.
+//! Checks the exact message for each error in a job file, including its position, value, limit and remedy.
 
 use job::JobSpec;
 
 const DIGITS: &str = "name = \"x\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 10\n";
 
-/// The only message about a text.
+/// An input and the complete error output expected for it.
 type Case = (&'static str, &'static str);
 
-/// Whole files.
+/// Complete job files.
 const WHOLE: &[Case] = &[
     (
         "name = \"x\"\nkind = \"digits\"\n",
@@ -48,7 +48,7 @@ const WHOLE: &[Case] = &[
     ),
     (
         "name = \"x\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 1e6\n",
-        "j:5:12: `decimals` must be a whole number, not a number with a point; write `decimals = 1_000_000`",
+        "j:5:12: `decimals` must be an integer, not a float; write `decimals = 1_000_000`",
     ),
     (
         "name = \"x\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = -1\n",
@@ -56,7 +56,7 @@ const WHOLE: &[Case] = &[
     ),
     (
         "name = \"x\"\nkind = \"digits\"\ndigits = 3\n",
-        "j:3:1: `digits` must be a table, not a whole number; write a table: its name in brackets, then one key a line",
+        "j:3:1: `digits` must be a table, not an integer; write a table: its name in brackets, then one key a line",
     ),
     ("name = \"x\nkind = \"digits\"\n", "j:1:10: not valid TOML: invalid basic string, expected `\"`"),
     (
@@ -65,7 +65,7 @@ const WHOLE: &[Case] = &[
     ),
 ];
 
-/// Lines above a job of digits.
+/// Lines prepended to a `digits` job.
 const ABOVE_DIGITS: &[Case] = &[
     (
         "description = \"a\\nb\"\n",
@@ -78,13 +78,13 @@ const ABOVE_DIGITS: &[Case] = &[
     ("name = \"y\"\n", "j:2:1: not valid TOML: `name` is already there; keep one of the two"),
 ];
 
-/// Lines below a job of digits.
+/// Lines appended to a `digits` job.
 const BELOW_DIGITS: &[Case] = &[(
     "[expressions]\ncheck = [\"1\"]\n",
     "j:6:1: [expressions] does not belong to a job of kind `digits`; remove it, or write `kind = \"expressions\"`",
 )];
 
-/// Lines of the table `[hex-digits]`.
+/// Contents of the `[hex-digits]` table.
 const HEX_DIGITS: &[Case] = &[
     (
         "",
@@ -120,7 +120,7 @@ const HEX_DIGITS: &[Case] = &[
     ),
 ];
 
-/// Lines of the table `[expressions]`.
+/// Contents of the `[expressions]` table.
 const EXPRESSIONS: &[Case] = &[
     (
         "",
@@ -162,7 +162,7 @@ const EXPRESSIONS: &[Case] = &[
     ),
 ];
 
-/// Lines of the table `[program]`.
+/// Contents of the `[program]` table.
 const PROGRAM: &[Case] = &[
     ("", "j:3:1: missing key `file` in [program]; add `file = \"search.wasm\"`"),
     (
@@ -177,7 +177,7 @@ const PROGRAM: &[Case] = &[
     ("file = \"x\"\nfirst = 5\nlast = 4\n", "j:6:8: `last` is 4, which is below `first`, 5"),
     (
         "file = \"x\"\nfirst = 1\nlast = 1_000_000_000_000_000\n",
-        "j:6:1: the runs make more than 1000000000 tasks; give a run more to do, with `step`, or a task more runs, with `batch`",
+        "j:6:1: the runs make more than 1000000000 tasks; raise `step` or `batch`",
     ),
     (
         "file = \"x\"\nfirst = 1\nlast = 9\nbatch = 1000\noutput_kib = 1000\n",
@@ -185,26 +185,26 @@ const PROGRAM: &[Case] = &[
     ),
     (
         "file = \"x\"\narguments = [\"a\\u0000b\"]\n",
-        "j:5:13: `arguments` has 1 texts of 3 bytes; at most 64 of 4096 bytes together are allowed, without zeros",
+        "j:5:13: `arguments` has 1 strings of 3 bytes in total; the limit is 64 strings of 4096 bytes in total, without NUL characters",
     ),
     ("file = \"x\"\nmemory_mib = 5000\n", "j:5:14: `memory_mib` is 5000; it must be from 1 to 4096"),
 ];
 
-/// Lines of the table `[policy]` of a job of digits.
+/// Contents of the `[policy]` table of a `digits` job.
 const POLICY: &[Case] = &[
     ("quorum = 0\n", "j:7:10: `quorum` is 0; it must be from 1 to 1000"),
     ("tolerate = 500\n", "j:7:12: `tolerate` is 500; it must be from 0 to 499"),
     ("electorate = \"al\"\n", "j:7:14: `electorate` is `al`; did you mean `all`?"),
     (
         "lease = \"60\"\n",
-        "j:7:9: `lease` is `60`, which is no duration; write a number with its unit, such as \"60s\" or \"5m\"",
+        "j:7:9: `lease` is `60`, which is not a duration; write a number with its unit, such as \"60s\" or \"5m\"",
     ),
     ("lease = \"2days\"\n", "j:7:9: `lease` is 2days; it must be from 1s to 1day"),
     ("audits = 2\n", "j:7:1: unknown key `audits` in [policy]; did you mean `audit`?"),
     ("leese = \"60s\"\n", "j:7:1: unknown key `leese` in [policy]; did you mean `lease`?"),
     (
         "quorum = 1\ntolerate = 1\n",
-        "j:7:1: `quorum` is 1 and `tolerate` is 1, so those who lie could decide alone; set `quorum` to at least 2",
+        "j:7:1: `quorum` is 1 and `tolerate` is 1, so faulty workers could decide alone; set `quorum` to at least 2",
     ),
     (
         "replicas = 3\nquorum = 4\n",
@@ -220,7 +220,7 @@ const POLICY: &[Case] = &[
     ),
     (
         "tolerate = 1\nquorum = 3\nreplicas = 3\nmax_replicas = 3\n",
-        "j:10:1: `max_replicas` is 3, where `tolerate` = 1 who lie leave no `quorum` of 3; set `max_replicas` to at least 4",
+        "j:10:1: `max_replicas` is 3, so `tolerate` = 1 faulty workers can block a `quorum` of 3; set `max_replicas` to at least 4",
     ),
     (
         "distinct = [\"formula\", \"operator\", \"formula\"]\n",
@@ -232,16 +232,16 @@ const POLICY: &[Case] = &[
     ),
     (
         "mode = \"audited\"\nquorum = 1\nreplicas = 1\n",
-        "j:7:1: `mode` is \"audited\" and `quorum` is 1, so that nobody would audit; set `quorum` to at least 2, or `audit` to at least 1",
+        "j:7:1: `mode` is \"audited\" and `quorum` is 1, so no worker would audit; set `quorum` to at least 2, or `audit` to at least 1",
     ),
     ("mode = \"audit\"\n", "j:7:8: `mode` is `audit`; did you mean `audited`?"),
     (
         "audit = 9\n",
-        "j:7:1: `audit` is 9, and `max_replicas` = 9 leaves no worker to be asked after a failed one; set `max_replicas` to at least 10",
+        "j:7:1: `audit` is 9, and `max_replicas` = 9 leaves no spare worker for a failed audit; set `max_replicas` to at least 10",
     ),
     (
         "mode = \"audited\"\ndistinct = [\"formula\"]\n",
-        "j:8:1: `distinct` names `formula` and `mode` is \"audited\": auditors do not compute, so that they cannot differ there; \
+        "j:8:1: `distinct` names `formula` and `mode` is \"audited\": auditors do not compute, so they cannot differ in it; \
          remove it, or set `mode` to \"replicated\" and `audit` to at least 1",
     ),
 ];

@@ -1,4 +1,5 @@
-//! Whatever bytes a job file holds, it is read or refused, never worse; and what is written is what was read.
+//! Property tests for job files: the parser never panics, jobs round-trip through TOML, and every accepted
+//! policy is safe.
 
 use job::{
     JobSpec, Work,
@@ -129,10 +130,10 @@ fn program() -> impl Strategy<Value = Work> {
     )
 }
 
-/// Tasks that can be computed in one way only, as expressions are.
+/// One formula and one engine, as for expressions.
 const WAYS: job::policy::Ways = job::policy::Ways { formulas: 1, engines: 1, audited: 1 };
 
-/// The same, with as many as can be audited.
+/// Like `WAYS`, with the number of auditable formulas of `work`.
 fn ways(work: &Work) -> job::policy::Ways {
     let audited = match work {
         Work::HexDigits(_) => 0,
@@ -164,10 +165,10 @@ proptest! {
     #[test]
     fn a_policy_that_is_accepted_is_safe_and_can_be_met(draft in draft()) {
         if let Ok(policy) = draft.clone().resolve(WAYS) {
-            prop_assert!(policy.quorum > policy.tolerate, "those who lie cannot decide alone");
+            prop_assert!(policy.quorum > policy.tolerate, "faulty workers cannot decide alone");
             prop_assert!(policy.quorum <= policy.replicas && policy.replicas <= policy.max_replicas);
             prop_assert!(2 * policy.quorum > policy.replicas, "two quorums of the first replicas share a worker");
-            prop_assert!(policy.quorum + policy.tolerate <= policy.max_replicas, "those who lie cannot block");
+            prop_assert!(policy.quorum + policy.tolerate <= policy.max_replicas, "faulty workers cannot block");
             prop_assert_eq!(draft.tolerate.unwrap_or(policy.tolerate), policy.tolerate);
             prop_assert_eq!(draft.quorum.unwrap_or(policy.quorum), policy.quorum);
             prop_assert_eq!(draft.replicas.unwrap_or(policy.replicas), policy.replicas);

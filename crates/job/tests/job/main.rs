@@ -1,4 +1,4 @@
-//! Tests of job files, their error messages, and the plans and results that follow from them.
+//! Tests job files, their error messages, and the plans and results derived from them.
 
 mod hex_windows;
 mod job_files;

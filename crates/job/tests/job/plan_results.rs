@@ -1,5 +1,6 @@
-//! From the outcomes of tasks back to the result of the job, and to the words for where an outcome parts from it.
-#![expect(clippy::unnecessary_wraps, reason = "outcomes stand in lists beside tasks that have none")]
+//! Tests how task outcomes are assembled into a job's result, and how differences between outcomes are
+//! described.
+#![expect(clippy::unnecessary_wraps, reason = "the outcomes go into lists of `Option<Outcome>`")]
 
 use std::sync::Arc;
 
@@ -24,7 +25,7 @@ fn plan_of_digits() -> Plan {
     Plan::new(&JobSpec::parse(job).expect("valid"), None).expect("valid")
 }
 
-/// A range of so many pieces.
+/// Plans a range that splits into `pieces` tasks.
 fn plan_of_range(pieces: u64) -> Plan {
     let last = pieces * TASK_KERNEL_RANGE_VALUES_MAX;
     let plan = plan_of_lines(&format!("for n in 1..={last}: n > 0"));
@@ -36,9 +37,9 @@ fn result(plan: &Plan, outcomes: &[Option<Outcome>]) -> (String, AnswerCounts) {
     let mut text = Vec::new();
     let mut assembler = ResultAssembler::new(plan);
     for outcome in outcomes {
-        assembler.push(outcome.as_ref(), &mut text).expect("memory takes everything");
+        assembler.push(outcome.as_ref(), &mut text).expect("writing to a Vec cannot fail");
     }
-    let counts = assembler.finish(&mut text).expect("memory takes everything");
+    let counts = assembler.finish(&mut text).expect("writing to a Vec cannot fail");
     (String::from_utf8(text).expect("text"), counts)
 }
 
@@ -81,11 +82,11 @@ fn digits_that_are_handed_in_as_text_are_taken_as_the_outcome_that_they_are() {
     for plan in [plan_of_digits(), plan_of_lines("1 < 2\n3 < 4\n"), plan_of_range(2)] {
         let mut text = Vec::new();
         let mut assembler = ResultAssembler::new(&plan);
-        // One more than there are tasks.
+        // Push one more outcome than there are tasks.
         for _ in 0..=plan.tasks() {
-            assembler.push_text(digits, &mut text).expect("memory takes everything");
+            assembler.push_text(digits, &mut text).expect("writing to a Vec cannot fail");
         }
-        let counts = assembler.finish(&mut text).expect("memory takes everything");
+        let counts = assembler.finish(&mut text).expect("writing to a Vec cannot fail");
         let outcomes =
             vec![Some(Outcome::Digits(digits.to_owned())); usize::try_from(plan.tasks()).expect("few")];
         assert_eq!((String::from_utf8(text).expect("text"), counts), result(&plan, &outcomes));
@@ -269,7 +270,7 @@ fn a_wrong_value_of_a_range_is_named() {
     assert_eq!(place(all_true(), other_values).as_deref(), Some("the values of expression 2: `n > 0`"));
 }
 
-/// What the pieces of a range say, told plainly: each by whether it is decided, and its first value that is not true.
+/// A reference implementation that derives a range's answer class from the outcomes of its subranges.
 fn plain_answer(pieces: &[Option<Outcome>]) -> &'static str {
     let is_counterexample =
         |piece: &&Option<Outcome>| matches!(piece, Some(Outcome::Range(RangeAnswer::Counterexample { .. })));
@@ -325,9 +326,9 @@ proptest! {
             match &together[0] {
                 None => assembler.skip(together.len() as u64, &mut text),
                 outcome => assembler.push(outcome.as_ref(), &mut text),
-            }.expect("memory takes everything");
+            }.expect("writing to a Vec cannot fail");
         }
-        let counts = assembler.finish(&mut text).expect("memory takes everything");
+        let counts = assembler.finish(&mut text).expect("writing to a Vec cannot fail");
         prop_assert_eq!((String::from_utf8(text).expect("text"), counts), result(&plan, &outcomes));
     }
 }

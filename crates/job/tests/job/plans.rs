@@ -1,5 +1,5 @@
-//! The same job gives the same tasks everywhere, cut where the limits say; what is wrong in an expression file is
-//! told by line.
+//! Tests that plans are deterministic, that tasks are split at the limits, and that errors in an expression
+//! file are reported by line.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use wire::{
     names::TaskId,
 };
 
-/// Most expressions in one task, as a length.
+/// The maximum number of expressions per task, as a `usize`.
 const EXPRESSIONS_PER_TASK: usize = wire::limits::TASK_EXPRESSIONS_MAX as usize;
 const QUICK_PER_TASK: usize = EXPRESSIONS_PER_TASK * wire::limits::QUICK_PER_EXPRESSION as usize;
 
@@ -69,7 +69,7 @@ fn digits_are_one_task() {
 fn other_bytes_for_a_task_have_another_id_and_are_read_only_where_that_is_known() {
     let task = batch(&["1 == 1", "2 == 2"]);
     let canonical = task.to_bytes();
-    // The list's length in three bytes instead of one.
+    // Encode the list's length in three bytes instead of one.
     let list = canonical.iter().position(|byte| *byte == 0x92).expect("the two texts");
     let other = [&canonical[..list], &[0xdc, 0, 2], &canonical[list + 1..]].concat();
     assert!(Task::from_bytes(&other).is_err());
@@ -79,7 +79,8 @@ fn other_bytes_for_a_task_have_another_id_and_are_read_only_where_that_is_known(
     assert!(Task::from_bytes_with_their_id(&other[..other.len() - 1]).is_err());
 }
 
-/// The ids were worked out by another program: MessagePack by hand, BLAKE3's key derivation by its Python package.
+/// The expected ids come from an independent program that encodes `MessagePack` directly and uses the key
+/// derivation of Python's BLAKE3 package.
 #[test]
 fn task_ids_are_the_same_on_every_machine_and_in_every_version() {
     let id = |plan: &Plan, index| plan.task(index).expect("there").id().to_string();
@@ -229,7 +230,7 @@ fn quick_expressions_are_short_ones_of_numbers_and_signs_and_fill_a_part_of_a_ba
         (false, "1 == 1 and 2 == 2".to_owned()),
         (false, "1 ==\t1".to_owned()),
     ] {
-        // With so many of either kind, one more of its own kind decides whether the batch is full.
+        // The batch has room for exactly one more quick expression, but not for a normal one.
         let half = EXPRESSIONS_PER_TASK / 2;
         let text = format!("{}{}{text}\n", "1 != 2\n".repeat(half), "1==1\n".repeat(QUICK_PER_TASK / 2 - 1));
         let held = half + QUICK_PER_TASK / 2 - 1;
@@ -329,7 +330,7 @@ fn a_million_lines_are_planned() {
     assert_eq!(plan.summary(122), "expressions 999425 to 1000000");
 }
 
-/// Lines of every kind that a file may hold.
+/// Generates every kind of line that an expression file may contain.
 fn line() -> impl Strategy<Value = String> {
     prop_oneof![
         4 => (0..1000_u32).prop_map(|n| format!("{n} * 2 == {}", 2 * n)),
@@ -359,7 +360,7 @@ proptest! {
             prop_assert_eq!(plan.task_bytes(index), Some(task.to_bytes()));
             match task {
                 Task::Expressions(Batch { expressions, .. }) => {
-                    // Of these lines, the long ones alone are not quick.
+                    // Among the generated lines, only the long ones are not quick.
                     let parts = |text: &str| if text.len() <= QUICK_EXPRESSION_BYTES_MAX { 1 } else { 8 };
                     let held: usize = expressions.iter().map(parts).sum();
                     prop_assert!((1..=QUICK_PER_TASK).contains(&held));

@@ -1,4 +1,4 @@
-//! Jobs that bring their own series: what is read, what is proven of it, and what is refused in which words.
+//! Tests `series` jobs: parsing, convergence proofs and error messages.
 
 use job::{
     JobSpec, Work,
@@ -51,7 +51,7 @@ fn what_is_wrong_with_a_series_is_told_where_it_is_written() {
         ("p = \"1\"\nq = \"2*(k-7)\"\n", "j:11:1: `sum`: `q` is 0 at k = 7; begin after it with `first`"),
         ("p = \"1\"\nq = \"2\"\nb = \"k-3\"\n", "j:11:1: `sum`: `b` is 0 at k = 3;"),
         ("p = \"0\"\nq = \"2\"\n", "j:11:1: `sum`: `p` or `a` is 0 everywhere"),
-        ("p = \"1\"\nq = \"2*k + 1/2\"\n", "j:13:5: `q`: not a polynomial in k; write whole numbers and `k`"),
+        ("p = \"1\"\nq = \"2*k + 1/2\"\n", "j:13:5: `q`: not a polynomial in k; write integers and `k`"),
         ("p = \"sin(k)\"\nq = \"2\"\n", "j:12:5: `p`: not a polynomial in k;"),
         ("p = \"1 < k\"\nq = \"2\"\n", "j:12:5: `p`: not a polynomial: expected a value, found a comparison"),
         ("p = \"n\"\nq = \"2\"\n", "j:12:5: `p`: not a polynomial: "),
@@ -61,7 +61,7 @@ fn what_is_wrong_with_a_series_is_told_where_it_is_written() {
         ("p = \"1\"\nq = \"k - 10^20\"\n", "j:11:1: `sum`: the coefficients of `q` are too uneven to prove"),
         (
             "p = \"1\"\nq = \"2\"\ntimes = \"1/0\"\n",
-            "j:14:9: `times` is `1/0`; write a whole number or a quotient",
+            "j:14:9: `times` is `1/0`; write a nonzero integer or fraction",
         ),
         ("p = \"1\"\nq = \"2\"\nfirst = 70000\n", "j:14:9: `first` is 70000; it must be from 0 to 65536"),
         ("p = \"1\"\n", "j:11:1: missing key `q` in [series.second.sum]; add `q = "),
@@ -101,7 +101,7 @@ fn the_gain_of_a_series_is_proven_and_near_the_truth() {
         let gain = f64::from(i32::try_from(convergence.gain).unwrap()) / 65536.0;
         assert!(gain <= bits + 0.01 && gain > bits - 0.2, "{p} / {q}: {gain}");
     }
-    // What converges better and better is counted from the least.
+    // For a series whose gain grows with k, the proof gives the smallest gain.
     assert!(Convergence::of(&series("1", "k", "1", "1")).unwrap().gain >= 8 << 16);
 }
 
@@ -113,7 +113,7 @@ fn a_series_that_would_take_too_many_terms_is_refused() {
     assert!(matches!(fault, SeriesFault::TooSlow { terms } if terms > SERIES_TERMS_MAX));
 }
 
-/// Polynomials as people write them.
+/// Generates polynomials in the notation that users write.
 fn polynomial() -> impl Strategy<Value = String> {
     let linear = (1..=9_i64, -9..=9_i64).prop_map(|(slope, constant)| format!("({slope}*k + {constant})"));
     let factor = prop_oneof![
@@ -133,7 +133,8 @@ proptest! {
         prop_assert_eq!(Polynomial::parse(&polynomial.to_string()), Ok(polynomial));
     }
 
-    /// The bounds hold at indices past the settled one: |p / q| and |a / b| in exact 128-bit integers.
+    /// Checks the bounds on |p / q| and |a / b| at indices from `2^settled_log2` on, evaluating the
+    /// polynomials exactly in 128 bits.
     #[test]
     fn proven_bounds_hold_at_every_index(p in polynomial(), q in polynomial(), a in polynomial(), more in 0_u64..1_000) {
         let series = series(&p, &q, &a, "k");
@@ -144,7 +145,7 @@ proptest! {
                 coefficients.iter().rev().fold(0_i128, |value, next| value * i128::from(k) + next).unsigned_abs()
             });
             prop_assert!(convergence.gain >= SERIES_GAIN_MIN);
-            #[expect(clippy::cast_precision_loss, reason = "a comparison to a thousandth")]
+            #[expect(clippy::cast_precision_loss, reason = "the comparison allows an error of 0.001 bits")]
             let log2 = |number: u128| (number.max(1) as f64).log2() * 65536.0;
             let gain = i32::try_from(convergence.gain).unwrap();
             if p > 0 {

@@ -1,5 +1,5 @@
-//! Jobs as people bring them: customs from elsewhere are read where they mean one thing, asked about where they mean two, and
-//! what was taken once keeps its reading.
+//! Tests job files as users type them. Unambiguous foreign notation is accepted or answered with a fix,
+//! ambiguous notation is rejected, and recorded jobs keep their interpretation.
 
 use std::sync::Arc;
 
@@ -64,20 +64,20 @@ fn a_new_job_is_asked_what_it_means_and_one_that_was_taken_keeps_its_reading() {
     assert!(told.contains("4:31: `7!!` can be read in two ways"), "{told}");
 
     let plan =
-        |text: &str| Plan::new(&JobSpec::parse_recorded(text).expect("it was taken"), None).expect("a plan");
+        |text: &str| Plan::new(&JobSpec::parse_recorded(text).expect("a recorded job is accepted"), None).expect("a plan");
     let same = plan(&checks("\"1 == 1\", \"5 != 121\", \"(7!)! > 105\""));
     assert_eq!(plan(&text).tasks(), same.tasks());
-    // An expression file in a ledger is read as it is, whatever its lines end with.
+    // A recorded expression file is not normalized, whatever its line endings.
     let recorded =
         Plan::new(&JobSpec::parse(FILE).expect("a job"), Some(Arc::from("5!=121\r\n7!! > 105 \r\n")));
-    assert_eq!(recorded.expect("it was taken").expressions(), Some(2));
+    assert_eq!(recorded.expect("a recorded job is accepted").expressions(), Some(2));
 }
 
 #[test]
 fn a_file_of_expressions_is_made_plain_and_its_author_is_told_what_it_may_not_mean() {
     let spec = JobSpec::parse(FILE).expect("a job");
     let text = "# page 1\u{c}2\u{a0}+\u{a0}2 == 4\n- 1 < 0\n- 2 < 0\n#DIV/0!\n# log(2)\nlog(2) < ln(2)\n";
-    let typed = spec.typed(vec![Contents::Text(text.to_owned())]).expect("nothing is open");
+    let typed = spec.typed(vec![Contents::Text(text.to_owned())]).expect("nothing is ambiguous");
     assert!(typed.file.expect("there is one").starts_with("# page 1\n2 + 2 == 4\n"));
     let [minus, logarithm, cell] = &typed.notes[..] else { panic!("{:?}", typed.notes) };
     assert!(minus.starts_with("sub/list.txt:3, and 1 more: the `- ` at its beginning is a minus"), "{minus}");
@@ -88,7 +88,7 @@ fn a_file_of_expressions_is_made_plain_and_its_author_is_told_what_it_may_not_me
     let told = spec.typed(columns).expect_err("two columns").render("a/job.toml");
     assert!(told.starts_with("a/sub/list.txt:2:8: a tab before `-3`"), "{told}");
     let inline = JobSpec::parse(&checks("\"1 == 1\", \"log(10) == 1\"")).expect("a job");
-    let notes = inline.typed(Vec::new()).expect("nothing is open").notes;
+    let notes = inline.typed(Vec::new()).expect("nothing is ambiguous").notes;
     assert!(matches!(&notes[..], [note] if note.starts_with("expression 2: `log(x)`")), "{notes:?}");
 }
 
@@ -99,7 +99,7 @@ proptest! {
         for separator in [" ", ",", "'", "."] {
             let written = grouped.replace(',', separator);
             let Err(told) = JobSpec::parse(&digits("\"pi\"", &written)) else { panic!("{written} is read") };
-            // A single point makes a fraction, which has the wrong type.
+            // A single point makes a valid float, which fails the type check instead.
             let told = told.to_string();
             if separator != "." || written.matches('.').count() > 1 {
                 let remedy = told.split('`').nth(1).unwrap_or_default();

@@ -1,7 +1,7 @@
-//! The constants whose digits can be asked for, and the formulas that yield each.
+//! Lists the constants that a `digits` job can compute, with the formulas for each.
 //!
-//! Every constant has at least two independent formulas, so that `distinct = ["formula"]` means something: two
-//! computations that share no series and still agree on every digit.
+//! Every constant has at least two independent formulas. With `distinct = ["formula"]`, two computations that
+//! share no series must then agree on every digit.
 
 use std::{fmt, str::FromStr};
 
@@ -11,7 +11,6 @@ use wire::{
     limits::{LN_ARGUMENT_MAX, SQRT_RADICAND_MAX},
 };
 
-/// A constant whose decimal digits a job may ask for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Constant {
     /// 3.14159…
@@ -24,15 +23,16 @@ pub enum Constant {
     GoldenRatio,
     /// 0.69314…
     Ln2,
-    /// The natural logarithm of an integer of 3 or more; that of 2 is [`Constant::Ln2`].
+    /// The natural logarithm of an integer of 3 or more. For 2, use [`Constant::Ln2`].
     Ln(u32),
     /// 1.20205…, the sum of 1/k^3 (Apéry's constant).
     Zeta3,
     /// 0.91596…, the sum of (-1)^k/(2k+1)^2.
     Catalan,
-    /// 0.57721…, the limit of the harmonic numbers less the logarithm.
+    /// 0.57721…, the limit of `H_n - ln n`, where `H_n` is the n-th harmonic number.
     EulerGamma,
-    /// 2.62205…, half the length of the lemniscate whose points have the product of distances 1/2 from its foci.
+    /// 2.62205…, half the arc length of the lemniscate on which the product of the distances to the foci is
+    /// 1/2.
     Lemniscate,
     /// 2.67893…, the gamma function at 1/3.
     GammaThird,
@@ -41,7 +41,7 @@ pub enum Constant {
 }
 
 impl Constant {
-    /// The formulas that yield this constant, the fastest first.
+    /// The formulas for this constant, fastest first.
     #[must_use]
     pub fn formulas(self) -> &'static [Formula] {
         match self {
@@ -61,7 +61,7 @@ impl Constant {
     }
 }
 
-/// The constants whose name is a word.
+/// The constants without a parameter, with their names.
 const WORDS: [(Constant, &str); 10] = [
     (Constant::Pi, "pi"),
     (Constant::E, "e"),
@@ -76,7 +76,7 @@ const WORDS: [(Constant, &str); 10] = [
 ];
 
 impl Constant {
-    /// The names, for messages.
+    /// One name for each constant, for messages.
     pub const NAMES: [&'static str; WORDS.len() + 2] = {
         let mut names = ["sqrt(2)"; WORDS.len() + 2];
         names[1] = "ln(3)";
@@ -99,19 +99,15 @@ impl fmt::Display for Constant {
     }
 }
 
-/// Why a text names no constant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConstantError {
-    /// Not a known name.
     #[error(
         "no constant is named `{0}`; known are pi, e, sqrt(N), golden-ratio, ln2, ln(N), zeta(3), catalan, euler-gamma, \
          lemniscate, gamma(1/3) and gamma(1/4)"
     )]
     Unknown(String),
-    /// The radicand is out of bounds.
     #[error("sqrt({0}) is out of bounds; the number under the root must be from 1 to {SQRT_RADICAND_MAX}")]
     Radicand(String),
-    /// The argument of the logarithm is out of bounds.
     #[error("ln({0}) is out of bounds; its number must be from 2 to {LN_ARGUMENT_MAX}")]
     Argument(String),
 }

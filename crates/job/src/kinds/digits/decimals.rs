@@ -1,4 +1,5 @@
-//! Jobs of one task that yields decimals: the outcome is the job's value, byte for byte.
+//! Plans jobs that consist of a single task yielding decimals. The task's outcome is the job's value, byte
+//! for byte.
 
 use std::{fmt, io};
 
@@ -13,31 +14,28 @@ use crate::{
     value::{Class, Value},
 };
 
-/// A task that yields decimals, and is all of its job.
+/// A task that yields decimals and is the only task of its job.
 pub(crate) trait Decimals: Clone + Into<Task> + fmt::Debug + Send + Sync {
-    /// What it is, for people.
+    /// Describes the task for display.
     fn summary(&self) -> String;
 }
 
-/// Decimals from which on a GPU can help: of fewer, no product is long enough.
+/// Below this number of decimals, no product is long enough to benefit from a GPU.
 const GPU_DECIMALS_MIN: u64 = 1_000_000;
 
-/// The engines that can compute so many decimals.
 pub(crate) fn engines(decimals: u64) -> &'static [Engine] {
     if decimals < GPU_DECIMALS_MIN { &[Engine::Cpu] } else { &[Engine::Cpu, Engine::Gpu] }
 }
 
-/// The most bytes that so many decimals can have, with what stands before them.
+/// The maximum size of an outcome, including the header and the integer part.
 pub(crate) fn outcome_bytes_max(decimals: u64) -> u64 {
     decimals.saturating_add(OUTCOME_OVERHEAD_BYTES_MAX)
 }
 
-/// The most bytes that the witness of so many decimals can have.
 pub(crate) fn witness_bytes_max(decimals: u64) -> u64 {
     decimals.saturating_mul(WITNESS_BYTES_PER_DIGIT_MAX).saturating_add(WITNESS_OVERHEAD_BYTES_MAX)
 }
 
-/// The plan of such a job.
 #[derive(Debug)]
 pub(crate) struct OneTask<D>(pub(crate) D);
 
@@ -70,7 +68,7 @@ impl<D: Decimals> Tasks for OneTask<D> {
     }
 }
 
-/// Writes the outcome.
+/// Writes the outcome unchanged.
 #[derive(Debug)]
 struct AsItIs;
 
@@ -87,10 +85,9 @@ impl Assembly for AsItIs {
     }
 }
 
-/// So many characters are quoted on each side of a place.
+/// The number of characters quoted on each side of a position.
 const QUOTED_AROUND: usize = 10;
 
-/// The text around a place.
 fn excerpt(text: &str, place: usize) -> String {
     let start = place.saturating_sub(QUOTED_AROUND);
     let end = text.len().min(place + QUOTED_AROUND);
@@ -98,7 +95,6 @@ fn excerpt(text: &str, place: usize) -> String {
     format!("{before}{}{after}", quoted(&String::from_utf8_lossy(&text.as_bytes()[start..end])))
 }
 
-/// How many bytes both begin with.
 fn same_bytes(one: &str, other: &str) -> usize {
     one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other).count()
 }

@@ -1,4 +1,4 @@
-//! Kind `digits`: the first decimals of a constant, which are one task.
+//! Implements the job kind `digits`, which computes the first decimals of a constant in a single task.
 
 mod constant;
 mod decimals;
@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digits {
     pub constant: Constant,
-    /// How many digits after the point, at most [`DECIMALS_MAX`].
+    /// The number of digits after the point, at most [`DECIMALS_MAX`].
     pub decimals: u64,
 }
 
@@ -34,7 +34,7 @@ impl Table for Digits {
     fn read(section: &Section<'_>, _text: &str, faults: &mut Faults) -> Option<Self> {
         let constant = section.needed("constant", "`constant = \"pi\"`", faults, Section::string);
         let constant = constant.and_then(|Located { value, offset }| {
-            // Blanks, as in `sqrt( 2 )`, change nothing.
+            // Whitespace, as in `sqrt( 2 )`, is ignored.
             let name: String = value.split_whitespace().collect();
             let read = name.parse::<Constant>();
             read.map_err(|error| faults.push(offset, constant_fault(value, error))).ok()
@@ -47,12 +47,11 @@ impl Table for Digits {
     }
 }
 
-/// A text that names no constant.
 #[derive(Debug, thiserror::Error)]
 #[error("{error}{help}")]
 struct NoConstant {
     error: ConstantError,
-    /// A near name, or nothing.
+    /// A "did you mean" suggestion, or empty.
     help: String,
 }
 
@@ -141,7 +140,7 @@ impl Yield for String {
         "digits where none were asked for"
     }
 
-    /// Changes the digit in the middle.
+    /// Changes the middle digit.
     fn falsified(&self) -> Outcome {
         let middle = self.len() / 2;
         let mut digits = self.bytes().enumerate().skip(middle);

@@ -1,4 +1,5 @@
-//! Answers to expressions: three-valued, with a checksum of the values behind them.
+//! Defines the answers to expressions and ranges. A comparison is proven true, proven false or agrees to some
+//! number of digits, and its answer carries a checksum of the evaluated values.
 
 use std::fmt;
 
@@ -10,12 +11,13 @@ use super::{
     Message, Refusal,
 };
 
-/// The checksum of the values behind an answer (a truncated digest in [`Domain::Values`](wire::digest::Domain::Values)).
+/// A checksum of the values evaluated for an answer: a truncated digest in
+/// [`Domain::Values`](wire::digest::Domain::Values).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Checksum(#[serde(with = "wire::hexadecimal")] pub [u8; 16]);
 
 impl Checksum {
-    /// The first half of a digest.
+    /// Takes the first half of the digest.
     #[must_use]
     pub fn from_digest(digest: Digest) -> Self {
         let mut half = [0; 16];
@@ -30,41 +32,36 @@ impl fmt::Debug for Checksum {
     }
 }
 
-/// The answer to one expression.
+/// The answer to one expression. Each `checksum` covers the evaluated sides.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     /// Proven.
     True {
-        /// Over the evaluated sides.
         checksum: Checksum,
     },
     /// Disproven.
     False {
-        /// To how many significant digits the sides of the comparison that failed agree before they part; none where
-        /// no single comparison decides.
+        /// The number of significant digits to which the sides of the failed comparison agree. `None` if no
+        /// single comparison decides the answer.
         parts_after: Option<u32>,
-        /// Over the evaluated sides.
         checksum: Checksum,
     },
-    /// The sides could be neither told apart nor proven equal.
+    /// The sides were neither proven different nor proven equal.
     Agrees {
-        /// They agree to this many significant digits.
+        /// The number of significant digits to which they agree.
         digits: u32,
-        /// Over the evaluated sides.
         checksum: Checksum,
     },
-    /// An expression without a comparison: its value.
+    /// The value of an expression without a comparison.
     Value {
-        /// Exact where `exact`, else truncated, with `…` after the last digit.
+        /// The full value if `exact`, otherwise truncated and followed by `…`.
         text: String,
-        /// Whether the text is the whole value.
         exact: bool,
     },
-    /// Not computed, and why; the same on every worker.
+    /// Not computed. Every worker gives the same reason.
     Refused(Refusal),
-    /// It depends on a number that passes for a prime and could not be proven to be one.
+    /// The answer depends on a probable prime whose primality could not be proven.
     ProbablePrime {
-        /// Over the evaluated sides.
         checksum: Checksum,
     },
 }
@@ -74,36 +71,33 @@ pub enum Answer {
 pub enum RangeAnswer {
     /// True for every value.
     AllTrue {
-        /// Over both sides at every value.
+        /// Covers both sides at every value.
         checksum: Checksum,
     },
-    /// The smallest value for which it is false, and it is refused for none before.
+    /// The smallest value for which the expression is false. No smaller value is refused.
     Counterexample {
-        /// That value.
         value: i128,
-        /// Over both sides at every value up to it.
+        /// Covers both sides at every value up to `value`.
         checksum: Checksum,
     },
-    /// Neither: false for none, refused for none, but for some the answer is only "agrees to D digits".
+    /// No value is false or refused, but for some value the answer is only "agrees to D digits".
     Unsettled {
-        /// The smallest value that is not settled.
+        /// The smallest unsettled value.
         value: i128,
         /// See [`Answer::Agrees`].
         digits: u32,
-        /// Over both sides at every value of the range.
+        /// Covers both sides at every value of the range.
         checksum: Checksum,
     },
-    /// At the smallest such value the expression is refused, and it is false for none before.
+    /// The smallest value for which the expression is refused. No smaller value is false.
     Refused {
-        /// The value.
         value: i128,
         refusal: Refusal,
     },
-    /// As [`RangeAnswer::Unsettled`], where the first such value depends on a number that is only probably prime.
+    /// Like [`RangeAnswer::Unsettled`], but the first unsettled value depends on a probable prime.
     ProbablePrime {
-        /// That value.
         value: i128,
-        /// Over both sides at every value of the range.
+        /// Covers both sides at every value of the range.
         checksum: Checksum,
     },
 }
@@ -113,7 +107,7 @@ impl Yield for Vec<Answer> {
         "a list of answers where none was asked for"
     }
 
-    /// Says the opposite of the first.
+    /// Inverts the first answer.
     fn falsified(&self) -> Outcome {
         let mut answers = self.clone();
         if let Some(answer) = answers.first_mut() {
@@ -131,7 +125,7 @@ impl Yield for Vec<Answer> {
     }
 
     fn room_bytes(&self) -> usize {
-        // Most answers are truths, of this many bytes.
+        // Most answers are `True`, which encodes to 25 bytes.
         12 + 25 * self.len()
     }
 }
@@ -155,7 +149,8 @@ impl Yield for RangeAnswer {
 }
 
 impl Outcome {
-    /// The same with refusals that say no more than their kind: two versions of answers may tell of one reason in different ways.
+    /// Clears the message of every refusal and keeps only its kind. Two answer versions may word the same
+    /// refusal differently.
     #[must_use]
     pub fn without_words(mut self) -> Self {
         let silence = |refusal: &mut Refusal| refusal.message = Message::Text(String::new());
@@ -177,8 +172,8 @@ const ANSWERS: &[u8] = b"\x81\xa7Answers\xdc";
 /// The start of an encoded [`Answer::True`]. Its checksum follows.
 const TRUE: &[u8] = b"\x81\xa4True\x91\xc4\x10";
 
-/// Encodes an outcome of 16 to 65,535 answers that are all true, several times as fast as serde. Most long outcomes are
-/// like that. Returns `None` for any other.
+/// Encodes an outcome of 16 to 65,535 answers that are all true, several times as fast as serde. Most long
+/// outcomes have this form. Returns `None` for any other outcome.
 pub(crate) fn encode_all_true(answers: &[Answer]) -> Option<Vec<u8>> {
     let count = u16::try_from(answers.len()).ok().filter(|count| *count >= 16)?;
     let mut bytes = Vec::with_capacity(ANSWERS.len() + 2 + answers.len() * (TRUE.len() + 16));

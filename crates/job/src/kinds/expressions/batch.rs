@@ -1,5 +1,5 @@
-//! The tasks: batches of expressions and pieces of ranges. A batch becomes bytes straight from the text of the job, as a long one
-//! is not gathered first.
+//! Defines the two kinds of expression task: batches and subranges. A batch can be encoded directly from the
+//! job's text, without first copying its expressions.
 
 use expression::Expression;
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
@@ -13,35 +13,32 @@ use super::{
 };
 use crate::{answers::Version, policy::Audits};
 
-/// A batch of expressions, each to be answered on its own.
+/// A batch of independent expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
-    /// To how many significant digits two sides are compared before "agrees to D digits" is the answer.
+    /// The number of significant digits to which two sides are compared before the answer is "agrees to D
+    /// digits".
     pub agree_digits: u32,
-    /// The texts, as they were submitted.
+    /// The expressions as submitted.
     pub expressions: Texts,
-    /// By which version they are answered.
     #[serde(default, skip_serializing_if = "Version::is_first")]
     pub answers: Version,
 }
 
-/// One expression for every integer from `first` to `last`, both included.
+/// One expression, checked for every integer from `first` to `last` inclusive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "RangeRecord", into = "RangeRecord")]
 pub struct RangePiece {
     /// See [`Batch`].
     pub agree_digits: u32,
-    /// The expression, and the name of its variable.
     pub body: RangeBody,
-    /// The first value.
     pub first: i128,
-    /// The last value, not below `first`.
+    /// At least `first`.
     pub last: i128,
-    /// See [`Batch`].
     pub answers: Version,
 }
 
-/// The encoding of a piece, whose fields are known by their places.
+/// The encoded form of a [`RangePiece`]. Fields are identified by position, so their order is fixed.
 #[derive(Serialize, Deserialize)]
 struct RangeRecord {
     agree_digits: u32,
@@ -121,23 +118,23 @@ impl Piece for RangePiece {
     }
 }
 
-/// The most bytes that correct answers to so many expressions can have.
+/// The maximum size of a correct outcome for this number of expressions.
 pub(super) fn answers_bytes_max(expressions: u64) -> u64 {
     OUTCOME_OVERHEAD_BYTES_MAX * (1 + expressions)
 }
 
-/// How long a text is guessed to be.
+/// The estimated length of an expression, for sizing the buffer.
 const GUESSED_TEXT_BYTES: usize = 24;
 
-/// The canonical bytes of a unit's task. A test holds them equal to those of a [`Batch`].
+/// Returns the canonical encoding of a unit's task. A test checks that it equals the encoding of a [`Batch`].
 pub(super) fn batch_bytes(source: &Source, unit: &Unit, (agree_digits, answers): (u32, Version)) -> Vec<u8> {
     let expressions = Expressions { source, unit };
-    // To look at all texts for their lengths would take longer than to move what is there once.
+    // Summing the exact lengths would cost more than one reallocation.
     let room = GUESSED_TEXT_BYTES * unit.expressions() as usize;
     codec::encode_with_room(&Written::Expressions { agree_digits, expressions, answers }, room)
 }
 
-/// The task, as far as it is written here.
+/// A borrowed form of `Task::Expressions` with the same encoding.
 #[derive(Serialize)]
 enum Written<'p> {
     Expressions {
@@ -148,7 +145,7 @@ enum Written<'p> {
     },
 }
 
-/// The texts of a unit.
+/// Serializes the expressions of a unit as a list.
 struct Expressions<'p> {
     source: &'p Source,
     unit: &'p Unit,

@@ -1,11 +1,11 @@
-//! The body of a range, which is parsed once, whoever asks for it.
+//! Holds the body of a range expression and parses it at most once.
 
 use std::sync::{Arc, OnceLock};
 
 use expression::{Expression, ParseError, parse_body};
 
-/// What a range claims of each of its values: a formula in one variable. Its text is parsed when somebody first needs that, and for
-/// all clones.
+/// The expression in one variable that a range checks for each value. It is parsed on first use, and all
+/// clones share the result.
 #[derive(Debug, Clone)]
 pub struct RangeBody(Arc<Written>);
 
@@ -17,41 +17,39 @@ struct Written {
 }
 
 impl RangeBody {
-    /// A text that nobody has looked at.
+    /// Creates a body without parsing `text`.
     #[must_use]
     pub fn new(variable: impl Into<String>, text: impl Into<String>) -> Self {
         let (variable, text) = (variable.into(), text.into());
         Self(Arc::new(Written { variable, text, expression: OnceLock::new() }))
     }
 
-    /// A text that was parsed as a part of its range.
+    /// Creates a body that was already parsed as part of its range.
     pub(super) fn parsed(variable: String, text: &str, expression: Expression) -> Self {
         let expression = OnceLock::from(Ok(expression));
         Self(Arc::new(Written { variable, text: text.to_owned(), expression }))
     }
 
-    /// The name of the variable.
     #[must_use]
     pub fn variable(&self) -> &str {
         &self.0.variable
     }
 
-    /// The formula as it is written.
     #[must_use]
     pub fn text(&self) -> &str {
         &self.0.text
     }
 
-    /// The formula.
+    /// Returns the parsed expression.
     ///
     /// # Errors
-    /// [`ParseError`] where the text is none.
+    /// [`ParseError`] if the text is not an expression.
     pub fn expression(&self) -> Result<&Expression, &ParseError> {
         self.0.expression.get_or_init(|| parse_body(&self.0.text, &self.0.variable)).as_ref()
     }
 }
 
-/// What the formula is follows from the text.
+/// Ignores the parsed expression, which is determined by the text.
 impl PartialEq for RangeBody {
     fn eq(&self, other: &Self) -> bool {
         (self.variable(), self.text()) == (other.variable(), other.text())

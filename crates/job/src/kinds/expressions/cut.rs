@@ -1,7 +1,7 @@
-//! Cutting a job's expressions into tasks: neighbours into batches, ranges into pieces.
+//! Splits a job's expressions into tasks: consecutive expressions into batches, and ranges into subranges.
 //!
-//! A unit is a stretch of expressions that one rule cuts; it remembers where its first expression stands and how
-//! many tasks it makes, and the tasks themselves are made when they are asked for.
+//! A unit is one batch or one range. It stores only the position of its first expression and its number of
+//! tasks. The tasks are built on demand.
 
 use std::collections::BTreeMap;
 
@@ -17,25 +17,23 @@ use super::{
 };
 use crate::file::Faults;
 
-/// One stretch of expressions.
+/// One batch or one range.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Unit {
-    /// The job-wide number of its first task, from 0.
+    /// The index of the unit's first task in the job.
     pub(super) first_task: u32,
-    /// The job-wide number of its first expression, from 0.
+    /// The index of the unit's first expression in the job.
     pub(super) first_expression: u32,
-    /// From where its first expression is found.
+    /// The position of the first expression in the [`Source`].
     pub(super) cursor: u32,
-    /// What it is.
     pub(super) shape: Shape,
 }
 
-/// How a stretch becomes tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// One task of this many expressions.
+    /// One task with this number of expressions.
     Batch(u16),
-    /// One expression, in this many tasks.
+    /// One expression, split into this number of tasks.
     Range(u32),
 }
 
@@ -60,28 +58,27 @@ impl Unit {
 }
 
 impl Source {
-    /// The texts of a unit's expressions.
     pub(super) fn texts<'s>(&'s self, unit: &Unit) -> impl Iterator<Item = &'s str> {
         self.from(unit.cursor).take(unit.expressions() as usize).map(|found| found.text)
     }
 }
 
-/// Ranges of this many pieces or more are not read again for each of them. Of shorter ones a job may have millions, which
-/// are dearer to keep than to read.
+/// Ranges with at least this number of tasks are cached instead of being parsed for each task. A job may have
+/// millions of shorter ranges, which cost more to cache than to parse again.
 const KEPT_PIECES_MIN: u32 = 16;
 
-/// Every stretch, and the readings of long ranges by the number of their first task.
+/// All units, and the parsed long ranges keyed by the index of their first task.
 #[derive(Debug, Default)]
 pub(super) struct Cut {
     pub(super) units: Vec<Unit>,
     pub(super) kept: BTreeMap<u32, RangeReading>,
-    /// Whether a GPU kernel takes the body of a range.
+    /// Whether a GPU kernel can evaluate the body of any range.
     pub(super) has_kernel: bool,
 }
 
-/// Cuts every expression of a source into tasks of at most `batch`; what is wrong goes to `faults`. Where that is left open,
-/// a quick expression takes a part of the room of one: a task of a thousand of them would be over before all is said and
-/// done about it.
+/// Splits `source` into tasks of at most `batch` expressions, and adds any errors to `faults`. If `batch` is
+/// `None`, a quick expression counts as a fraction of a normal one, because a task of only a thousand quick
+/// expressions would take less time than its protocol overhead.
 pub(super) fn cut(source: &Source, batch: Option<u16>, faults: &mut Faults) -> Cut {
     let mut cutter = Cutter { batch, ..Cutter::default() };
     for (number, found) in source.from(0).enumerate() {
@@ -89,7 +86,8 @@ pub(super) fn cut(source: &Source, batch: Option<u16>, faults: &mut Faults) -> C
             faults.push(found.offset, ExpressionsFault::TooManyExpressions);
             break;
         }
-        // There is no plan any more, and a file of another kind may have millions of lines that are none.
+        // Planning has failed, so only count further errors. A file of the wrong type may have millions of
+        // invalid lines.
         if faults.is_full() {
             if !is_expression(found.text) {
                 faults.count();
@@ -114,16 +112,17 @@ pub(super) fn cut(source: &Source, batch: Option<u16>, faults: &mut Faults) -> C
 
 #[derive(Debug, Default)]
 struct Cutter {
-    /// Most expressions in one task, where the job says it.
+    /// The maximum number of expressions per task, if the job sets one.
     batch: Option<u16>,
     cut: Cut,
     tasks: u32,
     expressions: u32,
-    /// The batch that is still open; none when the next expression opens a new one.
+    /// The free capacity of the open batch. `None` if the next expression starts a new batch.
     open: Option<Room>,
 }
 
-/// Room in a batch, in parts of which [`QUICK_PER_EXPRESSION`] are one expression, or one byte of text.
+/// Free capacity in a batch. One normal expression, or one byte of its text, costs [`QUICK_PER_EXPRESSION`]
+/// parts.
 #[derive(Debug, Clone, Copy)]
 struct Room {
     expressions: usize,
@@ -131,13 +130,13 @@ struct Room {
 }
 
 impl Room {
-    /// That of a whole batch.
     fn of_batch(most: u16) -> Self {
         let whole = usize::from(QUICK_PER_EXPRESSION);
         Self { expressions: whole * usize::from(most), bytes: whole * TASK_TEXT_BYTES_MAX }
     }
 
-    /// What is left beside an expression that takes `parts` for itself and each of its bytes; none where it does not fit.
+    /// Subtracts an expression that costs `parts` for itself and for each of its bytes. Returns `None` if it
+    /// does not fit.
     fn beside(self, bytes: usize, parts: u16) -> Option<Self> {
         let parts = usize::from(parts);
         Some(Self {
@@ -148,7 +147,7 @@ impl Room {
 }
 
 impl Cutter {
-    /// Takes in one more expression; false when the job would have too many tasks.
+    /// Adds an expression. Returns `false` if the job would have too many tasks.
     fn take(&mut self, found: &Found<'_>, reading: Reading) -> bool {
         match reading {
             Reading::Batched => self.take_batched(found),
@@ -166,7 +165,7 @@ impl Cutter {
         u64::from(self.tasks) <= TASKS_MAX
     }
 
-    /// Joins an expression to the open batch where it fits, or opens one.
+    /// Adds an expression to the open batch if it fits, otherwise starts a new batch.
     fn take_batched(&mut self, found: &Found<'_>) {
         let is_part = self.batch.is_none() && is_quick(found.text);
         let parts = if is_part { 1 } else { QUICK_PER_EXPRESSION };
@@ -178,7 +177,7 @@ impl Cutter {
             self.open = Some(left);
             return;
         }
-        // What is too long for any batch is one by itself.
+        // An expression too long for any batch gets a task of its own.
         self.open = Room::of_batch(self.batch.unwrap_or(TASK_EXPRESSIONS_MAX)).beside(bytes, parts);
         self.begin(found.cursor, Shape::Batch(1));
     }

@@ -1,4 +1,5 @@
-//! Kind `expressions`: a list of expressions, cut into batches, and ranges, cut into pieces.
+//! Implements the job kind `expressions`. Plain expressions are grouped into batches, and each range is split
+//! into subranges.
 
 mod answer;
 mod batch;
@@ -35,36 +36,34 @@ use crate::{
 use fault::ExpressionsFault;
 use reading::read;
 
-/// To how many significant digits sides are compared when the job file does not say.
+/// The default number of significant digits to which two sides are compared.
 pub const AGREE_DIGITS_DEFAULT: u32 = 100;
 
 const CHECK_EXAMPLE: &str = "`check = [\"2 * 2 * 2 * 2 == 16\"]`";
 
-/// Expressions, each to be answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expressions {
-    /// To how many significant digits sides are compared.
+    /// The number of significant digits to which two sides are compared.
     pub agree_digits: u32,
-    /// Most expressions in one task, at most [`TASK_EXPRESSIONS_MAX`]. Where the job leaves it open, it is that limit, and
-    /// more of those that are quick.
+    /// The maximum number of expressions per task, at most [`TASK_EXPRESSIONS_MAX`]. `None` means that limit,
+    /// or a larger one for quick expressions.
     pub batch: Option<u16>,
-    /// Where the expressions are.
     pub source: ExpressionSource,
 }
 
-/// Where a job's expressions are written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExpressionSource {
     /// In the job file.
     Inline(Checks),
-    /// In a file beside it, one a line; blank lines and lines that start with `#` do not count.
+    /// In a file next to the job file, one per line. Blank lines and lines that start with `#` are ignored.
     File(String),
 }
 
 impl Table for Expressions {
     const KEYS: Keys = Keys { table: "expressions", known: &["check", "file", "agree_digits", "batch"] };
     const EXAMPLE: &'static str = "a table [expressions] with `check` or `file`";
-    // What a file holds is not known here; a task of it that has one engine is content with that one.
+    // The contents of an expression file are not known here. A task that supports only one engine then
+    // requires only that one.
     const WAYS: Ways = Ways { formulas: 1, engines: 2, audited: 1 };
 
     fn read(section: &Section<'_>, text: &str, faults: &mut Faults) -> Option<Self> {
@@ -89,7 +88,7 @@ impl Table for Expressions {
     }
 
     fn question(section: &Section<'_>, text: &str, faults: &mut Faults) {
-        // What is no list of strings is noted when it is read.
+        // `read` reports a `check` that is not a list of strings.
         let check = section.strings("check", CHECK_EXAMPLE, &mut Faults::default()).good();
         for expression in check.iter().flat_map(|check| &check.value.texts) {
             if let Some((at, fault)) = typed::question(expression.value) {
@@ -128,11 +127,12 @@ fn inline(text: &str, check: &Located<Strings<'_>>, faults: &mut Faults) -> Opti
     are_read.then(|| Checks::new(texts.iter().map(|text| text.value.to_owned()).zip(readings)))
 }
 
-/// Where byte `at` of a string's value is written: exact for a string without escapes, else the string's beginning.
+/// Maps byte `at` of a TOML string's value to an offset in the file. For a string with escapes, returns the
+/// start of the string.
 fn place_of(text: &str, string: &Text<'_>, at: usize) -> usize {
     let written = &text[string.written.clone()];
     let start = string.written.start;
-    // The value of a string without escapes stands in the file as it is, after one quote or three and a newline.
+    // Without escapes, the value appears verbatim after one quote, or after three quotes and a newline.
     match written.find(string.value) {
         Some(lead) if written.len() - string.value.len() <= 2 * lead && lead <= 5 => start + lead + at,
         _ => start,

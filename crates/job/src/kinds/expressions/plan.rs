@@ -1,4 +1,4 @@
-//! The tasks of a job of expressions, and the lines that their answers make.
+//! Builds the tasks of an `expressions` job and writes one line of the result per expression.
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
@@ -20,19 +20,18 @@ use crate::{
     value::{Class, Value},
 };
 
-/// The stretches into which the expressions are cut.
 #[derive(Debug)]
 pub(super) struct CutExpressions {
     agree_digits: u32,
     answers: Version,
     source: Source,
     units: Vec<Unit>,
-    /// Long ranges, by the number of their first task.
+    /// The parsed long ranges, keyed by the index of their first task.
     kept: BTreeMap<u32, RangeReading>,
     has_kernel: bool,
 }
 
-/// What one task is.
+/// The unit that contains a task and, for a range, the task's index within it.
 enum Part<'p> {
     Batch(&'p Unit),
     Range { unit: &'p Unit, range: RangeReading, number: u64 },
@@ -75,7 +74,7 @@ impl CutExpressions {
                 let range = if let Some(kept) = self.kept.get(&unit.first_task) {
                     kept.clone()
                 } else {
-                    // The text was read as a range when it was cut, and reading it is a pure function.
+                    // Cannot fail: the text parsed as a range during splitting, and parsing is deterministic.
                     let found = self.source.find(unit.cursor)?;
                     let Ok(Reading::Ranged(range)) = self.source.reading(&found) else { return None };
                     range
@@ -187,7 +186,7 @@ impl CutExpressions {
 }
 
 impl RangeAnswer {
-    /// The value of the variable that it names.
+    /// The value of the variable that the answer refers to.
     fn value(&self) -> Option<i128> {
         match self {
             Self::AllTrue { .. } => None,
@@ -199,13 +198,13 @@ impl RangeAnswer {
     }
 }
 
-/// One line for each expression. The pieces of a range make one when the last of them is in.
+/// Writes one line per expression. A range's line is written after the outcome of its last task.
 #[derive(Debug)]
 struct Lines<'p> {
     plan: &'p CutExpressions,
-    /// Number of the unit that the next outcome belongs to.
+    /// The index of the unit that the next outcome belongs to.
     unit: usize,
-    /// How many of that unit's outcomes are in.
+    /// The number of outcomes received for that unit.
     pieces: u32,
     range: JoinedRange,
 }
@@ -242,7 +241,7 @@ impl Assembly for Lines<'_> {
 
     fn pass(&mut self, absent: u64) -> u64 {
         match self.plan.units.get(self.unit).map(|unit| unit.shape) {
-            // One piece that is missing spoils a range as much as many.
+            // One missing subrange has the same effect on the range as many.
             Some(Shape::Range(pieces)) => {
                 let together = u32::try_from(absent).unwrap_or(u32::MAX).min(pieces - self.pieces);
                 self.pieces += together - 1;

@@ -1,33 +1,33 @@
-//! Joining the pieces of one range: what is known of the whole once each piece is decided.
+//! Combines the answers for the subranges of a range into one answer.
 //!
-//! A counterexample settles the whole, wherever it is; that it is the smallest is known only if every value before it
-//! was settled as true.
+//! Any counterexample makes the whole range false. It is known to be the smallest only if every earlier value
+//! was proven true.
 
 use std::fmt;
 
 use super::{super::Outcome, RangeAnswer};
 use crate::value::Class;
 
-/// What is known of a range after its first pieces.
+/// The combined answer for the subranges seen so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct JoinedRange {
     counterexample: Option<i128>,
-    /// What came first and was neither true nor a counterexample.
+    /// The first result that was neither true nor a counterexample.
     first_open: Option<Open>,
-    /// Whether that came before the counterexample.
+    /// Whether `first_open` precedes the counterexample.
     is_open_below: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Open {
-    /// A piece was not accepted.
+    /// No outcome was accepted for a subrange.
     Undecided,
     /// [`RangeAnswer::Unsettled`], [`RangeAnswer::ProbablePrime`] or [`RangeAnswer::Refused`].
     Answer(RangeAnswer),
 }
 
 impl JoinedRange {
-    /// Takes in the next piece, in ascending order; none where it was not accepted.
+    /// Adds the outcome of the next subrange in ascending order, or `None` if no outcome was accepted.
     pub(super) fn join(&mut self, outcome: Option<&Outcome>) {
         if self.counterexample.is_some() {
             return;

@@ -1,8 +1,9 @@
-//! What a job needs to know of an expression before anybody answers it: that it is one, and whether it is a range
-//! that has to be cut.
+//! Classifies an expression at planning time: checks its syntax and finds out whether it is a range that must
+//! be split.
 //!
-//! Only a text that is no expression at all is an error of the job file. One that is over a bound (length, depth) or
-//! that mixes kinds is sent like any other: every worker refuses it alike, and that refusal is voted on.
+//! A syntax error is an error in the job file. An expression that exceeds the length or depth limit, or has a
+//! type error, is sent to the workers like any other. They all refuse it identically, and the refusal is
+//! voted on.
 
 use expression::{ErrorKind, ParseError, Statement, is_of_integers, parse};
 use wire::limits::{
@@ -12,20 +13,20 @@ use wire::limits::{
 
 use super::{RangeBody, fault::ExpressionsFault};
 
-/// What an encoded task needs beside the text of its only expression, generously.
+/// An upper bound on the encoding overhead of a task with one expression.
 const TASK_FRAME_BYTES: usize = 1024;
 
-/// How an expression becomes tasks.
+/// How an expression is assigned to tasks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Reading {
-    /// Together with its neighbours.
+    /// It shares a batch with adjacent expressions.
     Batched,
-    /// In pieces of its own.
+    /// It is a range, split into tasks of its own.
     Ranged(RangeReading),
 }
 
 impl Reading {
-    /// How many tasks it makes by itself.
+    /// The number of tasks that only this expression uses.
     pub(super) fn pieces(&self) -> u64 {
         match self {
             Self::Batched => 0,
@@ -34,20 +35,20 @@ impl Reading {
     }
 }
 
-/// A range, as far as cutting it goes.
+/// A parsed range, with the data needed to split it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RangeReading {
     pub(super) body: RangeBody,
     pub(super) first: i128,
     pub(super) last: i128,
-    /// How many tasks it makes, at most [`TASKS_MAX`].
+    /// The number of tasks, at most [`TASKS_MAX`].
     pub(super) pieces: u64,
-    /// Whether a GPU kernel takes the body.
+    /// Whether a GPU kernel can evaluate the body.
     pub(super) has_kernel: bool,
 }
 
 impl RangeReading {
-    /// First and last value of a piece.
+    /// Returns the first and last value of subrange `number`.
     pub(super) fn piece(&self, number: u64) -> (i128, i128) {
         let step = i128::from(values_max(self.has_kernel));
         let first = self.first.saturating_add(i128::from(number).saturating_mul(step));
@@ -55,29 +56,31 @@ impl RangeReading {
     }
 }
 
-/// Most values in one task.
+/// The maximum number of values per task.
 fn values_max(has_kernel: bool) -> u64 {
     if has_kernel { TASK_KERNEL_RANGE_VALUES_MAX } else { TASK_RANGE_VALUES_MAX }
 }
 
-/// Whether an expression takes no longer than reading it, whatever it says: it is short, and made of numbers, signs and
-/// parentheses, without powers, factorials and names. Its values are no longer than its text.
+/// Returns whether evaluating `text` takes no longer than parsing it. Such an expression is short and has
+/// only numbers, operators and parentheses, without powers, factorials or names. Its values are no longer
+/// than its text.
 pub(super) fn is_quick(text: &str) -> bool {
-    // Between the parentheses and `>` are the digits, `* + - . / < =`, and signs that no expression has without a name.
+    // The range from `(` to `>` covers parentheses, digits, `* + - . / < = >`, and symbols that are valid
+    // only together with a name.
     let is_plain = |byte: &u8| matches!(byte, b' ' | b'%' | b'('..=b'>');
     text.len() <= QUICK_EXPRESSION_BYTES_MAX && text.as_bytes().iter().all(is_plain)
 }
 
-/// The place of a mistake in its expression, as it stands under the message.
+/// Renders the expression with the error marked, for display under the message.
 pub(super) fn excerpt(error: &ParseError, text: &str) -> String {
-    // The first line repeats the message, the second is the empty top of the frame.
+    // Skip the first line, which repeats the message, and the second, which is the empty top of the frame.
     error.render(text).lines().skip(2).collect::<Vec<_>>().join("\n")
 }
 
-/// Reads one expression.
+/// Parses and classifies one expression.
 ///
 /// # Errors
-/// The fault, and at which byte of the text it is.
+/// The byte offset in `text` and the error.
 pub(super) fn read(text: &str) -> Result<Reading, (usize, ExpressionsFault)> {
     if text.len() > TASK_BYTES_MAX - TASK_FRAME_BYTES {
         return Err((0, ExpressionsFault::ExpressionTooLong { bytes: text.len() }));
@@ -93,7 +96,7 @@ pub(super) fn read(text: &str) -> Result<Reading, (usize, ExpressionsFault)> {
         }
         Ok(Statement::Plain(_)) | Err(_) => return Ok(Reading::Batched),
     };
-    // The width of a range of i128 can be 2^128 - 1, which leaves room for no more than itself.
+    // The width can be 2^128 - 1, so the number of values (width + 1) may overflow a `u128`.
     let width = range.last.abs_diff(range.first);
     let has_kernel = range.body.has_kernel();
     match u64::try_from(width / u128::from(values_max(has_kernel))) {

@@ -1,5 +1,5 @@
-//! Refusals: why an expression has no answer, as data. The words that people read follow from it where they are shown, and are
-//! not what is voted on; so they may be improved. Only the first version of answers votes on words.
+//! Defines refusals, which state as structured data why an expression has no answer. The displayed text is
+//! derived from that data. Only the first answer version votes on the text itself.
 
 use std::fmt;
 
@@ -7,16 +7,14 @@ use expression::{ErrorKind, ParseError};
 use serde::{Deserialize, Serialize};
 use wire::limits::TEXT_BYTES_MAX;
 
-/// Why an expression has no answer.
+/// The reason why an expression has no answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
-    /// What kind of reason.
     pub kind: RefusalKind,
-    /// For people: what, the value, the limit, the remedy.
+    /// Names the problem, the value, the limit and the remedy.
     pub message: Message,
 }
 
-/// The kinds of refusal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RefusalKind {
@@ -28,30 +26,31 @@ pub enum RefusalKind {
     Depth,
     /// A value would be too large.
     Size,
-    /// It would take too much work.
+    /// Evaluation would exceed the work limit.
     Work,
-    /// Division by zero, log of a negative number and the like.
+    /// For example, a division by zero or the logarithm of a negative number.
     Undefined,
-    /// Operands of the wrong kind.
+    /// An operand has the wrong type.
     Type,
 }
 
-/// A sentence, or a part of one.
+/// A sentence or a fragment of one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Message {
-    /// A number, a name or a piece of an expression. The first version of answers has whole sentences so.
+    /// A number, a name or part of an expression. The first answer version stores whole sentences in this
+    /// variant.
     Text(String),
-    /// Words, and what stands in their gaps.
+    /// A template and the arguments for its placeholders.
     Words(Words, Vec<Message>),
 }
 
 macro_rules! words {
     ($($name:ident = $words:literal,)+) => {
-        /// Words with gaps. Their names are what is voted on, and never change.
+        /// Message templates. The variant names are voted on and must never change.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
-        #[expect(missing_docs, reason = "the words stand beside them")]
+        #[expect(missing_docs, reason = "each template documents its variant")]
         pub enum Words {
             $($name,)+
         }
@@ -67,7 +66,7 @@ macro_rules! words {
 }
 
 words! {
-    // Sentences.
+    // Complete sentences.
     TooMuchWork = "the expression needs more than the limit of {} units of work; split it or make its numbers smaller",
     TooManyBits = "{} could need {} bits, more than the limit of {}; make the numbers smaller",
     TooLarge = "{}; make the numbers smaller",
@@ -103,7 +102,7 @@ words! {
     NoExpression = "the text is no expression, at byte {}",
     SameResidues = "{}; both sides agree modulo {} primes of {} bits, which proves nothing",
     AtValue = "at {} = {}: {}",
-    // What they are about.
+    // Fragments that name an operation or a value.
     Operation = "`{} {} {}`",
     PowerForPowmod = "{} (which powmod can take modulo a number)",
     FactorialOf = "`{}!`",
@@ -117,7 +116,7 @@ words! {
     About = "about 2^{}",
     MoreThan = "more than 2^{}",
     DivisionByZero = "a division by zero",
-    // What cannot be told.
+    // Fragments for results that cannot be determined.
     SidesAlike = "the two sides cannot be told apart",
     DigitsOpen = "the digits of a value cannot be settled",
     NearInteger = "the value cannot be told from an integer",
@@ -128,7 +127,7 @@ words! {
     RootNearZero = "an even root of a number that cannot be told from zero",
     AngleOpen = "an argument of sin, cos or tan whose size cannot be told",
     SineNearOne = "asin or acos of a number that cannot be told from -1 or 1",
-    // What is not defined, or too large.
+    // Fragments for undefined or oversized values.
     InexactArgument = "a function of exact arguments got one that is not",
     LogarithmNegative = "a logarithm or power of a negative number",
     RootNegative = "an even root of a negative number",
@@ -139,7 +138,7 @@ words! {
 }
 
 impl Words {
-    /// With something in each gap.
+    /// Fills the placeholders in order.
     #[must_use]
     pub fn of<const N: usize>(self, gaps: [Message; N]) -> Message {
         Message::Words(self, gaps.into())
@@ -147,7 +146,6 @@ impl Words {
 }
 
 impl Message {
-    /// A number, or a name.
     #[must_use]
     pub fn shown(value: impl fmt::Display) -> Self {
         Self::Text(value.to_string())
@@ -187,7 +185,7 @@ impl fmt::Display for Message {
 }
 
 impl Refusal {
-    /// The same with its words in place of its data, at most [`TEXT_BYTES_MAX`] bytes of them: by the first version of answers.
+    /// Renders the message as text of at most [`TEXT_BYTES_MAX`] bytes, as the first answer version requires.
     #[must_use]
     pub fn in_words(self) -> Self {
         let mut message = self.message.to_string();
@@ -202,7 +200,8 @@ impl Refusal {
         Self { kind: self.kind, message: Message::Text(message) }
     }
 
-    /// That of a text that is no expression. The first version of answers has the words of the parser.
+    /// Builds the refusal for a parse error. With `in_words`, uses the parser's message, as the first answer
+    /// version requires.
     #[must_use]
     pub fn of_text(error: &ParseError, in_words: bool) -> Self {
         use expression::limits::{EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX};

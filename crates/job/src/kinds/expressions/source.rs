@@ -1,6 +1,8 @@
-//! Where a plan's expressions stand, so that a job of a million lines holds its text once and nothing twice.
+//! Gives access to a job's expressions in place, so that a job with a million lines stores its text only
+//! once.
 //!
-//! A cursor is a place from which the next expression is found: a number in a list, a byte offset in a file.
+//! A cursor is the position at which the search for the next expression starts: an index in a list, or a byte
+//! offset in a file.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -16,27 +18,26 @@ use super::{
 pub(super) enum Source {
     /// In the job file.
     Inline(Checks),
-    /// One a line; blank lines and lines that start with `#` do not count.
+    /// One expression per line. Blank lines and lines that start with `#` are ignored.
     File(Arc<str>),
 }
 
-/// One expression of a source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Found<'s> {
-    /// Its text, without the blanks around it.
+    /// The text without surrounding whitespace.
     pub(super) text: &'s str,
-    /// The byte of the file at which it begins; zero in a list.
+    /// The byte offset of the text in the file, or 0 for an inline list.
     pub(super) offset: usize,
-    /// From where it is found again.
+    /// The cursor that finds this expression.
     pub(super) cursor: u32,
-    /// From where the one after it is found.
+    /// The cursor that finds the next expression.
     pub(super) next: u32,
 }
 
 const _: () = assert!(EXPRESSION_FILE_BYTES_MAX < u32::MAX as u64, "a cursor is a byte offset in 32 bits");
 
 impl Source {
-    /// The first expression at or after a cursor.
+    /// Returns the first expression at or after `cursor`.
     pub(super) fn find(&self, cursor: u32) -> Option<Found<'_>> {
         match self {
             Self::Inline(checks) => {
@@ -47,7 +48,6 @@ impl Source {
         }
     }
 
-    /// The expressions from a cursor on.
     pub(super) fn from(&self, cursor: u32) -> impl Iterator<Item = Found<'_>> {
         let mut cursor = cursor;
         std::iter::from_fn(move || {
@@ -57,7 +57,7 @@ impl Source {
         })
     }
 
-    /// How an expression becomes tasks; what stands in the job file was read with it.
+    /// Classifies an expression. Inline expressions were already classified when the job file was parsed.
     pub(super) fn reading(&self, found: &Found<'_>) -> Result<Reading, (usize, ExpressionsFault)> {
         match self {
             Self::Inline(checks) => {
@@ -69,11 +69,11 @@ impl Source {
     }
 }
 
-/// Expressions of a job file: their texts, and what is known of those that are ranges.
+/// The `check` list of a job file, with its ranges already parsed.
 #[derive(Debug, Clone)]
 pub struct Checks {
     texts: Arc<[String]>,
-    /// By their places in the list.
+    /// Keyed by index in `texts`.
     ranges: Arc<BTreeMap<u32, RangeReading>>,
 }
 
@@ -90,19 +90,18 @@ impl Checks {
         Self { texts, ranges: Arc::new(ranges) }
     }
 
-    /// The expressions, as they are written.
     #[must_use]
     pub fn texts(&self) -> &[String] {
         &self.texts
     }
 
-    /// Whether a GPU kernel takes one of them.
+    /// Returns whether a GPU kernel can evaluate any of the ranges.
     pub(super) fn have_kernel(&self) -> bool {
         self.ranges.values().any(|range| range.has_kernel)
     }
 }
 
-/// What is known of a text follows from it.
+/// Ignores `ranges`, which is determined by the texts.
 impl PartialEq for Checks {
     fn eq(&self, other: &Self) -> bool {
         self.texts == other.texts
@@ -111,7 +110,7 @@ impl PartialEq for Checks {
 
 impl Eq for Checks {}
 
-/// Reads texts of which each is an expression.
+/// Classifies each text. A text that fails to parse is treated as batched.
 impl From<Vec<String>> for Checks {
     fn from(texts: Vec<String>) -> Self {
         Self::new(texts.into_iter().map(|text| {
@@ -121,7 +120,7 @@ impl From<Vec<String>> for Checks {
     }
 }
 
-/// A line without the blanks before it, and without those on both sides.
+/// Returns the line with leading whitespace trimmed, and the line with both ends trimmed.
 fn trim(line: &str) -> (&str, &str) {
     let is_bare = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_graphic);
     if is_bare(line.as_bytes().first()) && is_bare(line.as_bytes().last()) {

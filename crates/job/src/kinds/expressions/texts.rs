@@ -1,8 +1,8 @@
-//! Many short texts as one: their bytes behind each other, and where each ends.
+//! Stores many short strings in one buffer, with the end offset of each.
 //!
-//! A task holds a thousand expressions of a few bytes each. As strings of their own they would cost an allocation each,
-//! wherever a task is made, encoded, decoded and dropped; like this they cost two for all of them. The encoding is that
-//! of a list of strings.
+//! A task holds about a thousand expressions of a few bytes each. A `Vec<String>` would need one allocation
+//! per expression whenever a task is built or decoded. This type needs two in total, and has the same
+//! encoding as a list of strings.
 
 use std::fmt;
 
@@ -12,11 +12,10 @@ use serde::{
     ser::SerializeSeq,
 };
 
-/// A list of texts.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Texts {
     joined: String,
-    /// Where each text ends in `joined`.
+    /// The end offset of each string in `joined`.
     ends: Vec<usize>,
 }
 
@@ -26,19 +25,17 @@ impl Texts {
         self.ends.len()
     }
 
-    /// Whether there is none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
 
-    /// The bytes of all of them together.
+    /// The total length of all strings.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.joined.len()
     }
 
-    /// The text with this number, from 0.
     #[must_use]
     pub fn get(&self, number: usize) -> Option<&str> {
         let end = *self.ends.get(number)?;
@@ -46,7 +43,6 @@ impl Texts {
         self.joined.get(start..end)
     }
 
-    /// All of them, in order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &str> {
         let mut start = 0;
         self.ends.iter().map(move |&end| {
@@ -56,7 +52,6 @@ impl Texts {
         })
     }
 
-    /// Puts one behind the others.
     pub fn push(&mut self, text: &str) {
         self.joined.push_str(text);
         self.ends.push(self.joined.len());
@@ -95,7 +90,7 @@ impl<'de> Deserialize<'de> for Texts {
     }
 }
 
-/// For so many texts, those of a long task, there is room at first.
+/// The maximum number of entries to preallocate when decoding. Enough for a large task.
 const ROOM_TEXTS_MAX: usize = 8192;
 
 struct TextsVisitor;
@@ -108,7 +103,7 @@ impl<'de> Visitor<'de> for TextsVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Texts, A::Error> {
-        // What the list claims to hold takes little memory before it is there.
+        // The declared length is untrusted, so cap the preallocation.
         let room = list.size_hint().unwrap_or(0).min(ROOM_TEXTS_MAX);
         let mut texts = Texts { joined: String::new(), ends: Vec::with_capacity(room) };
         while list.next_element_seed(Behind(&mut texts))?.is_some() {}
@@ -116,7 +111,7 @@ impl<'de> Visitor<'de> for TextsVisitor {
     }
 }
 
-/// Reads one text behind those that are there.
+/// Deserializes one string and appends it to the list.
 struct Behind<'a>(&'a mut Texts);
 
 impl<'de> DeserializeSeed<'de> for Behind<'_> {
@@ -149,7 +144,8 @@ mod tests {
 
     #[test]
     fn a_list_that_claims_more_than_it_holds_or_holds_no_texts_is_refused() {
-        // A list of 2^32 - 1 texts, without any; a list of one number; a list of one text of the wrong bytes.
+        // A list that declares 2^32 - 1 strings but has none, a list of one number, and a list of one string
+        // with invalid UTF-8.
         for bytes in [&[0xdd, 0xff, 0xff, 0xff, 0xff][..], &[0x91, 5], &[0x91, 0xa1, 0xff]] {
             assert!(codec::decode::<Texts>("list", bytes, 100).is_err(), "{bytes:?}");
         }

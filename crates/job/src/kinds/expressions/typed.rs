@@ -1,4 +1,5 @@
-//! Expressions as a person brings them: what can be read in two ways is asked, and what may mean something else is told.
+//! Normalizes expressions as users type them. Rejects ambiguous expressions and warns about ones that may not
+//! mean what the user intended.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +13,14 @@ use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX};
 use super::{ExpressionSource, Typed, fault::ExpressionsFault, reading::excerpt};
 use crate::file::{Faults, JobFileErrors, string};
 
-/// The question that an expression leaves open, and at which byte of it.
+/// Returns the byte offset and the error if `text` is ambiguous.
 pub(super) fn question(text: &str) -> Option<(usize, ExpressionsFault)> {
     let question = typed::question(text)?;
     let excerpt = excerpt(&question, text);
     Some((question.span.start, ExpressionsFault::Question { message: question.message, excerpt }))
 }
 
-/// Reads the expressions of a job file, or those of the file that it names.
+/// Collects warnings for the inline expressions, or normalizes and checks the expression file.
 pub(super) fn read(source: &ExpressionSource, file: Option<String>) -> Result<Typed, JobFileErrors> {
     let mut notes = Notes::default();
     let (ExpressionSource::File(name), Some(text)) = (source, file) else {
@@ -51,7 +52,8 @@ pub(super) fn read(source: &ExpressionSource, file: Option<String>) -> Result<Ty
     Ok(Typed { file: Some(text.into()), notes })
 }
 
-/// A job file with the signs in its `check` list respelled, and a note that says so. None if there is nothing to respell.
+/// Normalizes the symbols in a job file's `check` list. Returns the new job file and a note about the change,
+/// or `None` if nothing changes.
 #[must_use]
 pub fn respelled_job(text: &str) -> Option<(String, String)> {
     let table = (text.len() <= JOB_FILE_BYTES_MAX).then(|| DeTable::parse(text))?.ok()?;
@@ -68,7 +70,8 @@ pub fn respelled_job(text: &str) -> Option<(String, String)> {
     Some((job + &text[copied..], respeller.note()?))
 }
 
-/// Whether a text is a plain list of expressions: among its first lines is an expression, and no line of a job file.
+/// Returns whether `text` is a bare list of expressions: its first lines include an expression and nothing
+/// that looks like a job file.
 #[must_use]
 pub fn is_list(text: &str) -> bool {
     const LINES: usize = 20;
@@ -82,7 +85,7 @@ pub fn is_list(text: &str) -> bool {
         && lines.any(|line| expression::is_expression(&Respeller::default().respell(&typed::plain(line))))
 }
 
-/// The job file that checks the list in the file of this name.
+/// Generates a job file that checks the expressions in `file_name`.
 #[must_use]
 pub fn job_of_list(file_name: &str) -> String {
     let stem = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem).to_ascii_lowercase();
@@ -98,7 +101,7 @@ pub fn job_of_list(file_name: &str) -> String {
     format!("name = \"{name}\"\nkind = \"expressions\"\n[expressions]\nfile = {file}\n")
 }
 
-/// What is worth to be told, each once: where it is first, and how often it comes again.
+/// Each distinct warning, with the number of its first line or expression and its count.
 #[derive(Debug, Default)]
 struct Notes(BTreeMap<Note, (usize, usize)>);
 
@@ -109,7 +112,7 @@ impl Notes {
         }
     }
 
-    /// A sentence for each; `before` stands before the number of a line or an expression.
+    /// Returns one sentence per warning. `before` precedes the line or expression number.
     fn tell(self, before: &str) -> Vec<String> {
         let told = self.0.into_iter().map(|(note, (number, count))| match count {
             1 => format!("{before}{number}: {note}"),

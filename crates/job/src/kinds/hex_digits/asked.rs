@@ -1,5 +1,4 @@
-//! Reading the table [hex-digits]: a window of hexadecimal digits, by a formula of its constant, at a position that
-//! the formula reaches.
+//! Parses the `[hex-digits]` table, splits the requested window into tasks and adds up their partial sums.
 
 use std::sync::Arc;
 
@@ -22,20 +21,19 @@ use crate::{
     value::{Class, Value},
 };
 
-/// How many bits a window of hexadecimal digits has to spare when the job file does not say.
+/// The default for `guard_bits`.
 pub const HEX_GUARD_BITS_DEFAULT: u32 = 32;
 
 /// A window of hexadecimal digits of a constant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HexDigits {
     pub constant: HexConstant,
-    /// By which of its formulas.
     pub formula: HexFormula,
-    /// How many hexadecimal digits after the point are skipped.
+    /// The number of hexadecimal digits skipped after the point.
     pub after: u64,
-    /// How many digits.
+    /// The number of digits in the window.
     pub digits: u32,
-    /// At least how many bits to spare beyond what truncation can spoil.
+    /// The minimum number of bits computed beyond the digits and the truncation error.
     pub guard_bits: u32,
 }
 
@@ -43,7 +41,7 @@ impl Table for HexDigits {
     const KEYS: Keys =
         Keys { table: "hex-digits", known: &["constant", "formula", "after", "digits", "guard_bits"] };
     const EXAMPLE: &'static str = "a table [hex-digits] with `constant`, `after` and `digits`";
-    // A window names its one formula, and has a GPU kernel.
+    // A job uses exactly one formula, and a GPU kernel exists.
     const WAYS: Ways = Ways { formulas: 1, engines: 2, audited: 0 };
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut Faults) -> Option<Self> {
@@ -70,7 +68,7 @@ impl Table for HexDigits {
     }
 }
 
-/// A position that the formula does not reach.
+/// A position beyond the formula's limit.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "`after` is {after}; the formula {formula} of {constant} reaches {reach}, where its denominators come to 2^63; \
@@ -80,7 +78,7 @@ struct OutOfReach {
     after: u64,
     constant: HexConstant,
     formula: HexFormula,
-    /// The last position that works.
+    /// The largest valid position.
     reach: u64,
 }
 
@@ -97,7 +95,8 @@ fn constant(section: &Section<'_>, faults: &mut Faults) -> Option<HexConstant> {
     read
 }
 
-/// The formula that the table names, or the fastest; none where the constant is unknown.
+/// Returns the formula that the table names, or else the fastest. Returns `None` if the name is invalid, or
+/// if no formula is named and the constant is unknown.
 fn formula(section: &Section<'_>, constant: Option<HexConstant>, faults: &mut Faults) -> Option<HexFormula> {
     let field = section.string("formula", "`formula = \"bellard\"`", faults);
     let known = constant.map_or(&HexFormula::ALL[..], HexConstant::formulas);
@@ -140,7 +139,7 @@ impl Asked for HexDigits {
     }
 }
 
-/// The stretches of terms into which a window is cut.
+/// The tasks of a window, one per range of terms.
 #[derive(Debug)]
 struct Stretches {
     constant: HexConstant,
@@ -179,13 +178,13 @@ impl Tasks for Stretches {
     }
 }
 
-/// Adds up the partial sums. The digits are written when the last is in, and only where the sum proves them.
+/// Adds up the partial sums. After the last one, writes the digits if the total proves them.
 #[derive(Debug)]
 struct Adding<'w> {
     window: &'w HexWindow,
-    /// None once a partial sum was not accepted.
+    /// `None` once a partial sum is missing.
     sum: Option<Fraction>,
-    /// How many tasks are still to come.
+    /// The number of tasks still to come.
     left: u64,
 }
 
@@ -210,7 +209,7 @@ impl Assembly for Adding<'_> {
     }
 
     fn pass(&mut self, absent: u64) -> u64 {
-        // One sum that is missing spoils the whole as much as many.
+        // One missing partial sum invalidates the total just as many do.
         self.left -= absent - 1;
         absent
     }

@@ -1,4 +1,4 @@
-//! A number modulo 1 in fixed point: what partial sums are handed in as.
+//! Defines the fixed-point number modulo 1 in which workers return partial sums.
 
 use std::fmt;
 
@@ -7,32 +7,32 @@ use serde::{Deserialize, Serialize};
 
 use super::HexTerms;
 
-/// A fraction in [0, 1) as F bits, big-endian bytes: the first byte holds the first two hexadecimal digits.
+/// A fraction in [0, 1) with F bits, stored big-endian: the first byte holds the first two hexadecimal
+/// digits.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Fraction(#[serde(with = "serde_bytes")] Vec<u8>);
 
 impl Fraction {
-    /// Zero with this many bits, a multiple of 64 (rounded up to one).
+    /// Returns zero, with the width rounded up to a multiple of 64 bits.
     #[must_use]
     pub fn zero(fraction_bits: u32) -> Self {
         Self(vec![0; fraction_bits.min(HexTerms::FRACTION_BITS_MAX).div_ceil(64) as usize * 8])
     }
 
-    /// From 64-bit limbs, the least significant first.
+    /// Builds a fraction from 64-bit limbs, least significant first.
     #[must_use]
     pub fn from_limbs(limbs: &[u64]) -> Self {
         Self(limbs.iter().rev().flat_map(|limb| limb.to_be_bytes()).collect())
     }
 
-    /// As 64-bit limbs, the least significant first; bytes beyond the last whole limb, which no valid fraction has,
-    /// are left out.
+    /// Returns the 64-bit limbs, least significant first. Ignores a trailing partial limb, which no valid
+    /// fraction has.
     #[must_use]
     pub fn limbs(&self) -> Vec<u64> {
         let (limbs, _) = self.0.as_chunks::<8>();
         limbs.iter().rev().map(|bytes| u64::from_be_bytes(*bytes)).collect()
     }
 
-    /// How many bits it has.
     #[must_use]
     pub fn bits(&self) -> usize {
         self.0.len() * 8
@@ -44,7 +44,7 @@ impl Fraction {
         &self.0
     }
 
-    /// Adds another of the same width modulo 1; false, and nothing added, where the width differs.
+    /// Adds `other` modulo 1. Returns `false` and changes nothing if the widths differ.
     pub fn add(&mut self, other: &Self) -> bool {
         if self.0.len() != other.0.len() {
             return false;

@@ -1,7 +1,7 @@
-//! Formulas of the BBP type as data: which constants have one, and the numbers in it.
+//! Defines the BBP-type (Bailey-Borwein-Plouffe) formulas as data, and lists the constants that have one.
 //!
-//! A constant with such a formula has digits that can be worked out at any place without those before it: multiply the
-//! series by 16^N and drop the integer part of every term on its own, which modular powers make cheap.
+//! Such a formula gives digits at any position without computing the earlier ones: multiply the series by
+//! 16^N and drop the integer part of each term, which modular exponentiation makes cheap.
 
 use std::{fmt, str::FromStr};
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::HexTermsFault;
 
-/// A constant whose hexadecimal digits can be asked for at any position.
+/// A constant whose hexadecimal digits can be computed at any position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum HexConstant {
     /// 3.243F6A88… in base 16.
@@ -22,30 +22,33 @@ pub enum HexConstant {
     Catalan,
 }
 
-/// A formula of the BBP type, by name.
+/// The name of a BBP-type formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HexFormula {
-    /// pi: F. Bellard, "A new formula to compute the n'th binary digit of pi" (1997); seven terms for ten bits.
+    /// For pi, with seven terms per ten bits. F. Bellard, "A new formula to compute the n'th binary digit of
+    /// pi" (1997).
     Bellard,
-    /// pi, and pi^2: D. Bailey, P. Borwein, S. Plouffe, "On the rapid computation of various polylogarithmic
-    /// constants", Mathematics of Computation 66 (1997); four terms for four bits, and five for six.
+    /// For pi, with four terms per four bits, and for pi^2, with five terms per six bits. D. Bailey, P.
+    /// Borwein, S. Plouffe, "On the rapid computation of various polylogarithmic constants", Mathematics of
+    /// Computation 66 (1997).
     Bbp,
-    /// ln 2: the sum of 1/(k 2^k), Mercator's series (1668) at -1/2; one term a bit.
+    /// For ln 2, with one term per bit: the sum of 1/(k 2^k), which is Mercator's series (1668) at -1/2.
     Mercator,
-    /// Catalan's constant: D. Broadhurst, "Polylogarithmic ladders, hypergeometric series and the ten millionth digits
-    /// of zeta(3) and zeta(5)" (1998, arXiv:math/9803067), as D. Bailey's "A compendium of BBP-type formulas" prints
-    /// it; seventeen terms for twelve bits. Broadhurst's own form is two sums of six terms each, in bases 2^4 and 2^12;
-    /// the two forms differ by a sum of the same kind whose value is 0.
+    /// For Catalan's constant, with seventeen terms per twelve bits. D. Broadhurst, "Polylogarithmic ladders,
+    /// hypergeometric series and the ten millionth digits of zeta(3) and zeta(5)" (1998, arXiv:math/9803067),
+    /// in the form given in D. Bailey, "A compendium of BBP-type formulas". Broadhurst's original has two
+    /// sums of six terms each, in bases 2^4 and 2^12. The two forms differ by a BBP-type sum that equals 0.
     Broadhurst,
 }
 
 /// A series S = sum over k >= 0, over the components, of sign * a * 2^(d - c*k) / (n*k + m)^p.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DigitSeries {
-    /// c: by how many bits the terms shrink from one k to the next, 1 to [`DigitSeries::BITS_PER_TERM_MAX`].
+    /// c: the number of bits by which the terms shrink from one k to the next, 1 to
+    /// [`DigitSeries::BITS_PER_TERM_MAX`].
     pub bits_per_term: u32,
-    /// What is summed for each k, at most [`DigitSeries::COMPONENTS_MAX`].
+    /// The summands for each k, at most [`DigitSeries::COMPONENTS_MAX`].
     pub components: Vec<SeriesComponent>,
 }
 
@@ -68,23 +71,20 @@ pub struct SeriesComponent {
 }
 
 impl SeriesComponent {
-    /// Largest magnitude of a coefficient.
     pub const COEFFICIENT_MAX: u32 = 1 << 16;
-    /// Largest magnitude of the power of two at k = 0.
     pub const EXPONENT_MAX: u32 = 64;
-    /// Largest step and start of a denominator.
+    /// The maximum of `step` and `start`.
     pub const DENOMINATOR_MAX: u32 = 1 << 16;
-    /// Largest power of a denominator.
     pub const POWER_MAX: u32 = 2;
 
-    /// The denominator (n*k + m)^p; none where it does not stay below 2^63.
+    /// Returns the denominator (n*k + m)^p, or `None` if it is 2^63 or more.
     #[must_use]
     pub fn denominator(&self, k: u64) -> Option<u64> {
         let base = u64::from(self.step).checked_mul(k)?.checked_add(u64::from(self.start))?;
         base.checked_pow(self.power).filter(|denominator| *denominator < 1 << 63)
     }
 
-    /// Whether term number k is subtracted.
+    /// Returns whether term k is subtracted.
     #[must_use]
     pub fn is_negative(&self, k: u64) -> bool {
         (self.coefficient < 0) != (self.alternates && k % 2 == 1)
@@ -92,12 +92,10 @@ impl SeriesComponent {
 }
 
 impl DigitSeries {
-    /// Most bits by which terms shrink.
     pub const BITS_PER_TERM_MAX: u32 = 64;
-    /// Most components.
     pub const COMPONENTS_MAX: usize = 64;
 
-    /// Checks every bound that is said at the fields.
+    /// Checks the bounds documented on the fields.
     ///
     /// # Errors
     /// [`HexTermsFault::Series`] names the field.
@@ -129,26 +127,27 @@ impl DigitSeries {
         Ok(())
     }
 
-    /// The sum of the coefficients' magnitudes: by at most so many units in the last place all terms of one k are off.
+    /// The sum of the coefficients' magnitudes. It bounds the truncation error of all terms of one k, in
+    /// units in the last place.
     #[must_use]
     pub fn weight(&self) -> u64 {
         self.components.iter().map(|component| u64::from(component.coefficient.unsigned_abs())).sum()
     }
 
-    /// How many k have a term that is not zero when the first `after` hexadecimal digits are skipped and
-    /// `fraction_bits` bits are kept. Every later term is below one unit in the last place, and all of them together
-    /// are below twice [`DigitSeries::weight`] such units.
+    /// Returns how many values of k must be summed if `after` hexadecimal digits are skipped and
+    /// `fraction_bits` bits are kept. Each later term is below one unit in the last place, and their total is
+    /// below twice [`DigitSeries::weight`] units.
     #[must_use]
     pub fn terms(&self, after: u64, fraction_bits: u32) -> u64 {
-        // 2^(F + 4N + d - c*k) < 1, and so below every denominator, from this k on.
+        // From this k on, 2^(F + 4N + d - c*k) is below 1 and thus below every denominator.
         let largest =
             self.components.iter().map(|component| i128::from(component.exponent)).max().unwrap_or(0);
         let bits = (4 * i128::from(after) + i128::from(fraction_bits) + largest).max(0);
         u64::try_from(bits / i128::from(self.bits_per_term.max(1)) + 1).unwrap_or(u64::MAX)
     }
 
-    /// The largest position for which every denominator stays below 2^63, whatever the width of the fraction, and
-    /// that is within [`wire::limits::HEX_AFTER_MAX`].
+    /// Returns the largest position, up to [`wire::limits::HEX_AFTER_MAX`], at which every denominator stays
+    /// below 2^63 for any fraction width.
     #[must_use]
     pub fn after_max(&self) -> u64 {
         let fits = |after: u64| {
@@ -169,10 +168,9 @@ impl DigitSeries {
 }
 
 impl HexConstant {
-    /// All of them.
     pub const ALL: [Self; 4] = [Self::Pi, Self::Ln2, Self::PiSquared, Self::Catalan];
 
-    /// The name in files and reports.
+    /// The name used in job files and reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -183,7 +181,7 @@ impl HexConstant {
         }
     }
 
-    /// The formulas for it, the fastest first.
+    /// The formulas for this constant, fastest first.
     #[must_use]
     pub fn formulas(self) -> &'static [HexFormula] {
         match self {
@@ -194,7 +192,6 @@ impl HexConstant {
         }
     }
 
-    /// The series of the fastest formula.
     #[must_use]
     pub fn fastest_series(self) -> DigitSeries {
         match self {
@@ -205,7 +202,7 @@ impl HexConstant {
         }
     }
 
-    /// The series of a formula; none where the formula is not for this constant.
+    /// Returns `None` if `formula` does not compute this constant.
     #[must_use]
     pub fn series(self, formula: HexFormula) -> Option<DigitSeries> {
         Some(match (self, formula) {
@@ -220,10 +217,9 @@ impl HexConstant {
 }
 
 impl HexFormula {
-    /// All of them.
     pub const ALL: [Self; 4] = [Self::Bellard, Self::Bbp, Self::Mercator, Self::Broadhurst];
 
-    /// The name in files and reports.
+    /// The name used in job files and reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -235,7 +231,7 @@ impl HexFormula {
     }
 }
 
-/// A text that names none of the few.
+/// A string that is not the name of a constant or formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("unknown name")]
 pub struct UnknownName;
@@ -268,7 +264,7 @@ impl fmt::Display for HexFormula {
     }
 }
 
-/// The components with these (coefficient, exponent, step, start), all with one power and one sign rule.
+/// Builds a series from rows of (coefficient, exponent, step, start) that share `power` and `alternates`.
 fn series(bits_per_term: u32, power: u32, alternates: bool, rows: &[(i32, i32, u32, u32)]) -> DigitSeries {
     let component = |&(coefficient, exponent, step, start): &(i32, i32, u32, u32)| SeriesComponent {
         coefficient,
@@ -321,7 +317,7 @@ fn pi_squared_by_bbp() -> DigitSeries {
 /// a 3072 -3072 -23040 12288 -768 9216 10368 2496 -192 768 -48 360 648 12 168 48 -39
 /// ```
 ///
-/// and here with common factors taken out of coefficients and denominators.
+/// The rows below have common factors cancelled between coefficients and denominators.
 fn catalan_by_broadhurst() -> DigitSeries {
     let rows = [
         (3, 0, 24, 1),

@@ -1,18 +1,18 @@
-//! A window of digits: how wide the fractions must be, how the terms are cut into tasks, and which digits the sum
-//! proves.
+//! Plans a window of hexadecimal digits: chooses the fraction width, splits the terms into tasks and decides
+//! whether the sum proves the digits.
 //!
-//! Let W be the sum of the coefficients' magnitudes, and K the number of k with a power of two of at least 1. Each of
-//! the `K W` weighted terms is too small by less than one unit in the last place. The powers of the terms that are
-//! left out fall by at least one bit from one k to the next, so together these terms are below `2 W` units. The true
-//! fraction is therefore within `(K + 2) W` units of the sum, modulo 1, and the digits are handed out only if the sum
-//! plus and minus that has the same ones. If the bits behind the digits are as good as random, they are refused with
-//! a probability of at most `2^(1 - guard_bits)`.
+//! Let W be the sum of the coefficients' magnitudes, and K the number of k whose power of two is at least 1.
+//! Counting each term by its coefficient, there are `K W` terms, and truncation lowers each by less than one
+//! unit in the last place. The omitted terms shrink by at least one bit per k, so their total is below `2 W`
+//! units. The true fraction is therefore within `(K + 2) W` units of the sum, modulo 1. Digits are returned
+//! only if both ends of that interval have the same digits. If the bits after the window behave randomly,
+//! this fails with probability at most `2^(1 - guard_bits)`.
 
 use wire::limits::{HEX_TASK_EVALUATIONS_MAX, HEX_TASK_EVALUATIONS_MIN, HEX_TASKS_AIMED_AT, TASKS_MAX};
 
 use super::{DigitSeries, Fraction, HexTerms};
 
-/// The digits that a job asks for, and how they are computed.
+/// The requested digits, with the parameters derived for computing them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HexWindow {
     series: DigitSeries,
@@ -24,23 +24,23 @@ pub struct HexWindow {
     task_terms: u64,
 }
 
-/// The sum is too near to a carry for its digits to be known.
+/// The sum is too close to a carry to determine its digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the bits behind the last digit are so near to a carry that {guard_bits} guard bits do not prove it; submit the \
      job again with another number of `digits`, or with more `guard_bits`"
 )]
 pub struct Unsettled {
-    /// How many bits the job had to spare.
     pub guard_bits: u32,
 }
 
 impl HexWindow {
-    /// The window of `digits` digits after the first `after`, with at least `guard_bits` bits to spare beyond what
-    /// truncation can spoil. All three are within the bounds of [`wire::limits`].
+    /// Plans `digits` digits after the first `after`, with at least `guard_bits` bits beyond the truncation
+    /// error. All three must be within [`wire::limits`].
     #[must_use]
     pub fn new(series: DigitSeries, after: u64, digits: u32, guard_bits: u32) -> Self {
-        // The widest fraction has the most terms; a few more than needed change nothing.
+        // Bound the error with the widest fraction, which has the most terms. A slight overestimate is
+        // harmless.
         let most = HexTerms::FRACTION_BITS_MAX;
         let error_bits = u64::BITS - error_units(&series, series.terms(after, most)).leading_zeros();
         let fraction_bits = (4 * digits + error_bits + guard_bits).div_ceil(64).saturating_mul(64).min(most);
@@ -53,13 +53,12 @@ impl HexWindow {
         Self { series, after, digits, guard_bits, fraction_bits, terms, task_terms }
     }
 
-    /// How many tasks the terms are cut into.
     #[must_use]
     pub fn tasks(&self) -> u64 {
         self.terms.div_ceil(self.task_terms)
     }
 
-    /// The task with this number; none beyond the last.
+    /// Returns `None` if `index` is past the last task.
     #[must_use]
     pub fn task(&self, index: u64) -> Option<HexTerms> {
         let first_term = index.checked_mul(self.task_terms).filter(|first| *first < self.terms)?;
@@ -68,29 +67,28 @@ impl HexWindow {
         Some(HexTerms { series, after: self.after, first_term, end_term, fraction_bits: self.fraction_bits })
     }
 
-    /// How many bits the fractions have.
     #[must_use]
     pub fn fraction_bits(&self) -> u32 {
         self.fraction_bits
     }
 
-    /// How many digits are asked for, and after how many.
+    /// Returns the number of digits and the number of digits skipped before them.
     #[must_use]
     pub fn place(&self) -> (u32, u64) {
         (self.digits, self.after)
     }
 
-    /// By at most how many units in the last place the sum of all tasks is off, either way.
+    /// The maximum absolute error of the sum of all tasks, in units in the last place.
     #[must_use]
     pub fn error_units(&self) -> u64 {
         error_units(&self.series, self.terms)
     }
 
-    /// The digits, uppercase, from the sum of all tasks.
+    /// Returns the digits in uppercase, given the sum of all tasks.
     ///
     /// # Errors
-    /// [`Unsettled`] where a sum that is off by [`HexWindow::error_units`] would have other digits, or where the
-    /// fraction has another width.
+    /// [`Unsettled`] if an error of [`HexWindow::error_units`] could change the digits, or if `sum` has the
+    /// wrong width.
     pub fn digits(&self, sum: &Fraction) -> Result<String, Unsettled> {
         let error = self.error_units();
         let text = |step| {
@@ -104,13 +102,13 @@ impl HexWindow {
     }
 }
 
-/// The truncated terms, each off by less than one unit times its coefficient, and the terms that are left out, which
-/// make less than twice the weight.
+/// Each truncated term is off by less than its coefficient, and the omitted terms total less than twice the
+/// weight.
 fn error_units(series: &DigitSeries, terms: u64) -> u64 {
     terms.saturating_add(2).saturating_mul(series.weight())
 }
 
-/// Adds or subtracts a number at the last place, with its carry, modulo 1.
+/// Adds or subtracts `by` at the lowest limb and propagates the carry, modulo 1.
 fn ripple(limbs: &[u64], by: u64, step: fn(u64, u64) -> (u64, bool)) -> Vec<u64> {
     let mut carry = by;
     let place = |limb: &u64| {

@@ -1,48 +1,48 @@
-//! Which runs, or which outputs, are a task: it follows from numbers that stand in every task of the job.
+//! Maps the tasks of a `program` job to runs and fold steps. The mapping depends only on a few numbers that
+//! every task of the job carries.
 
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{PROGRAM_BATCH_MAX, PROGRAM_FOLD_TASKS, TASKS_MAX};
 
-/// Into so many tasks the runs are cut where the job does not say.
+/// The target number of tasks if the job does not set `batch`.
 const TASKS_AIMED_AT: u64 = 1000;
 
-/// How the runs of a job become tasks, and their outputs those of further tasks.
+/// How a job's runs are grouped into tasks, and how their outputs are folded by further tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cut {
-    /// How many there are, at least 1.
+    /// At least 1.
     pub runs: u64,
-    /// How many are one task, at least 1.
+    /// The number of runs per task, at least 1.
     pub batch: u32,
-    /// Whether outputs are folded until one is left.
+    /// Whether outputs are folded until one remains.
     pub folds: bool,
 }
 
-/// What a task does.
+/// The work of one task.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Part {
-    /// These runs, one after the other.
+    /// Executes these runs in order.
     Runs(Range<u64>),
-    /// One run, on the outputs of these tasks.
+    /// Executes one run on the outputs of these tasks.
     Fold(Range<u64>),
 }
 
 impl Cut {
-    /// That of so many runs; none where the job would have too many tasks.
+    /// Returns `None` if the job would have too many tasks.
     pub(super) fn new(runs: u64, batch: Option<u32>, folds: bool) -> Option<Self> {
         let usual = || runs.div_ceil(TASKS_AIMED_AT).clamp(1, PROGRAM_BATCH_MAX.into());
         let batch = batch.unwrap_or_else(|| u32::try_from(usual()).unwrap_or(PROGRAM_BATCH_MAX));
         Some(Self { runs, batch, folds }).filter(|cut| cut.tasks() <= TASKS_MAX)
     }
 
-    /// How many tasks there are.
     #[must_use]
     pub fn tasks(&self) -> u64 {
         self.stages().last().map_or(0, |stage| stage.end)
     }
 
-    /// What the task with this number does; none beyond the last.
+    /// Returns the work of task `index`, or `None` past the last task.
     #[must_use]
     pub fn part(&self, index: u64) -> Option<Part> {
         let mut before = None;
@@ -65,16 +65,17 @@ impl Cut {
         None
     }
 
-    /// The tasks that must be decided before this one begins: so many, from the first on.
+    /// The number of leading tasks that must be decided before task `index` can start.
     #[must_use]
     pub fn after(&self, index: u64) -> u64 {
         self.stages().find(|stage| stage.contains(&index)).map_or(0, |stage| stage.start)
     }
 
-    /// The tasks that run what was asked for, then those that fold their outputs, then those that fold theirs.
+    /// Returns the task indices of each stage. The first stage executes the runs, and each later stage folds
+    /// the outputs of the previous one.
     fn stages(&self) -> impl Iterator<Item = Range<u64>> {
         let first = 0..self.runs.div_ceil(self.batch.max(1).into());
-        // One run has nothing to fold.
+        // A single run needs no fold.
         let folds = self.folds && self.runs > 1;
         let next = move |stage: &Range<u64>| {
             let tasks = stage.end - stage.start;
@@ -100,7 +101,7 @@ mod tests {
             let cut = Cut { runs, batch, folds };
             let (mut next_run, mut next_folded) = (0, 0);
             for index in 0..cut.tasks() {
-                match cut.part(index).expect("it is one of them") {
+                match cut.part(index).expect("the index is in range") {
                     Part::Runs(part) => {
                         prop_assert_eq!(part.start, next_run);
                         prop_assert!(!part.is_empty() && part.end - part.start <= u64::from(batch));

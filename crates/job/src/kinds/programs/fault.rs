@@ -1,4 +1,5 @@
-//! What can be wrong with a program of a job, each as one sentence that names the value, the limit and the remedy.
+//! Defines the errors in a `program` job. Each message is one sentence that names the value, the limit and
+//! the remedy.
 
 use wire::limits::{
     EXPRESSION_FILE_BYTES_MAX, PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BYTES_MAX,
@@ -8,7 +9,7 @@ use wire::limits::{
 use super::files::NoFiles;
 use crate::file::OwnFault;
 
-/// One thing that is wrong with the table [program], or with the files that it names.
+/// An error in the `[program]` table or in a file that it names.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ProgramFault {
     #[error("[program] has both `{first}` and `{second}`; a run has one input, so keep one of them")]
@@ -16,11 +17,12 @@ pub(super) enum ProgramFault {
     #[error("`last` is {last}, which is below `first`, {first}")]
     EmptyRange { first: i64, last: i64 },
     #[error(
-        "`arguments` has {count} texts of {bytes} bytes; at most {PROGRAM_ARGUMENTS_MAX} of {PROGRAM_ARGUMENT_BYTES_MAX} bytes together are allowed, without zeros"
+        "`arguments` has {count} strings of {bytes} bytes in total; the limit is {PROGRAM_ARGUMENTS_MAX} strings of \
+         {PROGRAM_ARGUMENT_BYTES_MAX} bytes in total, without NUL characters"
     )]
     Arguments { count: usize, bytes: usize },
     #[error(
-        "the runs make more than {TASKS_MAX} tasks; give a run more to do, with `step`, or a task more runs, with `batch`"
+        "the runs make more than {TASKS_MAX} tasks; raise `step` or `batch`"
     )]
     TooManyTasks,
     #[error(
@@ -34,11 +36,11 @@ pub(super) enum ProgramFault {
     NoFiles(#[from] NoFiles),
     #[error("the file is empty; `{key}` names a program in WebAssembly, as .wasm or as .wat")]
     NoProgram { key: &'static str },
-    #[error("it is no WebAssembly, which begins with \\0asm as .wasm, and with ( as .wat: {hint}")]
+    #[error("the file is not WebAssembly, which begins with \\0asm as .wasm, and with ( as .wat: {hint}")]
     ForeignProgram { hint: &'static str },
     #[error("it has {bytes} bytes and the limit is {PROGRAM_BYTES_MAX}; build it without debug information")]
     ProgramTooLong { bytes: usize },
-    #[error("there is no input in it; each file, or each line that is not blank, is one")]
+    #[error("there is no input in it; each file or non-blank line is one input")]
     NoInputs,
     #[error("input {number} has {bytes} bytes and the limit is {PROGRAM_INPUT_BYTES_MAX}; split it")]
     InputTooLong { number: usize, bytes: usize },

@@ -1,25 +1,26 @@
-//! The file with which a job of this kind is submitted, kept and certified: what it needs of other files, each in base64 on a line
-//! of its own. First comes the program, then the one that checks outcomes (an empty line where there is none), then the inputs.
+//! Packs the files of a `program` job into one string, which is submitted, stored and certified. Each file is
+//! one line of base64: first the program, then the check program (an empty line if there is none), then the
+//! inputs.
 
 use std::sync::Arc;
 
 use data_encoding::BASE64;
 use wire::digest::{Digest, Domain};
 
-/// The lines before the first input.
+/// The number of lines before the first input.
 const PROGRAMS: usize = 2;
 
-/// The files of a job.
+/// The packed files of a job, indexed by line.
 #[derive(Debug, Clone)]
 pub struct Files {
     text: Arc<str>,
-    /// Where each line begins, and the end.
+    /// The start offset of each line, followed by the end of the text.
     starts: Vec<u32>,
     program: Code,
     check: Option<Code>,
 }
 
-/// A program, by whose digest it is known where it is compiled already.
+/// A program and its digest, which identifies it in caches of compiled programs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Code {
     pub digest: Digest,
@@ -33,13 +34,13 @@ impl Code {
     }
 }
 
-/// A text that is no such file.
+/// A string that is not a valid pack of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("it does not hold a program and its inputs, each in base64 on a line of its own")]
 pub struct NoFiles;
 
 impl Files {
-    /// The text that holds these.
+    /// Packs the files into a string.
     #[must_use]
     pub fn text_of(program: &[u8], check: Option<&[u8]>, inputs: &[Vec<u8>]) -> String {
         let mut text = String::new();
@@ -51,10 +52,10 @@ impl Files {
         text
     }
 
-    /// Finds the lines of a text.
+    /// Indexes the lines of `text` and decodes the programs.
     ///
     /// # Errors
-    /// [`NoFiles`] where the text has too few of them, or one that could be no base64.
+    /// [`NoFiles`] if `text` has too few lines, an empty program or a character outside base64.
     pub fn open(text: Arc<str>) -> Result<Self, NoFiles> {
         let is_known = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'=' | b'\n');
         if !text.ends_with('\n') || !text.bytes().all(is_known) {
@@ -72,7 +73,7 @@ impl Files {
         Ok(Self { text, starts, program, check })
     }
 
-    /// How many inputs there are.
+    /// The number of inputs.
     #[must_use]
     pub fn inputs(&self) -> u64 {
         (self.starts.len() - 1 - PROGRAMS) as u64
@@ -89,13 +90,13 @@ impl Files {
         self.check.as_ref()
     }
 
-    /// About the first `bytes` of an input.
+    /// Returns roughly the first `bytes` bytes of an input.
     pub(super) fn beginning(&self, number: u64, bytes: usize) -> Option<Vec<u8>> {
         let line = encoded(&self.text, &self.starts, PROGRAMS.checked_add(usize::try_from(number).ok()?)?)?;
         BASE64.decode(&line[..line.len().min(BASE64.encode_len(bytes))]).ok()
     }
 
-    /// The input with this number, from 0; none where its line is no base64, or not there.
+    /// Returns input `number`, counted from 0, or `None` if its line is missing or not base64.
     #[must_use]
     pub fn input(&self, number: u64) -> Option<Vec<u8>> {
         line(&self.text, &self.starts, PROGRAMS.checked_add(usize::try_from(number).ok()?)?)
@@ -125,7 +126,7 @@ mod tests {
             inputs in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..9), 0..9),
         ) {
             let text = Files::text_of(&program, check.as_deref(), &inputs);
-            let files = Files::open(text.into()).expect("it is such a file");
+            let files = Files::open(text.into()).expect("the packed text is valid");
             prop_assert_eq!(files.program(), &Code::new(program));
             prop_assert_eq!(files.check().cloned(), check.map(Code::new));
             prop_assert_eq!(files.inputs(), inputs.len() as u64);

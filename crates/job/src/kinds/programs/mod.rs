@@ -1,5 +1,5 @@
-//! Kind `program`: runs of a WebAssembly program that the job brings. The same bytes in give the same bytes out on every
-//! processor, so that what a program of anybody gives is voted on like digits.
+//! Implements the job kind `program`, which runs a WebAssembly program supplied by the job. The same input
+//! gives the same output on every CPU, so the output of any program can be voted on like digits.
 
 mod cut;
 mod fault;
@@ -36,47 +36,47 @@ use crate::{
 };
 use fault::ProgramFault;
 
-/// A program, what it is given, and what its runs may take.
+/// A program with its inputs and resource limits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Program {
-    /// Where it is.
+    /// The path of the program.
     pub file: String,
-    /// Where the program is that checks its outputs.
+    /// The path of a program that checks the outputs.
     pub check: Option<String>,
-    /// The arguments that every run gets.
+    /// The arguments passed to every run.
     pub arguments: Vec<String>,
     pub inputs: Inputs,
-    /// How many runs are one task.
+    /// The number of runs per task.
     pub batch: Option<u32>,
-    /// Whether the program folds its outputs into one.
+    /// Whether the program reduces its outputs to a single one.
     pub folds: bool,
     pub bounds: Bounds,
 }
 
-/// What distinguishes one run from the next.
+/// The input that varies between runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Inputs {
-    /// Nothing: there is one run.
+    /// There is a single run.
     None,
-    /// Each is given a stretch of whole numbers, as arguments.
+    /// Each run gets the bounds of an integer subrange as arguments.
     Numbers(Numbers),
-    /// Each reads a line of this file.
+    /// Each run reads one line of this file.
     Lines(String),
-    /// Each reads a file of this folder.
+    /// Each run reads one file of this directory.
     Folder(String),
 }
 
-/// Whole numbers, in stretches.
+/// A range of integers, divided into subranges of `step` values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Numbers {
     pub first: i64,
-    /// The last one, which belongs to them.
+    /// Inclusive.
     pub last: i64,
-    /// How many are a stretch, at least 1.
+    /// At least 1.
     pub step: u64,
 }
 
-/// What one run may take. A run that takes more ends in a refusal that all workers give alike.
+/// The resource limits of one run. A run that exceeds one ends in the same refusal on every worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bounds {
     pub instructions: u64,
@@ -91,14 +91,13 @@ impl Default for Bounds {
 }
 
 impl Numbers {
-    /// How many stretches there are.
     #[must_use]
     pub fn stretches(&self) -> u64 {
         let numbers = i128::from(self.last) - i128::from(self.first) + 1;
         u64::try_from(numbers.max(0).unsigned_abs().div_ceil(self.step.max(1).into())).unwrap_or(u64::MAX)
     }
 
-    /// The first and the last number of a stretch; none beyond the last.
+    /// Returns the first and last integer of subrange `number`, or `None` past the last subrange.
     #[must_use]
     pub fn stretch(&self, number: u64) -> Option<[i64; 2]> {
         let first = i128::from(self.first) + i128::from(number) * i128::from(self.step.max(1));
@@ -235,7 +234,7 @@ impl Program {
         Ok(cut)
     }
 
-    /// A file that names a program: text where its name says so.
+    /// Treats a `.wat` file as text and any other file as binary.
     fn program(path: &str) -> Beside<'_> {
         let is_text = path.rsplit_once('.').is_some_and(|(_, ending)| ending.eq_ignore_ascii_case("wat"));
         if is_text { Beside::Text(path) } else { Beside::Bytes(path) }
@@ -246,7 +245,7 @@ impl Program {
     }
 }
 
-/// The bytes of a program, which begin as those of one do.
+/// Returns the bytes of a program after checking its size and that it starts like WebAssembly.
 fn program_in(contents: Option<Contents>, key: &'static str) -> Result<Vec<u8>, ProgramFault> {
     let bytes = match contents {
         Some(Contents::Text(text)) => text.into_bytes(),
@@ -266,7 +265,7 @@ fn program_in(contents: Option<Contents>, key: &'static str) -> Result<Vec<u8>, 
         b"\x7fELF" => "this is a program for Linux; build it for wasm32-wasip1",
         [b'M', b'Z', ..] => "this is a program for Windows; build it for wasm32-wasip1",
         [0xcf, 0xfa, 0xed, 0xfe] => "this is a program for a Mac; build it for wasm32-wasip1",
-        _ => "build the program for wasm32-wasip1, and name what came out",
+        _ => "build the program for wasm32-wasip1, and name the resulting file",
     };
     Err(ProgramFault::ForeignProgram { hint })
 }
@@ -322,7 +321,7 @@ impl Asked for Program {
         }
         let programs = [&program].into_iter().chain(&check);
         let sizes = programs.chain(&inputs).map(|bytes| bytes.len() as u64);
-        // Without a checking program its line is still there, empty.
+        // The line of the check program is present, but empty, if there is no such program.
         let encoded =
             sizes.clone().map(|bytes| bytes.div_ceil(3) * 4 + 1).sum::<u64>() + u64::from(check.is_none());
         if encoded > EXPRESSION_FILE_BYTES_MAX {

@@ -1,23 +1,24 @@
-//! What a sandbox is asked to do, and what it answers. A sandbox is a program of its own, which reads orders from its standard input.
+//! Defines the requests that a worker sends to a sandbox, and the responses. A sandbox is a separate process
+//! that reads requests from its standard input.
 
 use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
 use super::{Bounds, Run};
 
-/// By which rules programs run: what they find, what an instruction counts, where they are ended. A task names its version, and
-/// runs only where that is known.
+/// The version of the sandbox rules: the environment that a program sees, the cost of each instruction and
+/// the points at which a run is stopped. A task names its version and runs only on workers that support it.
 pub const RULES: u32 = 1;
 
-/// Runs of one program.
+/// A request to execute runs of one program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     /// The digest of the program.
     pub digest: Digest,
-    /// The program, unless the sandbox has it already.
+    /// `None` if the sandbox already has the program.
     pub program: Option<Module>,
     pub bounds: Bounds,
-    /// An order without runs is answered with [`Answer::Compiled`].
+    /// If empty, the response is [`Answer::Compiled`].
     pub runs: Vec<Input>,
 }
 
@@ -30,35 +31,35 @@ pub enum Module {
     Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
-/// What one run is given.
+/// The input of one run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
     pub arguments: Vec<String>,
-    /// What it reads from its standard input.
+    /// The run's standard input.
     #[serde(with = "serde_bytes")]
     pub input: Vec<u8>,
-    /// From what its random numbers are made.
+    /// The seed of the run's random numbers.
     pub seed: [u8; 32],
 }
 
-/// What came of an [`Order`].
+/// The response to an [`Order`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// All of its runs, in order.
+    /// The result of each run, in order.
     Done(Vec<Told>),
-    /// This machine cannot run them, or the program is none; and why, in a sentence.
+    /// The program is invalid, or this machine cannot run it. Holds the reason as a sentence.
     Failed(String),
     /// The compiled program, for the worker's other sandboxes.
     Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
-/// A run, and what is told of it beside what counts.
+/// The result of a run, with diagnostics that are not voted on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Told {
     pub run: Run,
-    /// How many instructions it took.
+    /// The number of instructions executed.
     pub instructions: u64,
-    /// The end of what it wrote to its standard error.
+    /// The tail of the run's standard error.
     #[serde(with = "serde_bytes")]
     pub errors: Vec<u8>,
 }

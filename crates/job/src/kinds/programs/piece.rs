@@ -1,4 +1,5 @@
-//! The tasks: each names the job's files by their digest, and with them everything that its runs depend on.
+//! Defines the task of a `program` job. A task names the job's files by digest and carries everything else
+//! that its runs depend on.
 
 use serde::{Deserialize, Serialize};
 use wire::{
@@ -14,39 +15,39 @@ use super::{
 };
 use crate::policy::Audits;
 
-/// Some runs of a program that the job brings, or the run that folds the outputs of other tasks of the same job. Those follow
-/// from the same numbers, so that this task, too, is a function of its bytes.
+/// A batch of runs of the job's program, or one run that folds the outputs of other tasks. Those tasks are
+/// determined by the same fields, so a fold is also a pure function of its bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProgramPiece {
-    /// By which rules it runs.
+    /// The version of the sandbox rules.
     pub rules: u32,
-    /// The job's [`Files`](super::Files).
+    /// The digest of the job's [`Files`](super::Files).
     pub files: Digest,
-    /// What every run is given.
+    /// The arguments passed to every run.
     pub arguments: Vec<String>,
-    /// Whose stretches are the last two arguments of the runs, where they are given numbers.
+    /// If set, each run gets the bounds of its subrange as its last two arguments.
     pub numbers: Option<Numbers>,
     pub bounds: Bounds,
-    /// Whether a program of the job checks outcomes.
+    /// Whether the job has a check program.
     pub is_checked: bool,
     pub cut: Cut,
-    /// The number of the task in the job.
+    /// The index of the task in the job.
     pub index: u64,
 }
 
-/// What the last argument of a run says that folds.
+/// The last argument of a fold run.
 const FOLD: &str = "fold";
-/// What the last argument but one of a run says that checks an output.
+/// The second to last argument of a check run.
 const CHECK: &str = "check";
 
 impl ProgramPiece {
-    /// What it does; nothing where it has a number beyond the last.
+    /// Returns the task's work, or `None` if `index` is past the last task.
     #[must_use]
     pub fn part(&self) -> Option<Part> {
         self.cut.part(self.index)
     }
 
-    /// What this run is given; `input` is that of the job's files.
+    /// Builds the input of run `number`. `input` comes from the job's files.
     #[must_use]
     pub fn run(&self, number: u64, input: Vec<u8>) -> Input {
         let mut arguments = self.arguments.clone();
@@ -56,7 +57,7 @@ impl ProgramPiece {
         Input { arguments, input, seed: self.seed(number) }
     }
 
-    /// The run that folds these outputs.
+    /// Builds the input of the run that folds `outputs`.
     #[must_use]
     pub fn fold(&self, outputs: Vec<u8>) -> Input {
         let mut arguments = self.arguments.clone();
@@ -64,7 +65,8 @@ impl ProgramPiece {
         Input { arguments, input: outputs, seed: self.seed(u64::MAX - self.index) }
     }
 
-    /// The run that checks what a run gave: it reads the input of that, and then its output.
+    /// Builds the input of the run that checks `output`. Its standard input is the checked run's input
+    /// followed by `output`.
     #[must_use]
     pub fn check(&self, run: Input, output: &[u8]) -> Input {
         let Input { mut arguments, mut input, seed } = run;
@@ -80,7 +82,7 @@ impl ProgramPiece {
 
 impl Piece for ProgramPiece {
     fn audits(&self) -> Audits {
-        // What folds has no check of its own.
+        // A fold has no check of its own.
         if self.is_checked { Audits::Members } else { Audits::Nothing }
     }
 

@@ -1,4 +1,5 @@
-//! The tasks of a job of this kind, and what their outputs make: all of them in order, or the last, into which they were folded.
+//! Builds the tasks of a `program` job and assembles its value: all outputs in order, or only the last output
+//! if they are folded.
 
 use std::{io, sync::Arc};
 
@@ -15,14 +16,14 @@ use crate::{
     value::{Class, Value},
 };
 
-/// So much of an output is quoted.
+/// The maximum length of a quoted input or output.
 const QUOTED_BYTES: usize = 40;
 
 #[derive(Debug)]
 pub(super) struct ProgramTasks {
-    /// The first task, from which the others differ by their number.
+    /// The first task. The others differ only in their index.
     first: ProgramPiece,
-    /// The program's name.
+    /// The program's file name.
     name: String,
     files: Arc<Files>,
     inputs: Inputs,
@@ -57,7 +58,7 @@ impl ProgramTasks {
         Ok(Self { first, name: quoted(&asked.file), files: Arc::new(files), inputs: asked.inputs.clone() })
     }
 
-    /// A run, with the beginning of its input.
+    /// Describes a run and quotes the start of its input.
     fn run_with_input(&self, number: u64) -> String {
         let run = self.run(number);
         let beginning = self.files.beginning(number, QUOTED_BYTES).unwrap_or_default();
@@ -73,7 +74,7 @@ impl ProgramTasks {
         }
     }
 
-    /// A run, as people know it.
+    /// Describes a run for display.
     fn run(&self, number: u64) -> String {
         match self.first.numbers.and_then(|numbers| numbers.stretch(number)) {
             Some([first, last]) => format!("run {} ({first} to {last})", number + 1),
@@ -82,7 +83,7 @@ impl ProgramTasks {
     }
 }
 
-/// The first run that ended in two ways, counted from the first of the task.
+/// Returns the index within the task of the first run whose results differ.
 fn parting(one: &[Run], other: &[Run]) -> usize {
     one.iter().zip(other).take_while(|(one, other)| one == other).count()
 }
@@ -150,7 +151,7 @@ impl Tasks for ProgramTasks {
             };
             Some(RefusedRun { task_index: index, position, run, reason, stderr: None })
         };
-        // A fold that lacks an input never ran: the run that failed before it is the cause.
+        // A fold with a missing input never ran. Report only the failed run that caused it.
         (0..)
             .zip(runs)
             .filter(|(_, run)| **run != Run::Stopped(Stop::Unfounded))
@@ -164,10 +165,10 @@ impl Tasks for ProgramTasks {
     }
 }
 
-/// What the programs wrote, one after the other.
+/// Concatenates the outputs of the runs.
 #[derive(Debug)]
 struct Outputs {
-    /// How many tasks come before the first whose output stands in the value: they were folded into it.
+    /// The number of leading tasks to skip because their outputs were folded into the last one.
     skipped: u64,
 }
 

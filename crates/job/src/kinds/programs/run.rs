@@ -1,5 +1,5 @@
-//! What a run of a program comes to. A program that is ended at a bound is ended at the same instruction everywhere, so that
-//! this is voted on like any answer.
+//! Defines the result of one run of a program. A run that exceeds a limit stops at the same instruction on
+//! every machine, so that result is voted on like any other.
 
 use std::fmt;
 
@@ -10,58 +10,56 @@ use super::super::{Outcome, Yield};
 /// How a run ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Run {
-    /// By itself.
+    /// The program exited.
     Ended {
-        /// Its exit code.
         code: u32,
-        /// What it wrote to its standard output.
+        /// The standard output.
         #[serde(with = "serde_bytes")]
         output: Vec<u8>,
     },
-    /// It was ended, and what it had written does not count.
+    /// The sandbox stopped the program and discarded its output.
     Stopped(Stop),
 }
 
-/// Why a run was ended.
+/// The reason why a run was stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stop {
-    /// Over the bound of its instructions.
+    /// The run exceeded its instruction limit.
     Instructions,
-    /// It asked for more memory than it may have.
+    /// The run exceeded its memory limit.
     Memory,
-    /// It wrote more than it may.
+    /// The run exceeded its output limit.
     Output,
-    /// It did what no program may.
     Trap(Trap),
-    /// A run whose output it was to fold gave none, or all of them are too long.
+    /// A fold could not run: one of its input runs failed, or the inputs are too long in total.
     Unfounded,
 }
 
-/// What no program may do.
+/// A WebAssembly trap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Trap {
-    /// It gave up: so a panic ends, and a failed assertion.
+    /// The `unreachable` instruction, which ends a panic or a failed assertion.
     Unreachable,
-    /// It read or wrote outside of its memory.
+    /// An out-of-bounds memory access.
     OutOfMemory,
-    /// It called a function that is not there, or has other parameters.
+    /// A call to a missing function, or with the wrong signature.
     Call,
-    /// It divided an integer by zero.
+    /// An integer division by zero.
     DivisionByZero,
-    /// An integer, or a number to be made one, is too large for its place.
+    /// An integer overflow, or a float that cannot be converted to an integer.
     Overflow,
 }
 
-/// A run that gave no output.
+/// A run that failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedRun {
     pub task_index: u64,
-    /// Its position in the task, from 0.
+    /// The run's index within the task.
     pub position: u32,
     /// The run and its input, as in `run 3 (21 to 30)`.
     pub run: String,
     pub reason: String,
-    /// The end of its standard error, as one worker of the majority reported it.
+    /// The tail of the run's standard error, as reported by one worker of the majority.
     pub stderr: Option<String>,
 }
 
@@ -72,7 +70,7 @@ impl fmt::Display for RefusedRun {
 }
 
 impl Run {
-    /// Why its output does not count; none if it does.
+    /// Returns why the run failed, or `None` if it succeeded.
     #[must_use]
     pub fn refusal(&self) -> Option<String> {
         match self {
@@ -82,7 +80,7 @@ impl Run {
         }
     }
 
-    /// What counts of its output: nothing, where it ended in another way than by itself with the code 0.
+    /// Returns the output if the program exited with code 0.
     #[must_use]
     pub fn result(&self) -> Option<&[u8]> {
         match self {
@@ -113,7 +111,7 @@ impl Yield for Vec<Run> {
         "runs of a program where none were asked for"
     }
 
-    /// Changes the last byte that the first run wrote, or gives it one.
+    /// Changes the last digit of the first run's output, or adds a digit if there is none.
     fn falsified(&self) -> Outcome {
         let mut runs = self.clone();
         match runs.first_mut() {

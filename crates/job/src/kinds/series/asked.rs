@@ -1,4 +1,5 @@
-//! Reading the table [series]: two formulas of the user's own, each a sum of hypergeometric series that provably converge.
+//! Parses the `[series]` table: two user-defined formulas, each a sum of hypergeometric series that provably
+//! converge.
 
 use std::sync::Arc;
 
@@ -24,16 +25,16 @@ use crate::{
     policy::{Audits, Policy, Ways},
 };
 
-/// The first decimals of a positive number that two formulas of the job's own yield, truncated.
+/// The first decimals of a positive number defined by two formulas of the job, truncated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeriesDigits {
-    /// The two, which share no series; what is computed of a task is one of them.
+    /// The formulas share no series. Each replica computes one of them.
     pub formulas: Box<[SeriesFormula; 2]>,
-    /// How many digits after the point, at most [`SERIES_DECIMALS_MAX`].
+    /// The number of digits after the point, at most [`SERIES_DECIMALS_MAX`].
     pub decimals: u64,
 }
 
-/// One of the two formulas.
+/// The TOML keys of one of the two formulas.
 struct FormulaKeys {
     formula: Keys,
     sum: Keys,
@@ -192,7 +193,7 @@ fn formula(
         faults.push(sums_at, AskedFault::Series { key: "sum", fault });
         return None;
     }
-    // Each is read, so that all of their mistakes are told.
+    // Parse every summand before failing, so that all errors are reported.
     let summands: Vec<Option<Summand>> = sums.iter().map(|sum| summand(sum, decimals, faults)).collect();
     let formula = SeriesFormula {
         times: times?,
@@ -218,7 +219,7 @@ fn summand(section: &Section<'_>, decimals: Option<u64>, faults: &mut Faults) ->
     let b = polynomial(section, "b", "`b = \"2*k+1\"`", one(), faults);
     let series = Hypergeometric { first: first?, plus: plus?, p: p?, q: q?, a: a?, b: b? };
     let summand = Summand { times: times?, series };
-    // A fault of this one series is told at its own place.
+    // Check the series alone, so that an error points at its own table.
     if let Err(fault) = SeriesFormula::sum_of(vec![summand.clone()]).check(decimals?) {
         faults.push(section.offset(), AskedFault::Series { key: "sum", fault });
         return None;
@@ -226,7 +227,7 @@ fn summand(section: &Section<'_>, decimals: Option<u64>, faults: &mut Faults) ->
     Some(summand)
 }
 
-/// `times`, a fraction.
+/// Parses the fraction in `times`.
 fn ratio(section: &Section<'_>, faults: &mut Faults) -> Option<Ratio> {
     let key = "times";
     let read = section.string(key, "`times = \"3/8\"`", faults).and_then(|value, offset| {

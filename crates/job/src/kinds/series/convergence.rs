@@ -1,14 +1,14 @@
-//! The proof that a series converges, and how fast: from its coefficients alone, with integers only.
+//! Proves that a series converges and bounds its rate, using only its coefficients and integer arithmetic.
 //!
-//! Past `2^s` the leading coefficient of a polynomial `f` of degree `d` rules the others: for every `k >= 2^s`,
+//! For large enough `s`, the leading term of a polynomial `f` of degree `d` dominates. For every `k >= 2^s`:
 //!
 //! ```text
 //! L k^d <= |f(k)| <= U k^d      U = sum of |f_i| / 2^(s (d - i))      L = |f_d| - the other summands of U
 //! ```
 //!
-//! and a product lies between the products of its factors' bounds. So the quotient of successive factors of the terms,
-//! `p / q`, is at most `U_p / L_q * 2^(-s (deg q - deg p))` from there on, which is a power of two with a fraction, known
-//! in units of `2^-16` bits and rounded against us.
+//! The bounds of a product are the products of its factors' bounds. For `k >= 2^s`, the ratio `|p / q|` is
+//! therefore at most `U_p / L_q * 2^(-s (deg q - deg p))`. The logarithm of this bound is computed in units
+//! of `2^-16` bits and rounded conservatively.
 
 use wire::limits::{SERIES_FIRST_MAX, SERIES_GAIN_MIN, SERIES_ZEROS_LOG2_MAX};
 
@@ -18,27 +18,27 @@ use super::{
     polynomial::{Factor, Polynomial},
 };
 
-/// Units in a bit.
+/// The fixed-point scale of logarithms.
 pub const UNITS_PER_BIT: i64 = 1 << 16;
-/// The largest `s` that is tried for the convergence.
+/// The largest `s` tried in the convergence proof.
 const LOG2_MAX: u32 = 40;
-/// Bits behind the point of `U` and `L`.
+/// The number of fractional bits in `U` and `L`.
 const POINT: u32 = 24;
-/// Terms before this one are not asked to get smaller: from here on `((k + 1) / k)^16 < 2^0.1`.
+/// The smallest `s` tried. Earlier terms need not decrease. For `k >= 2^8`, `((k + 1) / k)^16 < 2^0.1`.
 const SETTLED_LOG2_MIN: u32 = 8;
 
-/// What is proven about a series; logarithms are to base 2, in units of [`UNITS_PER_BIT`].
+/// The proven bounds of a series. Logarithms are to base 2, scaled by [`UNITS_PER_BIT`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Convergence {
-    /// From index `2^settled_log2` on the bounds hold.
+    /// The bounds hold for `k >= 2^settled_log2`.
     pub settled_log2: u32,
-    /// There each factor `|p / q|` is at most two to minus this; at least [`SERIES_GAIN_MIN`].
+    /// `|p / q| <= 2^-gain`. At least [`SERIES_GAIN_MIN`].
     pub gain: i64,
-    /// There `|a / b|` is at most two to this times `k^growth`.
+    /// `|a / b| <= 2^weight * k^growth`.
     pub weight: i64,
-    /// `deg a - deg b`, or 0 where that is negative.
+    /// `max(deg a - deg b, 0)`.
     pub growth: u32,
-    /// The limit of the gain without what comes from growing degrees, for estimates.
+    /// The limit of the gain, excluding the contribution of `degrees_gained`. Used only for estimates.
     pub gain_limit: i64,
     /// `deg q - deg p`.
     pub degrees_gained: u32,
@@ -48,7 +48,7 @@ impl Convergence {
     /// Proves that no denominator is zero and that the series converges.
     ///
     /// # Errors
-    /// [`SeriesFault`] says why not.
+    /// [`SeriesFault`] if the series is invalid or either proof fails.
     pub fn of(series: &Hypergeometric) -> Result<Self, SeriesFault> {
         let Hypergeometric { first, p, q, a, b, .. } = series;
         for polynomial in [p, q, a, b] {
@@ -80,7 +80,7 @@ impl Convergence {
         })
     }
 
-    /// About how many bits the first `terms` terms after the first give.
+    /// Estimates the bits of precision gained by summing `terms` terms after the first.
     ///
     /// With `g` degrees gained, `sum of log2(q / p)` is about `terms * limit + g * log2(terms!)`.
     #[must_use]
@@ -91,8 +91,8 @@ impl Convergence {
         terms_wide * (i128::from(self.gain_limit) + growing) / i128::from(UNITS_PER_BIT)
     }
 
-    /// About how many bits the terms grow before they fall: the least of [`Self::bits_of`], turned over. It lies where the
-    /// quotient of successive terms passes 1.
+    /// Estimates by how many bits the terms grow before they start to shrink. This is the negated minimum of
+    /// [`Self::bits_of`], reached where the ratio of successive terms crosses 1.
     #[must_use]
     pub fn hump_bits(&self) -> u64 {
         let passes = -self.gain_limit / i64::from(self.degrees_gained.max(1)) / UNITS_PER_BIT;
@@ -102,12 +102,12 @@ impl Convergence {
         u64::try_from(-lowest).unwrap_or(0)
     }
 
-    /// An upper bound of log2 of what all terms after index `last` add, in units of log2 of the product of the
-    /// `p / q` up to `last`; `last` must be at least `2^settled_log2`, and lie below `2^62`.
+    /// Returns an upper bound on log2 of the tail after index `last`, relative to the product of `p / q` up
+    /// to `last`. Requires `2^settled_log2 <= last < 2^62`.
     ///
-    /// The next term is at most `2^(weight - gain) (last + 1)^growth` such units, and as
-    /// `((k + 1) / k)^growth < 2^0.1` and the gain is a quarter bit at least, each one after it is below `2^-0.15` of the
-    /// one before: together less than 10 < 2^4 times the first.
+    /// Relative to that product, the first term of the tail is at most `2^(weight - gain) (last + 1)^growth`.
+    /// Since `((k + 1) / k)^growth < 2^0.1` and the gain is at least a quarter bit, each later term is below
+    /// `2^-0.15` times the previous one. The tail is thus less than 2^4 times its first term.
     #[must_use]
     pub fn tail_log2(&self, last: u64) -> i64 {
         let index = i64::from((last + 1).ilog2()) + 1;
@@ -115,7 +115,7 @@ impl Convergence {
     }
 }
 
-/// Whether `polynomial` is not zero at any index from `first` on.
+/// Checks that `polynomial` has no zero at any index from `first` on.
 fn has_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Result<(), SeriesFault> {
     let ruled = (0..=SERIES_ZEROS_LOG2_MAX).find(|s| bounds(polynomial, *s).0.is_some());
     let Some(ruled) = ruled else { return Err(SeriesFault::Uneven { name }) };
@@ -125,7 +125,8 @@ fn has_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Resul
     }
 }
 
-/// log2 of L (rounded down; none where it is not positive) and of U (rounded up) from `2^s` on.
+/// Returns log2 of L, rounded down, and log2 of U, rounded up, for `k >= 2^s`. The first is `None` if L is
+/// not positive.
 fn bounds(polynomial: &Polynomial, s: u32) -> (Option<i64>, i64) {
     let constant = log2(polynomial.constant.unsigned_abs().max(1));
     let mut least = (polynomial.constant != 0).then_some(constant.0);
@@ -166,11 +167,11 @@ fn leading(polynomial: &Polynomial) -> i64 {
     })
 }
 
-/// log2 of a positive number, rounded down and up, in units of `2^-16`.
+/// Returns a lower and an upper bound on log2 of a positive number, in units of `2^-16`.
 ///
-/// The fraction comes bit by bit from squaring a mantissa of 62 bits. Each squaring loses less than `2^-61`, and what
-/// was lost before doubles, so after 16 of them the mantissa is less than `2^-44` too small: rounded down is right, and
-/// two units above it is more than enough.
+/// Each squaring of a 62-bit mantissa yields one fractional bit. A squaring loses less than `2^-61` and
+/// doubles the earlier error, so after 16 squarings the mantissa is too small by less than `2^-44`. The
+/// result is thus a lower bound, and adding two units gives an upper bound.
 fn log2(number: u128) -> (i64, i64) {
     let exponent = number.max(1).ilog2();
     let mut mantissa = if exponent > 62 { number >> (exponent - 62) } else { number << (62 - exponent) };
@@ -197,7 +198,7 @@ mod tests {
         // log2(10) = 3.321928094887…
         let (low, high) = log2(10);
         assert!((low, high) == (217_705, 217_707), "{low} {high}");
-        // log2(e) is what `bits_of` takes from log2(n!) / n.
+        // `bits_of` subtracts log2(e) from log2(n) to approximate log2(n!) / n.
         assert_eq!(94_548, 1_442_695_u64 * 65_536 / 1_000_000);
     }
 }

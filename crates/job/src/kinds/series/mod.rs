@@ -1,10 +1,12 @@
-//! Kind `series`: decimals of a number by two formulas that the job brings. Here are hypergeometric series as data, and the few things that may be done with their sums: what a table of constants and
-//! a user's job file both consist of.
+//! Implements the job kind `series`, which computes the decimals of a number with two formulas supplied by
+//! the job. Also defines hypergeometric series and formulas as data, for both job files and the built-in
+//! constants.
 //!
-//! Every series that binary splitting sums fast is `plus + sum over k >= first of a(k) / b(k) * product over j from first
-//! to k of p(j) / q(j)`, four polynomials with integer coefficients. A formula is a sum of such series with rational
-//! coefficients, or its reciprocal, times a rational, times the square root of an integer. That it converges is proven
-//! from the coefficients before anybody begins ([`Convergence`]).
+//! A series for binary splitting has the form
+//! `plus + sum over k >= first of a(k) / b(k) * product over j from first to k of p(j) / q(j)`, where a, b, p
+//! and q are polynomials with integer coefficients. A formula is a rational linear combination of such
+//! series, or its reciprocal, times a rational and the square root of an integer. [`Convergence`] proves
+//! convergence from the coefficients before any computation starts.
 
 mod asked;
 mod convergence;
@@ -24,31 +26,28 @@ pub use polynomial::{Factor, INDEX_NAME, Polynomial};
 /// `plus + sum over k >= first of a(k) / b(k) * product over j from first to k of p(j) / q(j)`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hypergeometric {
-    /// The first index.
     pub first: u64,
-    /// What stands before the sum.
+    /// The constant added to the sum.
     pub plus: i64,
-    /// The numerator of the quotient of successive factors.
+    /// `p / q` is the ratio of successive products.
     pub p: Polynomial,
     pub q: Polynomial,
-    /// The numerator of what stands beside the factor.
+    /// `a / b` multiplies the product in each term.
     pub a: Polynomial,
     pub b: Polynomial,
 }
 
-/// A quotient of integers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ratio {
-    /// Above the line; not zero.
+    /// Nonzero.
     pub numerator: i64,
-    /// Below it; positive.
+    /// Positive.
     pub denominator: u64,
 }
 
-/// A series with its coefficient.
+/// A series with its rational coefficient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summand {
-    /// The coefficient.
     pub times: Ratio,
     pub series: Hypergeometric,
 }
@@ -56,11 +55,10 @@ pub struct Summand {
 /// `times * sqrt(root) * (sum of the summands)^(1 or -1)`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeriesFormula {
-    /// The rational in front.
     pub times: Ratio,
-    /// The integer under the root; 1 for none.
+    /// The radicand, or 1 for no root.
     pub root: u32,
-    /// Whether the reciprocal of the sum is taken.
+    /// Whether the sum is replaced by its reciprocal.
     pub inverts: bool,
     pub summands: Vec<Summand>,
 }
@@ -75,11 +73,10 @@ impl fmt::Display for Ratio {
 }
 
 impl Ratio {
-    /// One.
     pub const ONE: Self = Self { numerator: 1, denominator: 1 };
 
     fn check(self, name: &'static str) -> Result<(), SeriesFault> {
-        let expected = "a quotient of whole numbers other than 0";
+        let expected = "a quotient of nonzero integers";
         if self.numerator == 0 || self.denominator == 0 {
             return Err(SeriesFault::Number { name, expected });
         }
@@ -88,13 +85,15 @@ impl Ratio {
 }
 
 impl Hypergeometric {
-    /// How many terms give `bits` bits, about and rather too many; at least as many as the proof asks for.
+    /// Estimates the number of terms needed for `bits` bits, erring high. Never returns fewer than the
+    /// convergence proof requires.
     ///
     /// # Errors
-    /// [`SeriesFault`] where the series is not proven to converge, or takes more than [`SERIES_TERMS_MAX`] terms.
+    /// [`SeriesFault`] if the series is not proven to converge, or needs more than [`SERIES_TERMS_MAX`]
+    /// terms.
     pub fn terms(&self, bits: u64) -> Result<u64, SeriesFault> {
         let convergence = Convergence::of(self)?;
-        // What the polynomials of the first terms and of the coefficient beside them take is of the size of log2(terms).
+        // The first terms and the factor `a / b` cost a number of bits on the order of log2(terms).
         let enough = |terms: u64| {
             let spared = 64 + 16 * i128::from(terms.max(1).ilog2() + 1);
             convergence.bits_of(terms) >= i128::from(bits) + spared
@@ -120,22 +119,22 @@ impl Hypergeometric {
 }
 
 impl SeriesFormula {
-    /// The sum of these series and nothing else.
+    /// Builds a plain sum, without factor, root or reciprocal.
     #[must_use]
     pub fn sum_of(summands: Vec<Summand>) -> Self {
         Self { times: Ratio::ONE, root: 1, inverts: false, summands }
     }
 
-    /// Proves that every series converges, fast enough for `decimals` decimals.
+    /// Proves that every series converges fast enough for `decimals` decimals.
     ///
     /// # Errors
-    /// [`SeriesFault`] says what is wrong.
+    /// [`SeriesFault`] if a parameter is invalid, or a series is not proven to converge fast enough.
     pub fn check(&self, decimals: u64) -> Result<(), SeriesFault> {
         self.times.check("times")?;
         if self.root == 0 {
             return Err(SeriesFault::Number {
                 name: "root",
-                expected: "a whole number from 1 to 4294967295",
+                expected: "an integer from 1 to 4294967295",
             });
         }
         let count = self.summands.len();

@@ -1,7 +1,7 @@
-//! Polynomials in the index of a series, kept as the products in which they are written.
+//! Parses polynomials in the index of a series and keeps them in factored form.
 //!
-//! `-(6*k - 5) * (2*k - 1) * (6*k - 1)` says more than its coefficients: whoever sums the series finds common divisors
-//! of numerators and denominators by factoring numbers like `6 k - 5`, and not their products.
+//! The factored form, such as `-(6*k - 5) * (2*k - 1) * (6*k - 1)`, lets the summation cancel common divisors
+//! of numerators and denominators by factoring small numbers like `6 k - 5` instead of their products.
 
 use std::fmt;
 
@@ -11,35 +11,33 @@ use wire::limits::{SERIES_COEFFICIENT_BITS_MAX, SERIES_DEGREE_MAX, SERIES_FACTOR
 
 use super::fault::SeriesFault;
 
-/// The name of the index in the text of a polynomial.
+/// The name of the variable in a polynomial.
 pub const INDEX_NAME: &str = "k";
 
 /// `constant * product of factor^power`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Polynomial {
-    /// The factor that does not depend on the index.
     pub constant: i128,
-    /// The others, each of degree 1 or more.
+    /// Each factor has degree 1 or more.
     pub factors: Vec<Factor>,
 }
 
-/// A factor of a [`Polynomial`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Factor {
-    /// Its coefficients, the constant one first; the last is not zero.
+    /// In order of increasing degree. The last coefficient is nonzero.
     pub coefficients: Vec<i128>,
-    /// How often it occurs, at least once.
+    /// The multiplicity, at least 1.
     pub power: u8,
 }
 
 impl Factor {
-    /// Its degree, without the power.
+    /// The degree, not counting `power`.
     #[must_use]
     pub fn degree(&self) -> u32 {
         u32::try_from(self.coefficients.len().saturating_sub(1)).unwrap_or(u32::MAX)
     }
 
-    /// Its value modulo 2^128; what is not zero there is not zero.
+    /// Evaluates the factor modulo 2^128. A nonzero result proves that the true value is nonzero.
     fn wrapping_at(&self, k: u64) -> i128 {
         let k = i128::from(k);
         self.coefficients
@@ -71,7 +69,7 @@ impl fmt::Display for Factor {
     }
 }
 
-/// The product as it can be parsed again.
+/// The output can be parsed again.
 impl fmt::Display for Polynomial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.constant)?;
@@ -80,16 +78,15 @@ impl fmt::Display for Polynomial {
 }
 
 impl Polynomial {
-    /// The polynomial that is the same everywhere.
     #[must_use]
     pub fn constant(constant: i128) -> Self {
         Self { constant, factors: Vec::new() }
     }
 
-    /// Reads whole numbers and `k`, joined by `+ - * ^` and parentheses.
+    /// Parses integers and `k`, combined with `+ - * ^` and parentheses.
     ///
     /// # Errors
-    /// [`SeriesFault`] when the text is no polynomial with integer coefficients, or is over a bound.
+    /// [`SeriesFault`] if the text is not a polynomial with integer coefficients, or exceeds a limit.
     pub fn parse(text: &str) -> Result<Self, SeriesFault> {
         let expression = parse_value(text, INDEX_NAME)
             .map_err(|error| SeriesFault::Syntax { message: error.to_string() })?;
@@ -176,10 +173,10 @@ impl Polynomial {
         if self.degree() > SERIES_DEGREE_MAX { Err(SeriesFault::Degree) } else { Ok(self) }
     }
 
-    /// The coefficients, the constant one first.
+    /// Multiplies out the factors. Returns the coefficients in order of increasing degree.
     ///
     /// # Errors
-    /// [`SeriesFault::Coefficient`] where one does not fit 127 bits.
+    /// [`SeriesFault::Coefficient`] if a coefficient overflows an `i128`.
     pub fn expanded(&self) -> Result<Vec<i128>, SeriesFault> {
         let mut product = vec![self.constant];
         for factor in &self.factors {
@@ -198,32 +195,30 @@ impl Polynomial {
         Ok(product)
     }
 
-    /// The degree; 0 for the zero polynomial as well.
+    /// The degree. The zero polynomial has degree 0.
     #[must_use]
     pub fn degree(&self) -> u32 {
         let degrees = self.factors.iter().map(|factor| factor.degree().saturating_mul(factor.power.into()));
         degrees.fold(0, u32::saturating_add)
     }
 
-    /// Whether it is 1 everywhere.
     #[must_use]
     pub fn is_one(&self) -> bool {
         self.constant == 1 && self.factors.is_empty()
     }
 
-    /// Whether it is 0 everywhere.
     #[must_use]
     pub fn is_zero(&self) -> bool {
         self.constant == 0
     }
 
-    /// Whether its value at `k` is certainly not zero; what is zero modulo 2^128 counts as zero.
+    /// Returns whether the value at `k` is certainly nonzero. A factor that is 0 modulo 2^128 counts as zero.
     #[must_use]
     pub fn is_not_zero_at(&self, k: u64) -> bool {
         self.constant != 0 && self.factors.iter().all(|factor| factor.wrapping_at(k) != 0)
     }
 
-    /// Checks every bound: what came over the wire was never parsed.
+    /// Checks all limits. A deserialized polynomial has not passed through `parse`, so it needs this check.
     ///
     /// # Errors
     /// [`SeriesFault::Degree`] and [`SeriesFault::Coefficient`].
@@ -250,7 +245,7 @@ impl Polynomial {
     }
 }
 
-/// A whole number as it was written.
+/// Converts a literal `digits * 10^exponent` to an integer.
 pub(super) fn whole_number(digits: &str, exponent: i64) -> Result<i128, SeriesFault> {
     let number: i128 = digits.parse().map_err(|_| SeriesFault::Coefficient)?;
     if number == 0 {
