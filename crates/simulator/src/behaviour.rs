@@ -1,40 +1,43 @@
-//! How workers behave: one honest way, and the ways to be faulty that the vote must survive. Some of these are drills, which real
-//! workers can do as well; the others take a program that was made to attack.
+//! Lists the behaviours of simulated workers: the honest one, and the faults that the vote must survive. Some
+//! faults are drills, which real workers can also run. The others would require a purpose-built malicious
+//! worker.
 
 use std::sync::LazyLock;
 
 use job::drill::{Conduct, DRILLS, Drill};
 
-/// What each drill means, in their order: worlds are many, and ask for it all the time.
+/// The conduct of each drill, in the order of `DRILLS`. Cached because every world looks it up frequently.
 static CONDUCTS: LazyLock<Vec<Conduct>> = LazyLock::new(|| DRILLS.iter().map(Drill::by_example).collect());
 
 /// What a worker does with its leases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Behaviour {
-    /// Says the truth. It may still crash, stall or be cut off.
+    /// Computes correctly, but may still crash, stall or be partitioned.
     Honest,
-    /// Does the drill in this place of [`DRILLS`].
+    /// Runs the drill at this index of [`DRILLS`].
     Drill(usize),
-    /// Says the wrong digest that all workers of this kind say.
+    /// Votes for the same wrong digest as all other workers of this kind.
     LiesTogether,
-    /// Keeps its leases alive for ever and never answers.
+    /// Renews its leases forever and never answers.
     Pretends,
-    /// Waits for somebody else's ballot and says the same.
+    /// Waits for another worker's ballot and copies its digest.
     Copies,
-    /// Says the truth, and sends old ballots again: its own, and those of others.
+    /// Computes correctly, but also resends old ballots, both its own and those of other workers.
     Replays,
-    /// Puts wrong ballots, doubled ones, old ones, and ballots about what others were leased among good ones in a bundle.
+    /// Mixes wrong, duplicate and old ballots, and ballots for other workers' leases, into a bundle of good
+    /// ones.
     Mixes,
     /// Casts wrong ballots in the name of another worker.
     Forges,
-    /// Says that it cannot run anything.
+    /// Reports every replica as failed.
     Fails,
-    /// Says the truth and hands out no outcome.
+    /// Computes correctly, but never delivers an outcome.
     Withholds,
 }
 
 impl Behaviour {
-    /// Every way to be faulty. A fault inside a machine shows only by what comes of it, which others do as well.
+    /// All faulty behaviours. Drills that inject a fault into the computation are omitted, because other
+    /// behaviours have the same visible effects.
     #[must_use]
     pub fn faulty() -> Vec<Self> {
         let attacks = [
@@ -51,7 +54,7 @@ impl Behaviour {
         (0..DRILLS.len()).filter(shows).map(Self::Drill).chain(attacks).collect()
     }
 
-    /// What it does with its leases, as far as a drill says it.
+    /// The drill's conduct, or the honest conduct for any other behaviour.
     #[must_use]
     pub fn conduct(self) -> Conduct {
         match self {
@@ -60,7 +63,7 @@ impl Behaviour {
         }
     }
 
-    /// What people are told.
+    /// The name that reports show.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -77,46 +80,40 @@ impl Behaviour {
         }
     }
 
-    /// Whether it counts against the number of faulty workers.
+    /// Returns whether the behaviour counts towards the number of faulty workers.
     #[must_use]
     pub fn is_faulty(self) -> bool {
         self != Self::Honest
     }
 }
 
-/// What a faulty worker does when it is asked to audit what another computed.
+/// How a worker behaves as an auditor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AsAuditor {
-    /// Says what it finds.
     Honest,
-    /// Finds everything right.
     PassesAll,
-    /// Finds everything wrong.
     RejectsAll,
-    /// Finds lies right and the truth wrong.
+    /// Passes wrong outcomes and rejects correct ones.
     Inverts,
-    /// Says both.
+    /// Casts both a pass and a rejection.
     SaysBoth,
 }
 
 impl AsAuditor {
-    /// Every way to audit.
     pub const ALL: [Self; 5] =
         [Self::Honest, Self::PassesAll, Self::RejectsAll, Self::Inverts, Self::SaysBoth];
 }
 
-/// What a faulty worker gives when its outcome is to be audited.
+/// What a worker delivers when its outcome is audited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AsProver {
-    /// What it computed, and a proof of it.
+    /// Its outcome with a valid proof.
     Honest,
-    /// What it computed, and a proof that fails where one is asked for.
+    /// Its outcome, with an invalid proof if a proof is required.
     GivesBadProof,
-    /// Nothing.
     Withholds,
 }
 
 impl AsProver {
-    /// Every way to be audited.
     pub const ALL: [Self; 3] = [Self::Honest, Self::GivesBadProof, Self::Withholds];
 }

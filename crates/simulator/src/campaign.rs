@@ -1,7 +1,7 @@
-//! World after world, each from the next seed, and the sum of what happened.
+//! Runs a sequence of worlds with consecutive seeds and sums their results.
 //!
-//! World number k of a campaign has the campaign's seed plus k, so the first world of a campaign with that seed is the
-//! same one: every failure is reproduced by naming its seed.
+//! World k of a campaign uses the campaign's seed plus k. A campaign that starts at that seed begins with the
+//! same world, so the seed is enough to reproduce a failure.
 
 use std::fmt::Write as _;
 
@@ -18,12 +18,10 @@ use crate::{
     world::{Counts, World, WorldReport},
 };
 
-/// How many tasks a world of a campaign has.
 pub const TASKS_PER_WORLD: u32 = 64;
-/// How many violations are kept; the rest are counted.
+/// The maximum number of violations that are stored. Further ones are only counted.
 const VIOLATIONS_KEPT_MAX: usize = 10;
 
-/// A row of worlds.
 #[derive(Debug)]
 pub struct Campaign {
     options: Options,
@@ -32,22 +30,20 @@ pub struct Campaign {
     totals: Totals,
 }
 
-/// The sum of what happened.
+/// The accumulated results of a campaign.
 #[derive(Debug, Clone, Default)]
 pub struct Totals {
-    /// Worlds that were run.
     pub worlds: u64,
-    /// Tasks that they had.
+    /// The number of tasks in all worlds.
     pub referendums: u64,
-    /// Of those, in worlds with more faulty workers than the policy survives.
+    /// Tasks in worlds with more faulty workers than the policy tolerates.
     pub beyond_bound: u64,
-    /// What happened in all of them.
     pub counts: Counts,
-    /// Wrong values accepted although the fault bound was kept. There are none, or there is a violation.
+    /// Wrong values that were accepted within the fault bound. Each one is a violation.
     pub wrong_within_bound: u64,
     /// Worlds that violated an invariant.
     pub violated: u64,
-    /// The first of them.
+    /// The first few of the worlds that violated an invariant.
     pub failures: Vec<Failure>,
     /// How often a wrong value was accepted.
     pub wrong_rate: ClusteredRate,
@@ -56,41 +52,36 @@ pub struct Totals {
 /// A world that violated an invariant.
 #[derive(Debug, Clone)]
 pub struct Failure {
-    /// Its seed.
     pub seed: u64,
-    /// How many tasks it had.
     pub tasks: u32,
-    /// What happened.
     pub violation: Violation,
-    /// What to type after `coordinator` to see it again.
+    /// The arguments to `coordinator` that reproduce the failure.
     pub reproduced_by: String,
 }
 
-/// The wrong verdicts that chance alone would give where workers collude.
+/// The rate of wrong verdicts that random assignment predicts when workers collude.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Expectation {
-    /// How many replicas decide.
     pub replicas: u32,
-    /// The probability with which each worker is one of the colluders.
+    /// The probability that a worker colludes.
     pub collude: f64,
-    /// How often a wrong value would be accepted.
+    /// The probability that a wrong value is accepted.
     pub rate: f64,
 }
 
 impl Campaign {
-    /// A campaign of so many referendums, from a seed.
+    /// `referendums` is the total number of tasks to simulate.
     #[must_use]
     pub fn new(options: Options, seed: u64, referendums: u64) -> Self {
         Self { options, seed, referendums, totals: Totals::default() }
     }
 
-    /// What has happened so far.
     #[must_use]
     pub fn totals(&self) -> &Totals {
         &self.totals
     }
 
-    /// What chance would give, where the options say who colludes and how many replicas decide.
+    /// Returns `None` unless the options fix both the collusion probability and the number of replicas.
     #[must_use]
     pub fn expectation(&self) -> Option<Expectation> {
         let (collude, replicas) = (self.options.collude?, self.options.replicas?);
@@ -98,12 +89,12 @@ impl Campaign {
         Some(Expectation { replicas, collude, rate: binomial_tail(replicas, replicas / 2 + 1, collude) })
     }
 
-    /// Runs the next world with the real machine; false when there is none left.
+    /// Runs the next world with the real machine. Returns `false` if no world is left.
     pub fn run_next(&mut self) -> bool {
         self.run_next_with(Machine::new)
     }
 
-    /// Runs the next world with the decider that `make` makes; false when there is none left.
+    /// Runs the next world with a decider from `make`. Returns `false` if no world is left.
     pub fn run_next_with<D: Decider>(&mut self, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> bool {
         let Some((scenario, tasks)) = self.next_scenario() else { return false };
         let (report, _) = World::with_decider(scenario, make).run();
@@ -111,7 +102,7 @@ impl Campaign {
         true
     }
 
-    /// As [`Campaign::run_next`], and tells what happened in each round.
+    /// Like [`Campaign::run_next`], but also returns the scenario and a transcript of its rounds.
     pub fn run_next_with_story(&mut self) -> Option<(Scenario, Story)> {
         let (scenario, tasks) = self.next_scenario()?;
         let (report, story) = World::new(scenario.clone()).with_story().run();
@@ -136,7 +127,7 @@ impl Campaign {
         } else {
             totals.beyond_bound += report.tasks;
         }
-        // A smaller world at the end would weigh as much as the others.
+        // Skip a smaller final world, because the estimate requires worlds of equal size.
         if tasks == TASKS_PER_WORLD {
             totals.wrong_rate.add(u32::try_from(report.counts.wrong).unwrap_or(u32::MAX), tasks);
         }
@@ -150,7 +141,7 @@ impl Campaign {
     }
 }
 
-/// What to type after `coordinator` to see one world again.
+/// Returns the arguments to `coordinator` that reproduce one world.
 #[must_use]
 pub fn reproduction(options: &Options, seed: u64, tasks: u32) -> String {
     let mut command = String::from("simulate");
@@ -177,7 +168,6 @@ pub fn reproduction(options: &Options, seed: u64, tasks: u32) -> String {
 }
 
 impl Counts {
-    /// Adds what happened in another world.
     pub fn add(&mut self, other: &Self) {
         self.steps += other.steps;
         self.accepted += other.accepted;

@@ -1,7 +1,7 @@
-//! Chance, from a seed: everything that a world leaves open is drawn here, and drawn the same way again.
+//! Provides the seeded RNG from which a world makes all its random choices.
 //!
-//! The stream is that of [`vote::lots`]; each purpose has a stream of its own, so that a further draw for one does not
-//! change what another draws.
+//! It wraps the generator in [`vote::lots`]. Each purpose has its own stream, so an additional draw for one
+//! purpose does not change the others.
 
 use std::ops::RangeInclusive;
 
@@ -9,28 +9,28 @@ use vote::lots::Lots;
 
 use crate::values::spread;
 
-/// What a stream is for.
+/// The purpose of a random stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
-    /// What the scenario leaves open.
+    /// Generating the scenario.
     Scenario = 1,
-    /// The lots of the machine itself.
+    /// The vote's own scheduling.
     Machine = 2,
     /// Delays and losses.
     Network = 3,
-    /// What workers do, and how long they take.
+    /// The workers' choices and compute times.
     Workers = 4,
-    /// What the coordinator's disk does.
+    /// The coordinator's disk and crashes.
     Disk = 5,
 }
 
-/// The 32 bytes that a stream begins with: a seed and its purpose, spread over all of them.
+/// Expands a seed and a purpose to a 32-byte RNG seed.
 #[must_use]
 pub fn seed_bytes(seed: u64, purpose: Purpose) -> [u8; 32] {
     spread(seed, u64::MAX - purpose as u64)
 }
 
-/// The 32 bytes that the lots of the machine begin with: another row in each life of the coordinator.
+/// Returns the seed of the vote's state machine, which differs in each incarnation of the coordinator.
 #[must_use]
 pub fn machine_seed(seed: u64, life: u32) -> [u8; 32] {
     let mut bytes = seed_bytes(seed, Purpose::Machine);
@@ -38,18 +38,16 @@ pub fn machine_seed(seed: u64, life: u32) -> [u8; 32] {
     bytes
 }
 
-/// A stream of chance.
 #[derive(Debug)]
 pub struct Chance(Lots);
 
 impl Chance {
-    /// The stream of this seed for this purpose.
     #[must_use]
     pub fn new(seed: u64, purpose: Purpose) -> Self {
         Self(Lots::new(seed_bytes(seed, purpose)))
     }
 
-    /// A number of the range, each as likely as the others; the first one where the range is empty.
+    /// Returns a uniform number in the range, or the range's start if it is empty.
     pub fn among(&mut self, range: RangeInclusive<u64>) -> u64 {
         let (first, last) = range.into_inner();
         match last.saturating_sub(first).checked_add(1) {
@@ -58,19 +56,17 @@ impl Chance {
         }
     }
 
-    /// As [`Chance::among`].
     pub fn among_u32(&mut self, range: RangeInclusive<u32>) -> u32 {
         let (first, last) = range.into_inner();
         let drawn = self.among(u64::from(first)..=u64::from(last));
         u32::try_from(drawn).unwrap_or(last)
     }
 
-    /// Whether something happens that happens so many times in a million.
+    /// Returns `true` with a probability of `per_million` in a million.
     pub fn happens(&mut self, per_million: u32) -> bool {
         per_million > 0 && self.0.below(1_000_000) < u64::from(per_million)
     }
 
-    /// 32 bytes that nobody can guess.
     pub fn bytes(&mut self) -> [u8; 32] {
         let mut bytes = [0; 32];
         for lane in bytes.chunks_exact_mut(8) {
@@ -79,19 +75,18 @@ impl Chance {
         bytes
     }
 
-    /// One of the choices; nothing where there is none.
+    /// Returns a uniformly chosen element, or `None` if `choices` is empty.
     pub fn pick<T: Copy>(&mut self, choices: &[T]) -> Option<T> {
         let at = usize::try_from(self.0.below(choices.len() as u64)).unwrap_or(0);
         choices.get(at).copied()
     }
 
-    /// Puts `items` in an order that is as likely as any other.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         self.0.shuffle(items);
     }
 }
 
-/// A probability in parts of a million.
+/// Converts a probability to parts per million.
 #[must_use]
 pub(crate) fn per_million(probability: f64) -> u32 {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between 0 and a million")]

@@ -1,7 +1,8 @@
-//! A Monte Carlo model of what a policy costs, and how many wrong values it accepts.
+//! Estimates by Monte Carlo simulation what a policy costs and how many wrong values it accepts.
 //!
-//! It uses the vote's own rules of quarantine, but no network or signatures, so a million tasks take a second. The colluders tell
-//! the same lie and know who shares their task. A task takes a worker one second, and an honest audit always finds a lie.
+//! The model uses the vote's own quarantine rules but no network or signatures, so a million tasks take a
+//! second. The colluders tell the same lie and know which workers share their task. A task takes a worker one
+//! second, and an honest audit always detects a lie.
 
 use std::collections::BTreeSet;
 
@@ -16,10 +17,10 @@ use crate::{
 
 /// The cost of an audit, as a share of one computation.
 const AUDIT_COST: f64 = 0.02;
-/// A patient liar gives this many answers before it lies.
+/// With `Lying::OnceTrusted`, a colluder gives this many answers before it lies.
 const TRUSTED_AFTER: u32 = 1000;
 
-/// How a policy has tasks computed.
+/// How a policy replicates a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Replication {
     /// 2 f + 1 workers compute, and f + 1 must agree.
@@ -54,7 +55,7 @@ impl Lying {
     }
 }
 
-/// One policy against one way to lie.
+/// One policy against one lying strategy.
 #[derive(Debug, Clone, Copy)]
 pub struct Experiment {
     pub workers: u32,
@@ -73,7 +74,7 @@ pub struct Costs {
     /// Accepted lies.
     pub wrong: u32,
     pub undecided: u32,
-    /// All work, in computations of one task.
+    /// The total work, in units of one task computation.
     work: f64,
     /// Quarantines of colluders.
     pub quarantines: u32,
@@ -81,7 +82,7 @@ pub struct Costs {
 }
 
 impl Costs {
-    /// Computations for each accepted task, beyond the first.
+    /// The computations per accepted task, beyond the first.
     #[must_use]
     pub fn overhead(&self) -> f64 {
         self.work / f64::from(self.accepted.max(1)) - 1.0
@@ -102,7 +103,7 @@ struct Model {
     answers: Vec<u32>,
     /// The workers outside quarantine.
     active: Vec<u32>,
-    /// The others, by the end of their quarantine.
+    /// The quarantined workers, ordered by the end of their quarantine.
     resting: BTreeSet<(u64, u32)>,
     now_ms: u64,
     costs: Costs,
@@ -160,7 +161,7 @@ impl Model {
         Some(drawn)
     }
 
-    /// Whether the colluders among these workers lie.
+    /// Decides whether the colluders among these workers lie.
     fn lie(&mut self, workers: &[u32]) -> bool {
         let mut faulty = workers.iter().filter(|worker| **worker < self.experiment.faulty);
         match self.experiment.lying {
@@ -189,7 +190,7 @@ impl Model {
         }
     }
 
-    /// Decides a task by majority. Returns whether a lie won; none if too few workers are left.
+    /// Decides a task by majority. Returns whether a lie won, or `None` if too few workers are left.
     fn vote(&mut self, tolerate: usize) -> Option<bool> {
         let mut voters = Vec::new();
         for _ in 0..=2 * tolerate {
@@ -203,14 +204,15 @@ impl Model {
         Some(is_wrong)
     }
 
-    /// Has workers compute until an outcome passes its audits. Returns whether that is a lie.
+    /// Has workers compute until an outcome passes its audits. Returns whether that outcome is a lie, or
+    /// `None` if no outcome passes.
     fn compute_and_audit(&mut self) -> Option<bool> {
         let mut provers = Vec::new();
         for _ in 0..MAX_REPLICAS_DEFAULT {
             let prover = self.draw(&mut provers, 1.0)?;
             let is_lie = self.is_faulty(prover) && self.lie(&[prover]);
             let (mut asked, mut passes, mut rejections) = (vec![prover], 0, 0);
-            // One pass accepts. It takes the quorum of two rejections to strike an outcome out.
+            // One pass accepts the outcome. Rejecting it takes a quorum of two auditors.
             while passes == rejections || (passes, rejections) == (0, 1) {
                 let auditor = self.draw(&mut asked, AUDIT_COST)?;
                 if !is_lie || self.is_faulty(auditor) {

@@ -1,35 +1,34 @@
-//! A plain model of the coordinator's disk: a log of which only what was synced survives a crash for certain.
+//! Models the coordinator's disk as a log in which only synced entries are certain to survive a crash.
 //!
-//! It takes a batch at a time, and syncs it. A crash keeps what was synced, and of the rest the first so many entries,
-//! perhaps none: a log is written from front to back, and a torn entry is none.
+//! The disk accepts and syncs one batch at a time. A crash preserves the synced entries and a possibly empty
+//! prefix of the others, because the log is written in order and a torn entry is discarded.
 
 use driver::{Batch, Log};
 use record::ledger::Entry;
 
-/// The log.
 #[derive(Debug, Default)]
 pub struct Disk {
     entries: Vec<Entry>,
-    /// So many entries survive whatever happens.
+    /// The number of entries that survive any crash.
     synced: usize,
-    /// How many batches were synced since the coordinator began.
+    /// The number of batches synced since the coordinator last started.
     batches: u64,
 }
 
 impl Disk {
-    /// The time of the last entry, in milliseconds; 0 where there is none.
+    /// The timestamp of the last entry, or 0 if the log is empty.
     #[must_use]
     pub fn last_ms(&self) -> u64 {
         self.entries.last().map_or(0, |entry| entry.at_ms)
     }
 
-    /// How many entries survive whatever happens.
+    /// The number of entries that survive any crash.
     #[must_use]
     pub fn synced(&self) -> usize {
         self.synced
     }
 
-    /// The sync that was under way has ended: returns what is durable since.
+    /// Completes the sync in progress. Returns the entries that became durable.
     pub fn end_sync(&mut self) -> &[Entry] {
         let before = self.synced;
         self.synced = self.entries.len();
@@ -37,14 +36,13 @@ impl Disk {
         self.entries.get(before..self.synced).unwrap_or_default()
     }
 
-    /// How many batches were synced since the coordinator began.
+    /// The number of batches synced since the coordinator last started.
     #[must_use]
     pub fn batches(&self) -> u64 {
         self.batches
     }
 
-    /// The machine that writes dies: of what was not synced, the first `kept` entries are there afterwards. Returns how many
-    /// entries are lost.
+    /// Simulates a crash that the first `kept` unsynced entries survive. Returns the number of lost entries.
     pub fn crash(&mut self, kept: usize) -> usize {
         let survive = self.synced.saturating_add(kept).min(self.entries.len());
         let lost = self.entries.len() - survive;
@@ -53,7 +51,7 @@ impl Disk {
         lost
     }
 
-    /// Everything that was appended and not lost.
+    /// All entries, synced or not.
     #[must_use]
     pub fn entries(&self) -> &[Entry] {
         &self.entries

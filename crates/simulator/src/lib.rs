@@ -1,47 +1,49 @@
-//! The machine that decides, in worlds where nothing can be trusted and everything can be repeated.
+//! Runs the vote's state machine in deterministic simulations with faulty workers, an unreliable network and
+//! crashes.
 //!
-//! The coordinator is the real one without its disk and its connections (`quorate-driver`); only what is around it is
-//! simulated. A [`world`] is drawn from a seed, so a seed is all that it takes to see a failure again. There is no clock, no thread and no randomness of its
-//! own here: a million votes are a pure function of a number. [`invariants`] look at every step; a [`campaign`] runs
-//! world after world and counts; a [`story`] tells people what happened in each round.
+//! The coordinator is the real one (`quorate-driver`), and only its disk, its connections and the workers are
+//! simulated. A [`world`] is one simulated cluster, generated from a seed. The crate uses no clock, thread or
+//! system randomness, so the seed alone reproduces a failure. The [`invariants`] are checked at every step, a
+//! [`campaign`] runs many worlds and sums their results, and a [`story`] records each round for display.
 //!
 //! ```text
-//! coordinator simulate --nodes 7 --faulty 2 --rounds 3 --seed 42     rounds, told one by one
+//! coordinator simulate --nodes 7 --faulty 2 --rounds 3 --seed 42     each round in detail
 //! coordinator simulate --referendums 1000000                         a campaign, in a table
 //! coordinator simulate --referendums 1000000 --faults none           without a bad network and crashes
 //! ```
 //!
-//! Each violation comes with the command that shows it again.
+//! Each violation is reported with the command that reproduces it.
 //!
 //! # What a world is made of
 //!
-//! - *Turns*, as in a real cluster: what a worker has to say at the end of a turn leaves as one envelope, its ballots
-//!   as one bundle under one signature. What the machine orders of one worker in one turn is one envelope, too.
-//! - *The [`network`]* loses envelopes, and the connection with them, as QUIC would. It also doubles and delays them,
-//!   lets them overtake each other, and cuts workers off, one way or both ways.
-//! - *Workers* crash and forget everything but their stored outcomes, stall, and come back. Faulty ones do
-//!   the drills of real workers ([`job::drill`]), lie together, pretend to work, copy, forge, fail, withhold outcomes, and mix
-//!   wrong, doubled and old ballots with good ones ([`behaviour`]).
-//! - *Audits*, in some worlds: a faulty worker may lie as an auditor, and as a prover it may give a right value with
-//!   a proof that fails, or nothing at all.
-//! - *The coordinator* writes down what it decides before it tells anybody. It may crash between any two things that
-//!   it does. Then a new machine reads the log, workers join again, and clients submit again what was never
-//!   acknowledged.
-//! - *The [`disk`]* is a list of records of which a prefix is synced. A crash keeps that prefix, and of what was handed
-//!   to the disk since nothing or a prefix.
-//! - *Several coordinators* share the log, in some worlds, each with a clock of its own. Where one would crash, one is elected,
-//!   perhaps the same: with all that was decided, and perhaps more. The one before it may not know, and goes on with the workers that
-//!   it reaches.
-//! - *The clock* of the coordinator jumps.
+//! - *Batching*, as in a real cluster: a worker sends everything from one step as one message, with its
+//!   ballots in one bundle under one signature. The coordinator's orders for one worker in one step are also
+//!   one message.
+//! - *The [`network`]* loses messages, and each loss breaks the connection, as in QUIC. It also duplicates,
+//!   delays and reorders messages, and partitions workers in one or both directions.
+//! - *Workers* stall, crash and restart, and a crash loses everything but their stored outcomes. Faulty
+//!   workers run the drills of real workers ([`job::drill`]), collude, pretend to work, copy, forge, fail,
+//!   withhold outcomes, or mix wrong, duplicate and old ballots with good ones ([`behaviour`]).
+//! - *Audits*, in some worlds: a faulty auditor may lie, and a faulty prover may deliver a correct value with
+//!   an invalid proof, or nothing.
+//! - *The coordinator* records each decision before announcing it, and may crash between any two actions. A
+//!   new machine then reads the log, workers rejoin, and clients resubmit their unacknowledged jobs.
+//! - *The [`disk`]* is a list of records with a synced prefix. A crash preserves that prefix and a possibly
+//!   empty prefix of the remainder.
+//! - *Several coordinators* share the log in some worlds, each with its own clock. A crash then causes an
+//!   election, which the same coordinator may win. The new leader has all committed entries and possibly
+//!   more. The old leader may be unaware of the election and keep serving the workers that it can reach.
+//! - *The coordinator's clock* jumps.
 //!
-//! What goes wrong is chosen by [`options::Faults`]. After a minute of a world's time nothing goes wrong any more, so
-//! that the world must come to its end.
+//! [`options::Faults`] selects the faults. Fault injection stops after one minute of simulated time, so the
+//! world must then terminate.
 //!
-//! # What counting heads is worth
+//! # How reliable a majority is
 //!
-//! Where a share p of all workers says the same lie and each of n replicas is drawn at random, the liars have the
-//! majority as often as the binomial tail says. With `--collude p --replicas n --faults none` a campaign measures it,
-//! and a test holds it within three standard errors:
+//! If a fraction p of the workers collude on one lie and each of n replicas is assigned at random, the liars
+//! win the majority with the probability of the binomial tail. A campaign with
+//! `--collude p --replicas n --faults none` measures this rate, and a test checks that it is within three
+//! standard errors of these values:
 //!
 //! | p | n = 3 | n = 5 |
 //! |---|---|---|

@@ -1,39 +1,34 @@
-//! The network and the virtual clock: a queue of what will happen, in the order in which it will.
+//! Simulates the network and the clock with a queue of future events in time order.
 //!
-//! A link is a connection between a worker and the coordinator, one at a time. As over QUIC, a message that is lost
-//! takes everything behind it in its direction along: the link is dead there, and both ends notice after a silence.
-//! More than QUIC would, the network may double messages and let them overtake each other.
+//! A link carries one connection at a time between a worker and the coordinator. As in QUIC, a lost message
+//! blocks all later messages in its direction, and both ends notice the dead link after a timeout. Unlike
+//! QUIC, the network may also duplicate and reorder messages.
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
 use crate::chance::{Chance, Purpose};
 
-/// Which way a message goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
-    /// From the coordinator.
     ToWorker,
-    /// To the coordinator.
     ToCoordinator,
 }
 
-/// What the network does to messages.
+/// The loss, duplication, delay and reordering that the network applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Weather {
-    /// Of a million messages, so many are lost.
     pub lost_per_million: u32,
-    /// Of a million messages, so many arrive twice.
     pub doubled_per_million: u32,
-    /// The shortest and the longest way, in microseconds.
+    /// The minimum and maximum delay.
     pub delay_us: (u64, u64),
     /// Whether a message may overtake an earlier one.
     pub reorders: bool,
-    /// How long both ends of a dead link take to notice, in microseconds.
+    /// How long both ends take to notice a dead link.
     pub silence_us: u64,
 }
 
 impl Weather {
-    /// Everything arrives, soon, once and in order.
+    /// A network with short delays and no loss, duplication or reordering.
     #[must_use]
     pub fn calm() -> Self {
         Self {
@@ -49,16 +44,16 @@ impl Weather {
 /// One direction of a link.
 #[derive(Debug, Clone, Copy, Default)]
 struct Lane {
-    /// Nothing arrives any more before there is a new link.
+    /// Whether all messages are dropped until the link reconnects.
     dead: bool,
-    /// How many partitions lie across it.
+    /// The number of active partitions.
     cuts: u32,
-    /// When the last message arrives.
+    /// The arrival time of the last message.
     last_us: u64,
 }
 
-/// When something will happen, and where it waits for that. Of two things at the same time, the one that was planned
-/// first comes first.
+/// The time of an event and its storage slot. Simultaneous events fire in the order in which they were
+/// scheduled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Planned {
     at_us: u64,
@@ -66,24 +61,20 @@ struct Planned {
     slot: usize,
 }
 
-/// What became of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sent {
-    /// It will arrive.
     Once,
-    /// It will arrive twice.
     Twice,
-    /// It was lost, and the link with it: its ends notice after [`Weather::silence_us`].
+    /// The message was lost and the link is now dead. Both ends notice after [`Weather::silence_us`].
     Lost,
-    /// The link was dead already.
+    /// The link was already dead.
     IntoNothing,
 }
 
-/// The queue and the links.
 #[derive(Debug)]
 pub struct Network<Event> {
     queue: BinaryHeap<Reverse<Planned>>,
-    /// What is planned; a queue is sorted faster without it.
+    /// The event payloads. They are stored apart so that the heap moves less data.
     events: Vec<Option<Event>>,
     /// The slots of `events` that are empty.
     vacant: Vec<usize>,
@@ -95,7 +86,7 @@ pub struct Network<Event> {
 }
 
 impl<Event: Clone> Network<Event> {
-    /// A network of so many links, none of them up.
+    /// Creates a network with `links` links.
     #[must_use]
     pub fn new(seed: u64, weather: Weather, links: usize) -> Self {
         Self {
@@ -110,31 +101,31 @@ impl<Event: Clone> Network<Event> {
         }
     }
 
-    /// The time of the world, in microseconds.
+    /// The simulated time.
     #[must_use]
     pub fn now_us(&self) -> u64 {
         self.now_us
     }
 
-    /// How long both ends of a dead link take to notice, in microseconds.
+    /// How long both ends take to notice a dead link.
     #[must_use]
     pub fn silence_us(&self) -> u64 {
         self.weather.silence_us
     }
 
-    /// How many things are planned.
+    /// The number of scheduled events.
     #[must_use]
     pub fn planned(&self) -> usize {
         self.queue.len()
     }
 
-    /// When the next thing happens, in microseconds.
+    /// The time of the next event.
     #[must_use]
     pub fn next_us(&self) -> Option<u64> {
         self.queue.peek().map(|Reverse(planned)| planned.at_us)
     }
 
-    /// Lets the next thing happen.
+    /// Removes the next event and advances the clock to its time.
     pub fn take_next(&mut self) -> Option<Event> {
         let Reverse(planned) = self.queue.pop()?;
         self.now_us = self.now_us.max(planned.at_us);
@@ -142,12 +133,12 @@ impl<Event: Clone> Network<Event> {
         self.events.get_mut(planned.slot)?.take()
     }
 
-    /// Lets time pass until `at_us`, before which nothing is planned.
+    /// Advances the clock to `at_us`. No event may be scheduled before that time.
     pub fn wait_until(&mut self, at_us: u64) {
         self.now_us = self.now_us.max(at_us);
     }
 
-    /// Plans something that no network stands between.
+    /// Schedules a local event, which network faults do not affect.
     pub fn plan(&mut self, at_us: u64, event: Event) {
         self.sequence += 1;
         let slot = self.vacant.pop().unwrap_or_else(|| {
@@ -161,7 +152,6 @@ impl<Event: Clone> Network<Event> {
         self.queue.push(Reverse(planned));
     }
 
-    /// Sends a message over a link that is up.
     pub fn send(&mut self, link: u32, direction: Direction, message: Event) -> Sent {
         let Some(lane) = self.links.get_mut(link as usize).map(|lanes| &mut lanes[direction as usize]) else {
             return Sent::IntoNothing;
@@ -189,7 +179,7 @@ impl<Event: Clone> Network<Event> {
         Sent::Once
     }
 
-    /// Makes a link anew, if nothing lies across it.
+    /// Tries to reconnect a link. Fails if the link is partitioned or the attempt is lost.
     pub fn connect(&mut self, link: u32) -> bool {
         let Some(lanes) = self.links.get_mut(link as usize) else { return false };
         if lanes.iter().any(|lane| lane.cuts > 0) || self.chance.happens(self.weather.lost_per_million) {
@@ -201,7 +191,7 @@ impl<Event: Clone> Network<Event> {
         true
     }
 
-    /// Lays a partition across one direction of a link, or both, or lifts it.
+    /// Starts or ends a partition in one direction of a link, or in both if `direction` is `None`.
     pub fn cut(&mut self, link: u32, direction: Option<Direction>, begins: bool) {
         let Some(lanes) = self.links.get_mut(link as usize) else { return };
         for (number, lane) in lanes.iter_mut().enumerate() {
@@ -211,7 +201,7 @@ impl<Event: Clone> Network<Event> {
         }
     }
 
-    /// From now on nothing is lost, doubled or reordered.
+    /// Ends all partitions and stops losing, duplicating and reordering messages.
     pub fn calm(&mut self) {
         self.weather = Weather {
             delay_us: self.weather.delay_us,

@@ -1,20 +1,22 @@
-//! What a user fixes of the worlds; whatever is left open is drawn anew for each of them, within bounds.
+//! Defines and validates the simulation parameters that a user can fix. Each world chooses the unset ones at
+//! random, within bounds.
 
 use wire::limits::{GROUP_MEMBERS_MAX, REPLICAS_MAX};
 
-/// Most nodes in a world.
 pub const NODES_MAX: u32 = 1000;
-/// Most nodes of a world whose size is drawn.
+/// The maximum number of nodes in a world whose size is chosen at random.
 pub const NODES_DRAWN_MAX: u32 = 12;
 
-/// What goes wrong beside the faulty workers.
+/// Which faults are injected in addition to the faulty workers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Faults {
-    /// Nothing: every message arrives, soon, once and in order.
+    /// Every message arrives promptly, once and in order.
     None,
-    /// Messages are lost, doubled, delayed and reordered; workers are cut off, one way or both.
+    /// Messages are lost, duplicated, delayed and reordered, and workers are partitioned in one or both
+    /// directions.
     Network,
-    /// That, and workers crash, restart and stall, and the coordinator's clock jumps.
+    /// In addition to network faults, workers stall, workers and the coordinator crash, and the coordinator's
+    /// clock jumps.
     All,
 }
 
@@ -30,29 +32,30 @@ impl Faults {
     }
 }
 
-/// What the worlds have in common.
+/// The parameters that all worlds of a campaign share.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Options {
-    /// How many workers; drawn from 3 to [`NODES_DRAWN_MAX`] where it is left open.
+    /// The number of workers. If unset, it is chosen from 3 to [`NODES_DRAWN_MAX`].
     pub nodes: Option<u32>,
-    /// How many of them are faulty; drawn from none to `tolerate` where it is left open.
+    /// The number of faulty workers. If unset, it is chosen from 0 to `tolerate`.
     pub faulty: Option<u32>,
-    /// How many faulty ones the policy is to survive; where it is left open: `faulty`, as far as there are nodes for it,
-    /// or drawn with it.
+    /// The number of faulty workers that the policy tolerates. If unset, it equals `faulty`, capped by what
+    /// the number of nodes allows. If both are unset, it is chosen at random.
     pub tolerate: Option<u32>,
-    /// Every worker is, with this probability, one of those that say the same lie; the policy is then one whose first
-    /// replicas decide. It replaces `faulty`.
+    /// The probability that each worker colludes on a common lie. The policy is then one whose first replicas
+    /// decide. Replaces `faulty`.
     pub collude: Option<f64>,
-    /// How many replicas decide; where it is left open, a sample of 2 f + 1 or everybody, as it is drawn.
+    /// The number of replicas that decide a task. If unset, each world chooses between a sample of 2f + 1 and
+    /// all workers.
     pub replicas: Option<u32>,
-    /// Every worker votes on every task, instead of a sample or whatever is drawn.
+    /// Whether every worker votes on every task.
     pub everybody: bool,
-    /// Where workers collude: whether those that are often wrong are put in quarantine, as they are elsewhere. Without it
-    /// the rate of wrong verdicts is that of counting heads.
+    /// With `collude`, whether workers that are often wrong are quarantined, as they are in other worlds.
+    /// Without quarantine, the rate of wrong verdicts is that of a plain majority vote.
     pub quarantine: bool,
-    /// How many coordinators share the ledger, each of which leads in its turn; drawn where it is left open and everything goes wrong.
+    /// The number of coordinators that share the ledger. If unset, it is chosen at random with `Faults::All`
+    /// and is 1 otherwise.
     pub coordinators: Option<u32>,
-    /// What else goes wrong.
     pub faults: Faults,
 }
 
@@ -72,13 +75,13 @@ impl Default for Options {
     }
 }
 
-/// How many faulty nodes `nodes` survive where a coordinator counts signed ballots: f < n / 2.
+/// The number of faulty nodes that `nodes` tolerate when a coordinator counts signed ballots: f < n / 2.
 #[must_use]
 pub fn tolerated_with_coordinator(nodes: u32) -> u32 {
     nodes.saturating_sub(1) / 2
 }
 
-/// How many faulty nodes `nodes` survive where they agree with no one to order their ballots: f < n / 3.
+/// The number of faulty nodes that `nodes` tolerate when no coordinator orders their ballots: f < n / 3.
 ///
 /// Pease, Shostak and Lamport, *Reaching Agreement in the Presence of Faults* (1980).
 #[must_use]
@@ -86,57 +89,42 @@ pub fn tolerated_without_coordinator(nodes: u32) -> u32 {
     nodes.saturating_sub(1) / 3
 }
 
-/// What is wrong with the options.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum OptionsFault {
-    /// Nobody to ask, or too many.
-    #[error("a world of {0} nodes cannot be; name 1 to {NODES_MAX}")]
+    #[error("a world cannot have {0} nodes; use 1 to {NODES_MAX}")]
     Nodes(u32),
-    /// More faulty ones than there are.
-    #[error("{faulty} of {nodes} nodes cannot be faulty; name at most {nodes}, or more nodes")]
+    #[error("{faulty} of {nodes} nodes cannot be faulty; use at most {nodes}, or more nodes")]
     Faulty {
-        /// How many were to be.
         faulty: u32,
-        /// Of how many.
         nodes: u32,
     },
-    /// No vote can be fair with so few nodes.
-    #[error("{nodes} nodes cannot survive {tolerate} faulty ones; name at most {}, or at least {} nodes", tolerated_with_coordinator(*nodes), tolerate.saturating_mul(2).saturating_add(1))]
+    #[error("{nodes} nodes cannot survive {tolerate} faulty ones; use at most {}, or at least {} nodes", tolerated_with_coordinator(*nodes), tolerate.saturating_mul(2).saturating_add(1))]
     Tolerate {
-        /// How many were to be survived.
         tolerate: u32,
-        /// With how many.
         nodes: u32,
     },
-    /// More replicas than nodes.
     #[error(
-        "{replicas} replicas of a task need as many nodes, and there are {nodes}; name 1 to {nodes} replicas"
+        "{replicas} replicas of a task need as many nodes, and there are {nodes}; use 1 to {nodes} replicas"
     )]
     Replicas {
-        /// How many replicas.
         replicas: u32,
-        /// For how many nodes.
         nodes: u32,
     },
-    /// No coordinator, or more than a ledger has.
-    #[error("{0} coordinators cannot share a ledger; name 1 to {GROUP_MEMBERS_MAX}")]
+    #[error("{0} coordinators cannot share a ledger; use 1 to {GROUP_MEMBERS_MAX}")]
     Coordinators(u32),
-    /// No probability.
-    #[error("a node cannot collude with probability {0}; name a number from 0 to 1")]
+    #[error("a node cannot collude with probability {0}; use a number from 0 to 1")]
     Collude(f64),
-    /// Both say who is faulty.
-    #[error("--faulty and --collude both say who is faulty; name one of them")]
+    #[error("--faulty and --collude both select the faulty nodes; use only one of them")]
     FaultyAndCollude,
-    /// Both say who is asked.
-    #[error("a task cannot have {0} replicas and be voted on by every node; name one of them")]
+    #[error("a task cannot have {0} replicas and be voted on by every node; choose one of the two")]
     ReplicasAndEverybody(u32),
 }
 
 impl Options {
-    /// Checks that such worlds can be.
+    /// Checks that the options are in range and consistent.
     ///
     /// # Errors
-    /// [`OptionsFault`] says what cannot, and what to do.
+    /// Returns an [`OptionsFault`] that names the problem and its remedy.
     pub fn check(&self) -> Result<(), OptionsFault> {
         if let Some(nodes) = self.nodes.filter(|nodes| !(1..=NODES_MAX).contains(nodes)) {
             return Err(OptionsFault::Nodes(nodes));

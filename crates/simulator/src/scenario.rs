@@ -1,7 +1,7 @@
-//! One world as it is planned: who takes part, how each behaves, what the policy is, and what goes wrong when.
+//! Generates the plan of one world: its workers and their behaviours, the policy, and the schedule of faults.
 //!
-//! A scenario is drawn from a seed and the user's options, all of it before anything happens, and can then be looked at,
-//! or changed by a test.
+//! The whole scenario is derived from a seed and the user's options before the simulation starts, so a test
+//! can inspect or modify it.
 
 use job::policy::{Auditing, Electorate, Mode, Policy};
 use vote::liveness::Rhythm;
@@ -14,128 +14,119 @@ use crate::{
     options::{Faults, NODES_DRAWN_MAX, Options, tolerated_with_coordinator},
 };
 
-/// A second of the virtual clock.
 pub const SECOND_US: u64 = 1_000_000;
-/// How long things go wrong; after that the network is whole and whoever crashed is back.
+/// How long faults are injected. After that, the network heals and crashed workers restart.
 const TROUBLE_US: u64 = 60 * SECOND_US;
 
-/// So many worlds of a million have audits, where they make sense.
+/// The probability that an eligible world has audits.
 const AUDITED_PER_MILLION: u32 = 150_000;
 
-/// How far apart the clocks of coordinators may be that share a ledger: an hour.
+/// The maximum skew between the clocks of coordinators: one hour.
 const CLOCKS_APART_MS_MAX: u64 = 3_600_000;
 
-/// Most crashes of the coordinator in a world.
 const COORDINATOR_CRASHES_MAX: u64 = 6;
 
-/// A worker as it is planned.
+/// The configuration of a simulated worker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// What it does.
     pub behaviour: Behaviour,
-    /// Who runs it.
     pub operator: String,
-    /// What it computes with.
     pub engine: Engine,
-    /// Whether it replaces what it stored when it is corrected, and says so.
+    /// Whether the worker applies and acknowledges corrections.
     pub obeys: bool,
-    /// What it does as an auditor.
     pub as_auditor: AsAuditor,
-    /// What it does as a prover.
     pub as_prover: AsProver,
 }
 
-/// Something that goes wrong with a worker.
+/// A fault that is injected into a worker. Durations are in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mishap {
-    /// It forgets everything but its outcomes, and comes back after so many microseconds.
+    /// The worker loses everything but its stored outcomes, and restarts after this duration.
     Crash(u64),
-    /// It does nothing for so many microseconds.
+    /// The worker does nothing for this duration.
     Stall(u64),
-    /// For so many microseconds, nothing arrives on its link in this direction (none: in both).
+    /// The worker's link is partitioned for this duration, in the given direction or (`None`) in both.
     CutOff(Option<crate::network::Direction>, u64),
 }
 
-/// Whether engines that are often wrong are put in quarantine.
+/// Whether engines that are often wrong are quarantined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Quarantines {
-    /// They are, as everywhere.
+    /// As in production.
     Kept,
-    /// They are not, so that votes can be looked at.
+    /// Used to observe votes with all workers taking part.
     LeftOut,
 }
 
-/// A crash of the coordinator, planned.
+/// A scheduled crash of the coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CoordinatorCrash {
-    /// It happens once the coordinator has done so many things since it began, between two of them.
+    /// The number of actions that the coordinator performs between its start and this crash.
     pub after_acts: u64,
-    /// It begins again after so many microseconds.
+    /// The time until the restart.
     pub down_us: u64,
-    /// Whether everything that was not synced is lost, instead of a part that is drawn.
+    /// Whether all unsynced entries are lost, instead of a random suffix.
     pub loses_all: bool,
-    /// Of a million accepted outcomes that it held, it has so many afterwards.
+    /// The probability that each held outcome survives the crash.
     pub outcomes_kept_per_million: u32,
-    /// Where another coordinator takes over: whether this one goes on for a while, and does not know it.
+    /// If another coordinator takes over, whether this one keeps acting as leader for a while.
     pub lingers: bool,
-    /// Where there are several and this one never comes back: how far ahead of the world's the clock of the one is that joins in its
-    /// place, in milliseconds.
+    /// If set, this coordinator never returns and a replacement joins the group. The value is how far the
+    /// replacement's clock is ahead of simulated time.
     pub heir_ahead_ms: Option<u64>,
 }
 
-/// A job, planned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlannedJob {
-    /// When it is submitted, in microseconds.
+    /// The time of submission.
     pub at_us: u64,
-    /// How many tasks it has, at least one.
+    /// At least 1.
     pub tasks: u64,
 }
 
-/// A world, planned.
+/// The plan of one world.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Scenario {
-    /// What it was drawn from.
     pub seed: u64,
-    /// Who takes part, in the order in which they join.
+    /// The workers, in the order in which they join.
     pub members: Vec<Member>,
-    /// How every job is voted on.
+    /// The policy of every job.
     pub policy: Policy,
     /// Heavy tasks that each worker takes at once.
     pub slots: u32,
-    /// The jobs, in the order in which they are submitted.
+    /// In submission order.
     pub jobs: Vec<PlannedJob>,
-    /// Each job after the first waits until the one before it is over, and not for its time.
+    /// Whether each job after the first is submitted when the previous one ends, instead of at its scheduled
+    /// time.
     pub in_turn: bool,
     /// Whether each task has two formulas.
     pub two_formulas: bool,
     /// Whether outcomes come with their ballots, instead of being fetched.
     pub inline_outcomes: bool,
-    /// The shortest and the longest computation, in microseconds.
+    /// The minimum and maximum compute time.
     pub compute_us: (u64, u64),
-    /// What the network does to messages.
     pub weather: Weather,
-    /// What happens to which worker, and when, in microseconds.
+    /// The worker faults, as time in microseconds, worker number and fault.
     pub mishaps: Vec<(u64, u32, Mishap)>,
-    /// How long a sync of the coordinator's disk takes, in microseconds.
+    /// The minimum and maximum duration of a disk sync.
     pub sync_us: (u64, u64),
-    /// When the coordinator crashes, in the order in which it does. Where there are several, another one may take over.
+    /// The crashes in order. With several coordinators, another one may take over after each.
     pub coordinator_crashes: Vec<CoordinatorCrash>,
-    /// How far ahead of the world's the clock of each coordinator is that shares the ledger from the beginning, in milliseconds; none
-    /// where there is one.
+    /// How far each initial coordinator's clock is ahead of simulated time. Empty if there is only one
+    /// coordinator.
     pub clocks_ahead_ms: Vec<u64>,
-    /// How workers are watched, where they are.
+    /// `None` if failure detection is off.
     pub rhythm: Option<Rhythm>,
-    /// When the coordinator's clock is set how far ahead of the world's, in microseconds and milliseconds.
+    /// Each jump of the coordinator's clock: its time in microseconds, and the clock's new lead over
+    /// simulated time in milliseconds.
     pub clock_jumps: Vec<(u64, u64)>,
-    /// When nothing goes wrong any more.
+    /// When fault injection stops.
     pub calm_us: u64,
-    /// What becomes of engines that are often wrong.
     pub quarantines: Quarantines,
 }
 
 impl Scenario {
-    /// Draws the world of this seed, with `tasks` tasks in all.
+    /// Generates the scenario for `seed`, with `tasks` tasks in total.
     #[must_use]
     pub fn draw(options: &Options, seed: u64, tasks: u32) -> Self {
         let chance = &mut Chance::new(seed, Purpose::Scenario);
@@ -184,7 +175,7 @@ impl Scenario {
         if options.faults == Faults::All {
             scenario.draw_coordinator_crashes(chance);
         }
-        // Last, so that whatever else is drawn of a seed stays as it is without audits.
+        // Drawn after the choices above, so that audits do not change them for a given seed.
         if options.replicas.is_none() && chance.happens(AUDITED_PER_MILLION) {
             scenario.draw_audits(chance);
         }
@@ -198,49 +189,46 @@ impl Scenario {
         scenario
     }
 
-    /// How many tasks it has in all.
     #[must_use]
     pub fn tasks(&self) -> u64 {
         self.jobs.iter().map(|job| job.tasks).sum()
     }
 
-    /// The same world with one task after the other, each a job of its own, so that they are rounds.
+    /// Turns each task into its own job and runs the jobs one after another, as rounds.
     #[must_use]
     pub fn in_rounds(mut self) -> Self {
         let tasks = self.tasks();
         self.jobs = (0..tasks).map(|_| PlannedJob { at_us: 0, tasks: 1 }).collect();
         self.in_turn = true;
-        // Rounds are for looking at votes, so everybody stays in them.
+        // Rounds display the votes, so every worker must stay in them.
         self.quarantines = Quarantines::LeftOut;
         self
     }
 
-    /// How many coordinators share the ledger.
     #[must_use]
     pub fn coordinators(&self) -> u32 {
         u32::try_from(self.clocks_ahead_ms.len()).unwrap_or(u32::MAX).max(1)
     }
 
-    /// How many workers it has.
     #[must_use]
     pub fn nodes(&self) -> u32 {
         u32::try_from(self.members.len()).unwrap_or(u32::MAX)
     }
 
-    /// How many of its workers are faulty.
     #[must_use]
     pub fn faulty(&self) -> u32 {
         u32::try_from(self.members.iter().filter(|member| member.behaviour.is_faulty()).count())
             .unwrap_or(u32::MAX)
     }
 
-    /// Whether there are no more faulty workers than the policy survives: then no wrong value may be accepted.
+    /// Returns whether the policy tolerates the number of faulty workers. If so, no wrong value may be
+    /// accepted.
     #[must_use]
     pub fn keeps_fault_bound(&self) -> bool {
         self.faulty() <= self.policy.tolerate && self.faulty() < self.policy.quorum
     }
 
-    /// Whether the honest workers are enough to decide every task, once nothing goes wrong any more.
+    /// Returns whether the honest workers can decide every task once fault injection has stopped.
     #[must_use]
     pub fn has_enough_honest(&self) -> bool {
         let nodes = self.nodes();
@@ -249,7 +237,7 @@ impl Scenario {
         let replicas = self.policy.replicas;
         match self.policy.electorate {
             Electorate::Sample => {
-                // Those who are silent hold seats: the others must be a majority without them.
+                // Silent workers occupy seats, so the others must form a majority without them.
                 let outvoted =
                     honest > faulty && honest >= quorum && self.policy.max_replicas >= quorum + faulty;
                 outvoted
@@ -257,12 +245,13 @@ impl Scenario {
                     && replicas - faulty >= quorum
                     && self.has_enough_honest_auditors(honest)
             }
-            // A task that opens while most workers are away has only `replicas` seats, and the faulty may take them.
+            // A task that opens while most workers are absent has only `replicas` seats, and faulty workers
+            // may take them.
             Electorate::All => 2 * honest > nodes.max(replicas) && honest >= quorum && replicas > 2 * faulty,
         }
     }
 
-    /// Whether the honest workers beside the prover outvote those who lie about it.
+    /// Returns whether the honest workers other than the prover can outvote the lying auditors.
     fn has_enough_honest_auditors(&self, honest: u32) -> bool {
         self.policy.audit_rule().is_none_or(|rule| {
             let needed = rule.passes.max(self.faulty() + 1);
@@ -270,7 +259,7 @@ impl Scenario {
         })
     }
 
-    /// What wins is audited, where enough honest workers are there to do that.
+    /// Adds audits to the policy if there are enough honest workers to perform them.
     fn draw_audits(&mut self, chance: &mut Chance) {
         let honest = self.nodes() - self.faulty();
         let policy = &mut self.policy;
@@ -293,7 +282,7 @@ impl Scenario {
         }
     }
 
-    /// Most crashes come soon after a start, where much happens, and some late.
+    /// Most crashes come soon after a start, when the coordinator is busiest, and a few come late.
     fn draw_coordinator_crashes(&mut self, chance: &mut Chance) {
         for _ in 0..chance.among(0..=COORDINATOR_CRASHES_MAX) {
             let magnitude = chance.among(0..=10);
@@ -308,7 +297,8 @@ impl Scenario {
         }
     }
 
-    /// So many coordinators share the ledger, each with a clock of its own. There are always elections to look at.
+    /// Sets up `count` coordinators, each with its own clock, and ensures at least one crash so that an
+    /// election occurs.
     fn draw_coordinators(&mut self, count: u32, chance: &mut Chance) {
         while self.coordinator_crashes.is_empty() {
             self.draw_coordinator_crashes(chance);
@@ -316,7 +306,7 @@ impl Scenario {
         self.clocks_ahead_ms = (0..count).map(|_| chance.among(0..=CLOCKS_APART_MS_MAX)).collect();
         for crash in &mut self.coordinator_crashes {
             crash.lingers = chance.happens(700_000);
-            // Two that are left can admit another one; one alone of two cannot.
+            // Two survivors can admit a replacement, but one survivor out of two cannot.
             crash.heir_ahead_ms =
                 (count > 2 && chance.happens(300_000)).then(|| chance.among(0..=CLOCKS_APART_MS_MAX));
         }
@@ -334,7 +324,7 @@ impl Scenario {
             doubled_per_million,
             delay_us: (shortest_us, shortest_us * chance.among(1..=50)),
             reorders: chance.happens(500_000),
-            // Long before a lease ends: a worker that is gone is noticed first.
+            // Well below the lease duration, so that a disconnection is noticed before a lease expires.
             silence_us: self.policy.lease_ms * 1000 / 4,
         };
     }
@@ -370,7 +360,7 @@ impl Scenario {
     }
 }
 
-/// Up to four jobs that share the tasks, submitted while things go wrong.
+/// Splits the tasks over up to four jobs, which are submitted while faults are being injected.
 fn jobs(troubled: bool, tasks: u64, chance: &mut Chance) -> Vec<PlannedJob> {
     if !troubled {
         return vec![PlannedJob { at_us: 0, tasks }];
@@ -410,7 +400,7 @@ fn tolerate(options: &Options, nodes: u32, chance: &mut Chance) -> u32 {
 
 fn faulty(options: &Options, nodes: u32, tolerate: u32, chance: &mut Chance) -> u32 {
     if let Some(probability) = options.collude {
-        // Parts of a million are fine enough for what a percentage is compared with.
+        // Parts per million are precise enough for a comparison with percentages.
         let per_million = crate::chance::per_million(probability);
         return u32::try_from((0..nodes).filter(|_| chance.happens(per_million)).count()).unwrap_or(nodes);
     }
@@ -419,7 +409,7 @@ fn faulty(options: &Options, nodes: u32, tolerate: u32, chance: &mut Chance) -> 
 
 fn policy(options: &Options, nodes: u32, tolerate: u32, faulty: u32, chance: &mut Chance) -> Policy {
     let mut policy = Policy::tolerating(tolerate);
-    // The shortest leases that hold on to a worker for longer than the longest computation.
+    // Even the shortest of these leases outlasts the longest computation.
     policy.lease_ms = chance.among(10_000..=60_000);
     if let Some(replicas) = options.replicas {
         policy.quorum = replicas / 2 + 1;
@@ -444,7 +434,8 @@ fn policy(options: &Options, nodes: u32, tolerate: u32, faulty: u32, chance: &mu
 
 fn members(options: &Options, nodes: u32, faulty: u32, policy: &Policy, chance: &mut Chance) -> Vec<Member> {
     let mut faulty_first: Vec<bool> = (0..nodes).map(|number| number < faulty).collect();
-    // Colluders join one after the other, as they would to sit together; whether they do is up to the machine's lots.
+    // Colluders join consecutively, as they would to get seats on the same tasks. The machine's random
+    // assignment must defeat that.
     if options.collude.is_none() {
         chance.shuffle(&mut faulty_first);
     }

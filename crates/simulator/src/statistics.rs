@@ -1,9 +1,11 @@
-//! What chance alone would give: the binomial tail, and how far a measured rate may be from it.
+//! Computes the binomial tail, which predicts how often colluders win, and the standard error of a measured
+//! rate.
 
-/// The probability that at least `needed` of `drawn` independent heads are wrong, where each is with `probability`.
+/// The probability that at least `needed` of `drawn` independent voters are wrong, if each is wrong with
+/// `probability`.
 ///
-/// This is how often a wrong value wins where a fraction of all workers say the same lie and the electorate is drawn at
-/// random: the honest limit of counting heads.
+/// This is how often a wrong value wins if that fraction of all workers collude and voters are chosen at
+/// random. It is the inherent limit of a majority vote.
 #[must_use]
 pub fn binomial_tail(drawn: u32, needed: u32, probability: f64) -> f64 {
     let mut term = (1.0 - probability).powi(i32::try_from(drawn).unwrap_or(i32::MAX));
@@ -20,8 +22,8 @@ pub fn binomial_tail(drawn: u32, needed: u32, probability: f64) -> f64 {
     tail.min(1.0)
 }
 
-/// A rate over worlds of the same size, with its standard error. The tasks of one world share their workers, so worlds,
-/// and not tasks, are what is independent (a cluster sample).
+/// A rate over worlds of equal size, with its standard error. The tasks of one world share their workers, so
+/// the independent samples are worlds and not tasks (a cluster sample).
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct ClusteredRate {
     worlds: f64,
@@ -31,7 +33,7 @@ pub struct ClusteredRate {
 }
 
 impl ClusteredRate {
-    /// Takes in a world with so many hits among so many tasks; every world must have the same number of tasks.
+    /// Adds the result of one world. Every world must have the same number of tasks.
     pub fn add(&mut self, hits: u32, tasks: u32) {
         self.worlds += 1.0;
         self.tasks += f64::from(tasks);
@@ -39,13 +41,13 @@ impl ClusteredRate {
         self.hits_squared += f64::from(hits) * f64::from(hits);
     }
 
-    /// Hits a task.
+    /// Hits per task.
     #[must_use]
     pub fn rate(&self) -> f64 {
         if self.tasks > 0.0 { self.hits / self.tasks } else { 0.0 }
     }
 
-    /// The standard deviation of [`ClusteredRate::rate`]; nothing below two worlds.
+    /// The standard deviation of [`ClusteredRate::rate`], or `None` with fewer than two worlds.
     #[must_use]
     pub fn standard_error(&self) -> Option<f64> {
         if self.worlds < 2.0 {

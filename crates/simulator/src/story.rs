@@ -1,4 +1,5 @@
-//! What happened in each round, for people: who was asked, who said what and when, and how it ended.
+//! Records a transcript of a world for display: each round's ballots with their arrival times, each verdict,
+//! and the elections.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +9,6 @@ use wire::{ballot::ReplicaId, digest::Digest};
 
 use crate::{behaviour::Behaviour, invariants::TaskKey, scenario::Scenario, values};
 
-/// The rounds of a world.
 #[derive(Debug, Clone)]
 pub struct Story {
     behaviours: Vec<Behaviour>,
@@ -16,56 +16,52 @@ pub struct Story {
     elections: Vec<Election>,
 }
 
-/// A coordinator leads from now on.
+/// The start of a coordinator's term as leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Election {
-    /// Its number, from 0.
+    /// The coordinator's number, from 0.
     pub leader: u32,
-    /// The number of the election, from 0 for the first leader.
+    /// 0 for the first leader.
     pub term: u32,
-    /// When, in microseconds.
     pub at_us: u64,
 }
 
 /// One task, from its first ballot to its end.
 #[derive(Debug, Clone, Default)]
 pub struct Round {
-    /// Every ballot that arrived, in this order.
+    /// Every ballot in order of arrival.
     pub ballots: Vec<Said>,
-    /// How it ended; nothing where it did not.
+    /// `None` if the task did not end.
     pub result: Option<Verdict>,
-    /// Whether an accepted value is the truth.
+    /// Whether the accepted value is correct.
     pub is_right: bool,
-    /// Ballots for the accepted value when it was decided, audits that it passed among them.
+    /// The ballots for the accepted value at the verdict, including the audits that it passed.
     pub votes: u32,
-    /// Ballots for another value when it was decided.
+    /// The ballots for other values at the verdict.
     pub against: u32,
     /// How many workers were asked.
     pub asked: u32,
-    /// When it was decided, in microseconds.
     pub decided_us: u64,
-    /// Those who sent ballots in another's name, or old ones of another.
+    /// Workers that forged or replayed another worker's ballots.
     pub forgers: BTreeSet<u32>,
-    /// Those whom their ballots show to be faulty: they forged, dissented, or contradicted themselves.
+    /// Workers whose ballots prove them faulty, by forgery, dissent or equivocation.
     pub found: BTreeSet<u32>,
 }
 
-/// A ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Said {
     pub worker: u32,
-    /// What it says.
     pub digest: Digest,
-    /// Whether that is the truth.
+    /// Whether the digest is correct.
     pub is_right: bool,
-    /// When it arrived, in microseconds.
+    /// The time of arrival.
     pub at_us: u64,
-    /// Whether the task was decided before.
+    /// Whether the ballot arrived after the verdict.
     pub is_late: bool,
 }
 
 impl Round {
-    /// Who said first what the others then agreed to or not.
+    /// The first ballot, with which the later ones agree or disagree.
     #[must_use]
     pub fn proposer(&self) -> Option<&Said> {
         self.ballots.first()
@@ -79,7 +75,7 @@ impl Story {
         Self { behaviours, rounds: BTreeMap::new(), elections }
     }
 
-    /// How each worker behaves, by number.
+    /// Indexed by worker number.
     #[must_use]
     pub fn behaviours(&self) -> &[Behaviour] {
         &self.behaviours
@@ -90,7 +86,6 @@ impl Story {
         self.rounds.iter().map(|(task, round)| (*task, round))
     }
 
-    /// Who led, in order.
     #[must_use]
     pub fn elections(&self) -> &[Election] {
         &self.elections
@@ -127,7 +122,7 @@ impl Story {
         round.against = u32::try_from(said(false)).unwrap_or(u32::MAX);
     }
 
-    /// What only the end shows: whom the ballots, the late ones as well, convict.
+    /// Determines the faulty workers of each round. This runs at the end, so that late ballots are included.
     pub(crate) fn finish(&mut self) {
         for round in self.rounds.values_mut() {
             let accepted = match &round.result {
@@ -146,7 +141,7 @@ impl Story {
     }
 }
 
-/// How many workers were asked, or have voted.
+/// The number of distinct workers that got a lease or voted.
 fn asked(tally: &Tally) -> u32 {
     let leased = tally.issued().iter().map(|issued| issued.worker);
     let asked: BTreeSet<_> = leased.chain(tally.ballots().keys().copied()).collect();

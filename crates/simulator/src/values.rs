@@ -1,6 +1,8 @@
-//! What is computed here: nothing. The truth of a task and every lie about it are digests made of its number, at once.
+//! Derives simulated ids, correct digests and wrong digests directly from numbers, in place of real
+//! computation.
 //!
-//! Nobody hashes: a simulated task costs a few multiplications, so that the time goes to the vote.
+//! No cryptographic hash is used. A simulated task costs a few multiplications, so nearly all the time is
+//! spent in the vote.
 
 use wire::{
     digest::Digest,
@@ -8,7 +10,6 @@ use wire::{
     names::{JobId, TaskId},
 };
 
-/// The job with this number.
 #[must_use]
 pub fn job_id(number: u32) -> JobId {
     let mut bytes = [0; 16];
@@ -16,33 +17,32 @@ pub fn job_id(number: u32) -> JobId {
     JobId(bytes)
 }
 
-/// The number of a job that was named by [`job_id`].
+/// The inverse of [`job_id`].
 #[must_use]
 pub fn job_number(job: JobId) -> u32 {
     let [a, b, c, d, ..] = job.0;
     u32::from_be_bytes([a, b, c, d])
 }
 
-/// The task with this number in the job.
 #[must_use]
 pub fn task_id(job: JobId, index: u64) -> TaskId {
     let [a, b, c, d, ..] = job.0;
     TaskId(Digest(spread((u64::from(u32::from_be_bytes([a, b, c, d])) << 32) | index, 0)))
 }
 
-/// What the task yields.
+/// The correct digest of a task.
 #[must_use]
 pub fn truth(task: TaskId) -> Digest {
     Digest(spread(first_lane(task), 1))
 }
 
-/// A wrong digest: the same for the same `liar`, another for every other one.
+/// A wrong digest, which differs for each `liar`.
 #[must_use]
 pub fn lie(task: TaskId, liar: u32) -> Digest {
     Digest(spread(first_lane(task), 2 + u64::from(liar)))
 }
 
-/// The worker with this number, from 0. Its name for people is one more: see [`worker_name`].
+/// Workers are numbered from 0, whereas [`worker_name`] counts from 1.
 #[must_use]
 pub fn node_id(worker: u32) -> NodeId {
     let mut bytes = [0; 32];
@@ -50,14 +50,14 @@ pub fn node_id(worker: u32) -> NodeId {
     NodeId(bytes)
 }
 
-/// The number of a worker that was named by [`node_id`].
+/// The inverse of [`node_id`].
 #[must_use]
 pub fn worker_number(id: &NodeId) -> u32 {
     let [a, b, c, d, ..] = id.0;
     u32::from_be_bytes([a, b, c, d])
 }
 
-/// How people call a worker: they count from 1.
+/// The display name of a worker, counting from 1.
 #[must_use]
 pub fn worker_name(worker: u32) -> String {
     format!("node {}", u64::from(worker) + 1)
@@ -69,7 +69,8 @@ fn first_lane(task: TaskId) -> u64 {
     u64::from_le_bytes(lane)
 }
 
-/// Four lanes of the output function of `SplitMix64` (Steele, Lea and Flood, 2014): a bijection of the number in each lane.
+/// Expands a number to four outputs of `SplitMix64` (Steele, Lea and Flood, 2014). Each 64-bit lane is a
+/// bijection of the number.
 pub(crate) fn spread(number: u64, kind: u64) -> [u8; 32] {
     let mut bytes = [0; 32];
     let mut state = number ^ kind.wrapping_mul(0xd1b5_4a32_d192_ed03);

@@ -318,7 +318,7 @@ pub enum Rejected {
     },
     #[error("job {0} has no tasks")]
     EmptyJob(JobId),
-    #[error("worker {} is not in quarantine", .0.short())]
+    #[error("worker {} is in no quarantine", .0.short())]
     NotQuarantined(NodeId),
     /// The task has no accepted outcome, or the acknowledged digest differs from the accepted one.
     #[error("worker {} acknowledged a digest that is not the accepted one", .0.short())]

@@ -221,7 +221,7 @@ fn waits_for_more(index: u64, workers: usize, tally: &Tally) -> String {
                 others => format!("; another answer came by {}", listed(others)),
             };
             format!(
-                "{waits}, and those that agree have the {axis} {}, where {needed} different ones must agree{others}",
+                "{waits}, and the agreeing ballots have the {axis} {}, where {needed} different ones must agree{others}",
                 listed(&values)
             )
         }

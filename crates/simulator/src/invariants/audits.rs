@@ -1,7 +1,8 @@
-//! What is accepted was carried by its audits, where the policy asks for some: enough of them passed, more than failed, for
-//! somebody who computed it and whom auditors did not strike out, and a quorum of different workers signed for it.
+//! Checks that an accepted outcome has passed the audits that the policy requires. For some prover that was
+//! not struck out, the passes must reach the required number and outnumber the rejections. A quorum of
+//! distinct workers must also have signed for the outcome.
 //!
-//! The count is a plain one over what was taken, worker by worker, and knows nothing of the tally's.
+//! The check recounts the observed ballots and is independent of the tally.
 
 use std::collections::BTreeSet;
 
@@ -13,20 +14,21 @@ use crate::scenario::Scenario;
 
 const INVARIANT: &str = "what is accepted passed its audits";
 
-/// What the audits of an accepted outcome come to.
+/// An independent count of the audits of an accepted outcome.
 #[derive(Debug)]
 pub(super) struct Trial {
-    /// The most audits that one prover who stands passed, with those that failed.
+    /// The passes and rejections of the best prover that was not struck out.
     best: Option<(usize, usize)>,
     passes_needed: usize,
-    /// Those who signed for the outcome: who computed it and stands, and who found it right.
+    /// The workers that signed for the outcome: its provers that were not struck out, and the auditors that
+    /// passed them.
     pub(super) signers: BTreeSet<u32>,
-    /// Whether those who computed it must be a majority, too.
+    /// Whether the workers that computed the outcome must also form a majority.
     pub(super) needs_majority: bool,
 }
 
 impl Trial {
-    /// Counts; nothing where nothing is audited.
+    /// Returns `None` if the policy requires no audits.
     pub(super) fn of(record: &TaskRecord, accepted: &Digest, scenario: &Scenario) -> Option<Self> {
         let auditing = scenario.policy.auditing;
         let quorum = scenario.policy.quorum as usize;
@@ -58,7 +60,6 @@ impl Trial {
         Some(Self { best, passes_needed, signers, needs_majority: !is_alone && !is_anybody_struck })
     }
 
-    /// Whether the outcome may be accepted.
     pub(super) fn check(&self, index: u64, quorum: usize) -> Result<(), Violation> {
         let fail = |what: String| Err(Violation { invariant: INVARIANT, what });
         let (passes, failures) = self.best.unwrap_or_default();
@@ -78,7 +79,8 @@ impl Trial {
     }
 }
 
-/// Which workers found right what a prover computed, and which found it wrong; nobody is heard about itself.
+/// Returns the auditors that passed and those that rejected a prover's outcome. An audit by the prover itself
+/// is ignored.
 fn heard_of(record: &TaskRecord, prover: u32, outcome: &Digest) -> (BTreeSet<u32>, BTreeSet<u32>) {
     let about = record.findings().iter().filter(|finding| {
         finding.prover == prover && finding.auditor != prover && finding.outcome == *outcome

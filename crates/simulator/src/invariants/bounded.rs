@@ -1,5 +1,5 @@
-//! Nothing grows without a bound: timers, debts, leases and messages under way stay in proportion to the workers and to
-//! the tasks.
+//! Checks that timers, pending corrections, leases and messages in flight stay proportional to the numbers of
+//! workers and tasks.
 
 use vote::Machine;
 use wire::limits::SLOTS_MAX;
@@ -9,15 +9,15 @@ use crate::scenario::Scenario;
 
 /// How many light tasks a slot holds.
 const LIGHT_PER_SLOT: u64 = 64;
-/// Messages and computations under way for each lease that a worker can hold: what orders, reports and cancels it, each
-/// perhaps doubled.
+/// The events allowed per lease that a worker can hold: the lease, its computation, its report and its
+/// cancellation, each possibly duplicated.
 const PLANNED_PER_LEASE: u64 = 16;
-/// What is planned beside that: mishaps, and what each worker is about to do.
+/// The further events allowed per worker, for injected faults and its own timers.
 const PLANNED_BESIDE: u64 = 64;
-/// What one worker is told of one task: that its ballots are safe, and what was accepted.
+/// The outputs allowed per worker and task, for ballot confirmations and corrections.
 const ACTS_PER_WORKER: u64 = 4;
 
-/// The most that each kind of thing may be in a world.
+/// The maximum size of each collection in a world.
 #[derive(Debug)]
 pub(super) struct Bounds {
     workers: u64,
@@ -38,11 +38,11 @@ impl Bounds {
             workers,
             leases,
             tallies: tasks,
-            // One for each lease, for each correction that waits for its acknowledgement, for each worker that is watched,
-            // for each engine in quarantine, and for each task whose outcome is waited for.
+            // One timer for each lease, pending correction, monitored worker, quarantined engine and awaited
+            // outcome.
             timers: leases + tasks * workers + 3 * workers + 2 * tasks,
             debts: tasks * workers,
-            // A verdict and what follows from it, for each worker that has voted or is told.
+            // A verdict and its outputs for each worker that voted or is corrected.
             waiting: tasks * (ACTS_PER_WORKER * workers + 2),
             events: leases * PLANNED_PER_LEASE + workers * PLANNED_BESIDE + tasks * workers,
         }
@@ -55,14 +55,14 @@ impl Bounds {
             ("leases", sizes.leases, self.leases),
             ("tallies", sizes.tallies, self.tallies),
             ("timers", sizes.timers, self.timers),
-            ("debts", sizes.debts, self.debts),
+            ("pending corrections", sizes.debts, self.debts),
             ("orders", sizes.outputs, 0),
             ("orders that wait for the disk", waiting, self.waiting),
             ("events", planned, self.events),
         ];
         for (what, size, most) in kinds {
             if size as u64 > most {
-                let what = format!("there are {size} {what}, and {most} are the most that can be needed");
+                let what = format!("there are {size} {what}, but at most {most} can be needed");
                 return Err(Violation { invariant: "nothing grows without a bound", what });
             }
         }

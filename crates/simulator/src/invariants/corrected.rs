@@ -1,5 +1,5 @@
-//! Every dissenter of a decided task holds the accepted outcome in the end, or is on standby: not there to be told. Where the
-//! outcome itself is lost with everybody who had it, there is nothing to tell.
+//! Checks that every present dissenter that accepts corrections ends up with the accepted outcome. Tasks
+//! whose outcome was lost are exempt.
 
 use record::verdict::Verdict;
 use vote::Machine;
@@ -17,7 +17,7 @@ pub(super) fn check(record: &Record, machine: &Machine, members: &impl Members) 
         for worker in dissenters.filter(|worker| members.is_there(*worker) && members.obeys(*worker)) {
             if members.stored(worker, task) != Some(*accepted) {
                 let (who, index) = (values::worker_name(worker), task.index);
-                let what = format!("{who} dissented on task {index}, is there, and holds something else");
+                let what = format!("{who} dissented on task {index}, is present, and still holds another outcome");
                 return Err(Violation { invariant: "every dissenter is corrected", what });
             }
         }

@@ -1,4 +1,4 @@
-//! With enough honest workers every task is decided in the end; within the fault bound it is accepted.
+//! Checks that every task is eventually accepted if there are enough honest workers.
 
 use record::verdict::Verdict;
 use vote::Machine;
@@ -22,8 +22,8 @@ pub(super) fn check(record: &Record, machine: &Machine, scenario: &Scenario) -> 
         let open = progress.map_or(0, |progress| progress.tasks - progress.accepted - progress.unaccepted);
         let state = state.state();
         let what = match state {
-            JobState::Running => format!("job {job} came to rest with {open} tasks open: {waiting}"),
-            _ => format!("job {job} came to rest in state {state:?}: {waiting}"),
+            JobState::Running => format!("job {job} is stuck with {open} tasks open: {waiting}"),
+            _ => format!("job {job} is stuck in state {state:?}: {waiting}"),
         };
         return Err(Violation { invariant: INVARIANT, what });
     }
@@ -31,7 +31,7 @@ pub(super) fn check(record: &Record, machine: &Machine, scenario: &Scenario) -> 
         let Some(verdict @ (Verdict::Undecided | Verdict::Failed(_))) = seen.verdict() else { continue };
         let (index, job) = (task.index, task.job);
         let what =
-            format!("task {index} of job {job} ended {verdict:?}, and enough honest workers were there");
+            format!("task {index} of job {job} ended {verdict:?}, although there were enough honest workers");
         return Err(Violation { invariant: INVARIANT, what });
     }
     Ok(())

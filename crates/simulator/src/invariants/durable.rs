@@ -1,5 +1,5 @@
-//! Accepted means durable: whatever anybody is told is in the synced part of the log at that moment, and a coordinator that
-//! crashes afterwards comes back with the same verdict.
+//! Checks that everything the coordinator announces is already in the synced part of the log, and that each
+//! announced verdict survives a crash.
 
 use record::{
     ledger::{Entry, Record as Written},
@@ -17,7 +17,7 @@ fn fail(what: String) -> Result<(), Violation> {
     Err(Violation { invariant: INVARIANT, what })
 }
 
-/// These entries survive every crash from now on.
+/// Records that these entries are durable.
 pub(super) fn synced(record: &mut Record, entries: &[Entry]) -> Result<(), Violation> {
     for entry in entries {
         match &entry.record {
@@ -60,25 +60,23 @@ pub(super) fn synced(record: &mut Record, entries: &[Entry]) -> Result<(), Viola
     Ok(())
 }
 
-/// A client hears that its job is taken.
+/// Checks the acknowledgement of a job to its client.
 pub(super) fn check_taken(record: &Record, job: JobId) -> Result<(), Violation> {
     if record.taken.contains(&job) {
         return Ok(());
     }
-    fail(format!("job {job} is said to be taken, and its submission is not synced"))
+    fail(format!("job {job} is acknowledged, but its submission is not synced"))
 }
 
-/// Somebody hears how a task was decided.
 pub(super) fn check_announced(record: &Record, task: TaskKey, verdict: &Verdict) -> Result<(), Violation> {
     let durable = record.task(task).and_then(|seen| seen.durable.as_ref());
     if durable == Some(verdict) {
         return Ok(());
     }
     let index = task.index;
-    fail(format!("task {index} is announced as {verdict:?}, and what is synced of it is {durable:?}"))
+    fail(format!("task {index} is announced as {verdict:?}, but its synced verdict is {durable:?}"))
 }
 
-/// A dissenter hears what was accepted.
 pub(super) fn check_corrected(
     record: &Record,
     replica: &ReplicaId,
@@ -87,29 +85,28 @@ pub(super) fn check_corrected(
     check_announced(record, TaskKey::of(replica), &Verdict::Accepted(accepted))
 }
 
-/// A worker hears that its ballot is safe.
+/// Checks the confirmation of a ballot to its worker.
 pub(super) fn check_counted(record: &Record, worker: &NodeId, replica: &ReplicaId) -> Result<(), Violation> {
     let number = worker_number(worker);
     if record.task(TaskKey::of(replica)).is_some_and(|seen| seen.durable_voters.contains(&number)) {
         return Ok(());
     }
     let (who, index) = (worker_name(number), replica.index);
-    fail(format!("{who} hears that its ballot on task {index} is safe, and it is not synced"))
+    fail(format!("the ballot of {who} on task {index} is confirmed, but it is not synced"))
 }
 
-/// A client hears that its job is over.
 pub(super) fn check_over(record: &Record, job: JobId, state: JobState) -> Result<(), Violation> {
     if record.over.get(&job) == Some(&state) {
         return Ok(());
     }
-    fail(format!("job {job} is said to be over, and that is not synced"))
+    fail(format!("job {job} is announced as finished, but its end is not synced"))
 }
 
-/// The coordinator is back: whatever was told still holds.
+/// Checks that every announced verdict still holds after a restart.
 pub(super) fn check_restarted(record: &Record, machine: &Machine) -> Result<(), Violation> {
     for (task, seen) in record.tasks() {
         let Some(told) = &seen.told else { continue };
-        // The oldest jobs that are over are forgotten.
+        // The oldest finished jobs have been evicted.
         let Some(job) = machine.job(task.job) else { continue };
         let holds = job.is_settled(task.index)
             || job.tally(task.index).is_some_and(|tally| match (tally.state(), told) {
@@ -122,7 +119,7 @@ pub(super) fn check_restarted(record: &Record, machine: &Machine) -> Result<(), 
         if !holds {
             let index = task.index;
             return fail(format!(
-                "task {index} was told as {told:?}, and the coordinator came back without that"
+                "task {index} was announced as {told:?}, but a restart lost that verdict"
             ));
         }
     }

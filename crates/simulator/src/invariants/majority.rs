@@ -1,7 +1,7 @@
-//! What is accepted has its proof: ballots of a quorum of different workers, more than half of all ballots that count
-//! or may still come, spread as the policy asks, and the certificate says the same.
+//! Checks that an accepted value has ballots from a quorum of distinct workers, more than half of all counted
+//! and outstanding ballots, and the required spread. Its certificate must show the same ballots.
 //!
-//! This holds beyond the fault bound, too: too many liars may win, but never without the votes.
+//! This also holds beyond the fault bound: too many liars may win, but never without the votes.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ pub(super) fn check(
 ) -> Result<(), Violation> {
     let Verdict::Accepted(accepted) = &decided.verdict else { return Ok(()) };
     let index = task.index;
-    // Each worker has one ballot there.
+    // The history has at most one ballot per worker.
     let agreeing = || record.ballots().filter(|(_, digest)| digest == accepted).map(|(worker, _)| worker);
     let (votes, all) = (agreeing().count(), record.ballots().count());
     let quorum = scenario.policy.quorum as usize;
@@ -33,13 +33,14 @@ pub(super) fn check(
     if let Some(trial) = &trial {
         trial.check(index, quorum)?;
     }
-    // Where one computes alone, or somebody was struck out, audits carry what is accepted, and no majority.
+    // If one worker computes alone, or a prover was struck out, the audits justify the verdict and no
+    // majority is needed.
     let needs_majority = trial.as_ref().is_none_or(|trial| trial.needs_majority);
     if needs_majority && votes < quorum {
         return fail(format!("task {index} is accepted with {votes} ballots, and the quorum is {quorum}"));
     }
     let tally = machine.job(task.job).and_then(|job| job.tally(index));
-    // A replica that is run after the verdict, for its outcome, changes no vote.
+    // A replica that recomputes the outcome after the verdict does not affect the vote.
     let computing = |tally: &Tally| tally.outstanding().filter(|(_, issued)| issued.audit.is_none()).count();
     let out = tally.filter(|tally| tally.is_open()).map_or(0, computing);
     if needs_majority && 2 * votes <= all + out {
@@ -73,7 +74,7 @@ pub(super) fn check(
     if written != heard {
         return fail(format!("the log has {written} audits on task {index}, and {heard} were counted"));
     }
-    // What a certificate is made of, looked at where it lies.
+    // Inspect the certificate's ballots in the tally, without building the certificate.
     let Some((tally, decision)) = tally.and_then(|tally| Some((tally, tally.decision()?))) else {
         return fail(format!("task {index} is accepted without a certificate"));
     };

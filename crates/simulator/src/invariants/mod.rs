@@ -1,26 +1,27 @@
-//! What must hold in every world, whatever goes wrong; each invariant has a file of its own.
+//! Checks the invariants that must hold in every world under any fault. Each invariant has its own file.
 //!
-//! They look at what a world did from outside: at ballots that were taken, at what was written down, synced and told,
-//! and at what workers hold in the end. They keep a plain record of their own and believe no count of the machine's.
+//! The checks observe a world from outside: the accepted ballots, the entries that are written and synced,
+//! the announcements, and the outcomes that workers hold at the end. They maintain their own history and do
+//! not rely on the machine's counts.
 //!
 //! | file | invariant |
 //! |---|---|
-//! | `truth.rs` | No wrong value is accepted while no more workers are faulty than the policy survives. |
-//! | `majority.rs` | What is accepted has the quorum and more than half of all ballots, spread as the policy asks. |
-//! | `audits.rs` | Where the policy asks for audits, what is accepted has passed them. |
-//! | `decided.rs` | With enough honest workers every task is decided. |
-//! | `one_verdict.rs` | There is one verdict per task over the whole life of the log, and nobody hears of it twice. |
-//! | `durable.rs` | Whatever anybody is told is synced when it is told, and decided the same way after each crash. |
+//! | `truth.rs` | No wrong value is accepted within the policy's fault bound. |
+//! | `majority.rs` | An accepted value has the quorum, more than half of all ballots, and the required spread. |
+//! | `audits.rs` | An accepted value has passed the audits that the policy requires. |
+//! | `decided.rs` | With enough honest workers, every task is decided. |
+//! | `one_verdict.rs` | Each task has one verdict in the whole log, and it is announced at most once. |
+//! | `durable.rs` | Every announcement is synced beforehand and still holds after each crash. |
 //! | `replayable.rs` | A follower that applies the log reaches the leader's state. |
 //! | `no_rerun.rs` | A decided task is not leased again, unless its outcome is lost. |
 //! | `corrected.rs` | Every dissenter of a decided task is corrected or on standby. |
-//! | `refused.rs` | A ballot is refused for what it says itself, never for those that came with it. |
-//! | `presence.rs` | Who is on standby gets no lease; who comes back hears first what it missed. |
-//! | `standing.rs` | An engine in quarantine gets no lease, also after a restart. No honest one gets there. |
+//! | `refused.rs` | A ballot is refused only for its own content, never for the rest of its bundle. |
+//! | `presence.rs` | A worker on standby gets no lease, and a returning worker gets its corrections first. |
+//! | `standing.rs` | A quarantined engine gets no lease, even after a restart. No honest engine is quarantined. |
 //! | `bounded.rs` | Nothing grows without a bound. |
 //!
-//! The invariants are tested themselves: `tests/simulation/planted` plants bugs in front of the machine, and each
-//! must be found by the invariant that is there for it.
+//! The invariants have their own tests: `tests/simulation/planted` wraps the machine with deliberate bugs,
+//! and each bug must be caught by the intended invariant.
 
 mod audits;
 mod bounded;
@@ -61,7 +62,6 @@ pub use truth::is_wrong;
 
 use crate::{scenario::Scenario, values::worker_number};
 
-/// A task of a world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TaskKey {
     pub job: JobId,
@@ -69,34 +69,33 @@ pub struct TaskKey {
 }
 
 impl TaskKey {
-    /// The task that a replica is an execution of.
     #[must_use]
     pub fn of(replica: &ReplicaId) -> Self {
         Self { job: replica.job, index: replica.index }
     }
 }
 
-/// Something that must never be.
+/// A violated invariant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{invariant}: {what}")]
 pub struct Violation {
-    /// What was to hold.
+    /// The invariant's name.
     pub invariant: &'static str,
     /// What happened instead.
     pub what: String,
 }
 
-/// How the workers of a world stand when it has come to rest.
+/// The state of a world's workers once the world is idle.
 pub trait Members {
-    /// Whether the worker's process runs, the coordinator is connected to it, and it is not on standby.
+    /// Returns whether the worker is running, connected and not on standby.
     fn is_there(&self, worker: u32) -> bool;
-    /// Whether it replaces what it stored when it is told to.
+    /// Returns whether the worker applies corrections.
     fn obeys(&self, worker: u32) -> bool;
-    /// What it has stored of a task.
+    /// The digest of the outcome that the worker has stored for a task.
     fn stored(&self, worker: u32, task: TaskKey) -> Option<Digest>;
 }
 
-/// All invariants, and the record that they are checked against.
+/// All invariant checkers and the history that they check against.
 #[derive(Debug)]
 pub struct Invariants {
     bounds: Bounds,
@@ -107,7 +106,6 @@ pub struct Invariants {
 }
 
 impl Invariants {
-    /// Those of the world of this scenario, in which nothing has happened.
     #[must_use]
     pub fn new(scenario: &Scenario) -> Self {
         Self {
@@ -119,17 +117,17 @@ impl Invariants {
         }
     }
 
-    /// The coordinator's clock shows this time, in milliseconds.
+    /// Records the time on the coordinator's clock.
     pub fn time(&mut self, now_ms: u64) {
         self.presence.time(now_ms);
     }
 
-    /// A ballot was taken.
+    /// Records a ballot that the machine accepted.
     pub fn ballot_taken(&mut self, task: TaskKey, worker: u32, replica_number: u32, digest: Digest) {
         self.record.task_mut(task).take(worker, replica_number, digest);
     }
 
-    /// An audit was taken: what it says, and about what.
+    /// Records an audit that the machine accepted.
     pub fn audit_taken(
         &mut self,
         task: TaskKey,
@@ -143,43 +141,44 @@ impl Invariants {
         self.record.task_mut(task).take_finding(finding);
     }
 
-    /// A ballot is refused.
+    /// Checks a ballot that the machine refused.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the replica was leased to this worker.
     pub fn refused(&self, worker: u32, replica: &ReplicaId, machine: &Machine) -> Result<(), Violation> {
         refused::check(worker, replica, machine)
     }
 
-    /// A worker is connected; what it missed has time until `due_ms`.
+    /// Records that a worker connected. It has until `due_ms` to acknowledge the corrections that it missed.
     pub fn joined(&mut self, worker: u32, due_ms: u64) {
         self.presence.back(worker, &self.record, due_ms);
     }
 
-    /// A worker's connection is gone.
+    /// Records that a worker disconnected.
     pub fn gone(&mut self, worker: u32) {
         self.presence.gone(worker);
     }
 
-    /// The coordinator says how a worker is heard; one that is back has time until `due_ms` for what it missed.
+    /// Records a liveness change. A worker that returns from standby has until `due_ms` to acknowledge the
+    /// corrections that it missed.
     pub fn noted(&mut self, worker: &NodeId, liveness: Liveness, due_ms: u64) {
         self.presence.noted(worker_number(worker), liveness, &self.record, due_ms);
     }
 
-    /// The coordinator has the accepted outcome of a task.
+    /// Records that the coordinator holds the accepted outcome of a task.
     pub fn held(&mut self, task: TaskKey) {
         self.record.task_mut(task).held = true;
     }
 
-    /// A dissenter says that it has the accepted outcome.
+    /// Records that a dissenter acknowledged its correction.
     pub fn acknowledged(&mut self, task: TaskKey, worker: u32) {
         self.record.task_mut(task).acknowledged.push(worker);
     }
 
-    /// A worker gets a lease.
+    /// Checks a new lease.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the worker may not get a lease or the task may not be leased.
     pub fn leased(
         &mut self,
         worker: &NodeId,
@@ -192,10 +191,10 @@ impl Invariants {
         self.presence.check(worker_number(worker), replica.index, &self.record, machine)
     }
 
-    /// A verdict is written down; `held` says whether the coordinator has the outcome already.
+    /// Checks a verdict as it is written. `held` is whether the coordinator already has the outcome.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the verdict is a duplicate, is wrong within the fault bound, or lacks the required votes.
     pub fn decided(
         &mut self,
         decided: &Decided,
@@ -213,34 +212,34 @@ impl Invariants {
         Ok(())
     }
 
-    /// A record is written down at `at_ms` by the coordinator's clock.
+    /// Checks a record that is written at `at_ms` on the coordinator's clock.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails on an unjustified quarantine or readmission.
     pub fn written(&mut self, record: &Written, at_ms: u64) -> Result<(), Violation> {
         self.standings.written(record, at_ms, &self.scenario)
     }
 
-    /// These entries survive every crash from now on.
+    /// Records that these entries are durable.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if a task gets a second durable verdict.
     pub fn synced(&mut self, entries: &[Entry]) -> Result<(), Violation> {
         durable::synced(&mut self.record, entries)
     }
 
-    /// A client hears that its job is taken.
+    /// Checks the acknowledgement of a job to its client.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the submission is not durable.
     pub fn taken(&self, job: JobId) -> Result<(), Violation> {
         durable::check_taken(&self.record, job)
     }
 
-    /// A verdict is announced.
+    /// Checks the announcement of a verdict.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the verdict is not durable or was already announced.
     pub fn announced(&mut self, task: TaskKey, verdict: &Verdict) -> Result<(), Violation> {
         durable::check_announced(&self.record, task, verdict)?;
         let record = self.record.task_mut(task);
@@ -249,43 +248,43 @@ impl Invariants {
         Ok(())
     }
 
-    /// A verdict is announced by a coordinator that another one has replaced.
+    /// Checks an announcement by a deposed leader.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the verdict is not durable.
     pub fn announced_again(&self, task: TaskKey, verdict: &Verdict) -> Result<(), Violation> {
         durable::check_announced(&self.record, task, verdict)
     }
 
-    /// A worker hears that its ballot is safe.
+    /// Checks the confirmation of a ballot to its worker.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the ballot is not durable.
     pub fn counted(&self, worker: &NodeId, replica: &ReplicaId) -> Result<(), Violation> {
         durable::check_counted(&self.record, worker, replica)
     }
 
-    /// A dissenter hears what was accepted.
+    /// Checks a correction that is sent to a dissenter.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if no durable verdict accepts this digest.
     pub fn corrected(&self, replica: &ReplicaId, accepted: Digest) -> Result<(), Violation> {
         durable::check_corrected(&self.record, replica, accepted)
     }
 
-    /// A client hears that its job is over.
+    /// Checks the announcement that a job has finished.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the job's end is not durable.
     pub fn over(&self, job: JobId, state: JobState) -> Result<(), Violation> {
         durable::check_over(&self.record, job, state)
     }
 
-    /// The coordinator crashed. `entries` is what is left of its log, of which `kept` was not synced before; `keeps` says
-    /// which accepted outcomes it still has.
+    /// Rebuilds the history after a coordinator crash. `entries` is the surviving log, `kept` is the part of
+    /// it that was not synced, and `keeps` returns whether an accepted outcome survived.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the surviving entries violate an invariant.
     pub fn crashed(
         &mut self,
         entries: &[Entry],
@@ -298,34 +297,36 @@ impl Invariants {
         self.standings.rebuild(entries, &self.scenario)
     }
 
-    /// The coordinator has read its log, to this end.
+    /// Checks the machine right after it has read its log.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if an announced verdict is missing or has changed.
     pub fn restarted(&self, machine: &Machine) -> Result<(), Violation> {
         durable::check_restarted(&self.record, machine)
     }
 
-    /// The coordinator has read its log, and done what follows from it.
+    /// Checks the machine after it has read its log and executed the resulting outputs.
     ///
     /// # Errors
-    /// The [`Violation`] that this is.
+    /// Fails if the machine's standings differ from those in the log.
     pub fn resumed(&self, machine: &Machine) -> Result<(), Violation> {
         self.standings.check(machine, &self.scenario)
     }
 
-    /// Everything that follows from what has happened is done: so much is planned, and so much waits for the disk.
+    /// Checks the sizes at the end of a step. `planned` counts the scheduled events, and `waiting` counts the
+    /// outputs that wait for a sync.
     ///
     /// # Errors
-    /// The [`Violation`] that the present state is.
+    /// Fails if any size exceeds its bound.
     pub fn step(&self, machine: &Machine, planned: usize, waiting: usize) -> Result<(), Violation> {
         self.bounds.check(machine, planned, waiting)
     }
 
-    /// Nothing will happen any more.
+    /// Checks the final state of an idle world.
     ///
     /// # Errors
-    /// The [`Violation`] that this end is.
+    /// Fails if a task is undecided despite enough honest workers, a standing is wrong, or a dissenter is
+    /// uncorrected.
     pub fn at_rest(
         &self,
         machine: &Machine,
@@ -337,7 +338,6 @@ impl Invariants {
         corrected::check(&self.record, machine, members)
     }
 
-    /// What was seen of each task.
     pub fn record(&self) -> &Record {
         &self.record
     }

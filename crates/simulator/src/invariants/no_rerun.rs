@@ -1,5 +1,5 @@
-//! What is decided is not computed again: a decided task is leased only while its accepted outcome is nowhere, and one that
-//! ended without an accepted value never.
+//! Checks that a decided task is leased again only while the coordinator lacks its accepted outcome. A task
+//! that ended without an accepted value is never leased again.
 
 use record::verdict::Verdict;
 use wire::ballot::ReplicaId;

@@ -1,5 +1,4 @@
-//! One verdict per task over the whole life of the log: what was decided is never decided again or otherwise, and nobody
-//! hears of it twice, whatever crashes in between.
+//! Checks that each task is decided, logged and announced at most once, across all crashes.
 
 use record::verdict::Verdict;
 
@@ -7,7 +6,6 @@ use super::{TaskKey, TaskRecord, Violation};
 
 const INVARIANT: &str = "one verdict per task";
 
-/// A verdict is written down.
 pub(super) fn check_written(task: TaskKey, record: &TaskRecord, verdict: &Verdict) -> Result<(), Violation> {
     match record.verdict() {
         None => Ok(()),
@@ -15,7 +13,6 @@ pub(super) fn check_written(task: TaskKey, record: &TaskRecord, verdict: &Verdic
     }
 }
 
-/// A verdict is announced.
 pub(super) fn check_announced(
     task: TaskKey,
     record: &TaskRecord,
@@ -27,7 +24,6 @@ pub(super) fn check_announced(
     }
 }
 
-/// A verdict is durable.
 pub(super) fn check_synced(task: TaskKey, record: &TaskRecord, verdict: &Verdict) -> Result<(), Violation> {
     match &record.durable {
         None => Ok(()),

@@ -1,5 +1,5 @@
-//! Who is on standby gets no lease, and who comes back hears first what it missed: corrections go before new leases, until
-//! they are acknowledged or the time for that is over.
+//! Checks that a worker on standby gets no lease. A returning worker must also get none until it has
+//! acknowledged the corrections that it missed, or their deadline has passed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,13 +9,13 @@ use wire::status::Liveness;
 use super::{Record, TaskKey, Violation};
 use crate::values::worker_name;
 
-/// Who is away, and who catches up.
+/// Tracks the absent workers and the workers that are catching up.
 #[derive(Debug, Default)]
 pub(super) struct Presence {
     standby: BTreeSet<u32>,
-    /// What each worker that came back is to hear, and until when, in milliseconds.
+    /// For each returned worker, the deadline in milliseconds and the tasks whose corrections it missed.
     missed: BTreeMap<u32, (u64, Vec<TaskKey>)>,
-    /// The latest time that the coordinator saw, in milliseconds: its clock may jump back.
+    /// The latest time that the coordinator's clock has shown. The clock may jump backwards.
     latest_ms: u64,
 }
 
@@ -24,7 +24,6 @@ impl Presence {
         self.latest_ms = self.latest_ms.max(now_ms);
     }
 
-    /// The coordinator says how a worker is heard.
     pub(super) fn noted(&mut self, worker: u32, liveness: Liveness, record: &Record, due_ms: u64) {
         match liveness {
             Liveness::Standby => drop(self.standby.insert(worker)),
@@ -33,7 +32,7 @@ impl Presence {
         }
     }
 
-    /// A worker is back; what it missed has time until `due_ms`.
+    /// Records that a worker returned. It has until `due_ms` to acknowledge the corrections that it missed.
     pub(super) fn back(&mut self, worker: u32, record: &Record, due_ms: u64) {
         self.standby.remove(&worker);
         let owed = record.tasks().filter(|(_, seen)| {
@@ -47,19 +46,18 @@ impl Presence {
         }
     }
 
-    /// A worker's connection is gone.
     pub(super) fn gone(&mut self, worker: u32) {
         self.standby.insert(worker);
         self.missed.remove(&worker);
     }
 
-    /// The coordinator crashed: it knows nobody.
+    /// Resets the state after a coordinator crash.
     pub(super) fn forget(&mut self) {
         self.standby.clear();
         self.missed.clear();
     }
 
-    /// A worker gets a lease.
+    /// Checks a new lease.
     pub(super) fn check(
         &mut self,
         worker: u32,

@@ -1,5 +1,5 @@
-//! A ballot is refused for what it says itself, never for the company in which it came: on a task that is there
-//! and leased to its worker as this replica, there is nothing to refuse.
+//! Checks that a ballot is never refused because of other ballots in its bundle. If its task has a tally and
+//! its replica was leased to its worker, the ballot must be accepted.
 
 use vote::Machine;
 use wire::ballot::ReplicaId;
@@ -18,6 +18,6 @@ pub(super) fn check(worker: u32, replica: &ReplicaId, machine: &Machine) -> Resu
         return Ok(());
     }
     let (who, index) = (worker_name(worker), replica.index);
-    let what = format!("the ballot of {who} on task {index} is refused, and it was leased that replica");
+    let what = format!("the ballot of {who} on task {index} is refused, although it was leased that replica");
     Err(Violation { invariant: "a ballot is refused for what it says itself", what })
 }

@@ -1,4 +1,5 @@
-//! A follower that applies the log finds no broken rule, survives a snapshot, and reaches the leader's state.
+//! Checks that a follower can apply the log without breaking a rule, that its state survives a snapshot, and
+//! that it reaches the leader's state.
 
 use record::state::{RuleViolation, State};
 use vote::TakeoverError;

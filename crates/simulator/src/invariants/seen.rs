@@ -1,5 +1,5 @@
-//! The plain record of a world: for each task, who said what, in order, what was decided, what of it is durable, and
-//! what was told.
+//! Maintains the invariants' own history of a world: for each task, the ballots in order, the verdict, which
+//! parts are durable, and what was announced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,6 @@ use wire::{ballot::Ballot, digest::Digest, names::JobId, status::JobState};
 use super::TaskKey;
 use crate::values::worker_number;
 
-/// Everything that was seen.
 #[derive(Debug, Default)]
 pub struct Record {
     tasks: BTreeMap<TaskKey, TaskRecord>,
@@ -22,16 +21,14 @@ pub struct Record {
     pub(super) over: BTreeMap<JobId, JobState>,
 }
 
-/// What an auditor found.
+/// The result of one audit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Finding {
     pub(super) auditor: u32,
-    /// The number of its replica.
+    /// The replica number of the audit.
     pub(super) number: u32,
-    /// Whose outcome it tested.
     pub(super) prover: u32,
     pub(super) outcome: Digest,
-    /// Whether it is right.
     pub(super) passes: bool,
 }
 
@@ -48,25 +45,25 @@ impl Finding {
     }
 }
 
-/// What was seen of one task.
+/// The history of one task.
 #[derive(Debug, Default)]
 pub struct TaskRecord {
-    /// Each worker's first ballot, with the number of its replica.
+    /// Each worker's first ballot, as worker, replica number and digest.
     ballots: Vec<(u32, u32, Digest)>,
-    /// What auditors found, each as one replica.
+    /// At most one per audit replica.
     findings: Vec<Finding>,
-    /// Those who said two different things about one replica before the verdict.
+    /// Workers that cast two different ballots for one replica before the verdict.
     two_faced: Vec<u32>,
     verdict: Option<Verdict>,
     /// Whether the coordinator has the accepted outcome.
     pub(crate) held: bool,
-    /// The dissenters who said that they have it now.
+    /// The dissenters that have acknowledged their correction.
     pub(super) acknowledged: Vec<u32>,
     /// The verdict that is synced.
     pub(super) durable: Option<Verdict>,
-    /// Those whose ballots are synced.
+    /// The workers whose ballots are synced.
     pub(super) durable_voters: Vec<u32>,
-    /// The verdict that somebody was told.
+    /// The verdict that was announced.
     pub(super) told: Option<Verdict>,
 }
 
@@ -79,13 +76,12 @@ impl Record {
         self.tasks.get(&task)
     }
 
-    /// All tasks of which anything was seen.
     pub fn tasks(&self) -> impl Iterator<Item = (TaskKey, &TaskRecord)> {
         self.tasks.iter().map(|(task, record)| (*task, record))
     }
 
-    /// The coordinator crashed, and this is what is left in its log: whatever else was counted or decided did not happen,
-    /// except that it may have been told.
+    /// Rebuilds the history from the log that survived a crash. Ballots and verdicts that are not in the log
+    /// are dropped, but announcements are remembered.
     pub(super) fn rebuild(&mut self, entries: &[Entry], keeps: impl Fn(&Digest) -> bool) {
         for seen in self.tasks.values_mut() {
             let TaskRecord { durable, durable_voters, told, .. } = std::mem::take(seen);
@@ -101,7 +97,7 @@ impl Record {
                 Written::Late(counted) => {
                     let said = &counted.ballot.ballot;
                     let (voter, number) = (worker_number(&said.worker), said.replica.number);
-                    // A finding that comes after the verdict changes nothing.
+                    // An audit that arrives after the verdict changes nothing.
                     if said.audit.is_none() {
                         self.task_mut(TaskKey::of(&said.replica)).take(voter, number, said.digest);
                     }
@@ -117,17 +113,17 @@ impl Record {
 }
 
 impl TaskRecord {
-    /// Who counts, and what each says.
+    /// The counted ballots, as worker and digest.
     pub fn ballots(&self) -> impl Iterator<Item = (u32, Digest)> {
         self.ballots.iter().map(|(worker, _, digest)| (*worker, *digest))
     }
 
-    /// What was decided, once it was.
     pub fn verdict(&self) -> Option<&Verdict> {
         self.verdict.as_ref()
     }
 
-    /// Takes a ballot: each worker's first counts, and none of one who contradicts itself while the vote is open.
+    /// Adds a ballot. Only a worker's first ballot counts, and none counts if the worker equivocates before
+    /// the verdict.
     pub(super) fn take(&mut self, worker: u32, replica_number: u32, digest: Digest) {
         if self.two_faced.contains(&worker) {
             return;
@@ -141,8 +137,8 @@ impl TaskRecord {
         }
     }
 
-    /// Takes what an auditor found. One that says two things about one replica while the vote is open has said nothing, here
-    /// and elsewhere on the task.
+    /// Adds an audit. If the auditor equivocates before the verdict, all its ballots and audits on the task
+    /// are removed.
     pub(super) fn take_finding(&mut self, finding: Finding) {
         if self.verdict.is_some() || self.two_faced.contains(&finding.auditor) {
             return;
@@ -161,7 +157,7 @@ impl TaskRecord {
         self.two_faced.push(worker);
     }
 
-    /// What auditors found before the verdict.
+    /// The audits that arrived before the verdict.
     pub(super) fn findings(&self) -> &[Finding] {
         &self.findings
     }
@@ -170,7 +166,7 @@ impl TaskRecord {
         self.verdict = Some(verdict);
     }
 
-    /// Whether this worker's ballot counts, and is against what was accepted.
+    /// Returns whether this worker has a counted ballot against the accepted digest.
     pub(super) fn is_dissenter(&self, worker: u32) -> bool {
         let Some(Verdict::Accepted(accepted)) = &self.verdict else { return false };
         self.ballots().any(|(voter, digest)| voter == worker && digest != *accepted)

@@ -1,5 +1,6 @@
-//! Standing follows from what is written down: who is wrong too often is in quarantine, who is there gets no lease and comes
-//! back when its pause is over, and a restart changes none of it. Within the fault bound no honest worker gets there.
+//! Checks that standings follow from the log alone, also across restarts. An engine that is wrong too often
+//! is quarantined, gets no lease, and is not readmitted before its quarantine ends. Within the fault bound,
+//! no honest worker is quarantined.
 
 use std::collections::BTreeMap;
 
@@ -25,14 +26,14 @@ use crate::{
 const INVARIANT: &str = "standing follows from the ledger";
 const NO_LEASE: &str = "who is in quarantine gets no lease";
 
-/// So many wrong answers in a row put an engine in quarantine.
+/// This many consecutive wrong answers put an engine in quarantine.
 const WRONG_IN_A_ROW: u32 = 3;
-/// How long the first quarantine lasts, in milliseconds; each later one is twice as long.
+/// The duration of the first quarantine. Each later one is twice as long as the one before.
 const FIRST_PAUSE_MS: u64 = 10 * 60 * 1000;
-/// By so much the coordinator's clock may have been wrong when something was written down, in milliseconds.
+/// The maximum error of the coordinator's clock in an entry's timestamp.
 const CLOCK_MS_MAX: u64 = 2 * 120_000;
 
-/// What the log says of one engine of a worker, counted plainly.
+/// The standing of one engine of a worker, recounted from the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Plain {
     right: u64,
@@ -41,24 +42,23 @@ struct Plain {
     equivocations: u64,
     in_quarantine: bool,
     quarantines: u32,
-    /// When it may come back.
+    /// The end of the quarantine.
     until_ms: u64,
-    /// It said two things about one replica since it was let in or back.
+    /// Whether the worker has equivocated since it was admitted or readmitted.
     two_faced: bool,
 }
 
-/// What the log says of everybody.
+/// The standings of all workers, recounted from the log.
 #[derive(Debug, Default)]
 pub(super) struct Standings {
     of: BTreeMap<(u32, Engine), Plain>,
     accepted: BTreeMap<TaskKey, Accepted>,
 }
 
-/// An accepted task.
 #[derive(Debug)]
 struct Accepted {
     digest: Digest,
-    /// What was said of it, by whom and as which replica, for what comes late.
+    /// The ballots as `((worker, replica number), digest)`, for comparison with late ballots.
     said: Vec<((u32, u32), Digest)>,
 }
 
@@ -107,7 +107,7 @@ impl Standings {
         }
     }
 
-    /// A ballot that was not heard before counts; another one for the same replica contradicts it.
+    /// Counts a late ballot. A different digest for a known replica is an equivocation.
     fn late(&mut self, counted: &CountedBallot) {
         let Ballot { replica, worker, digest, domain, audit, .. } = &counted.ballot.ballot;
         let (task, worker) = (TaskKey::of(replica), worker_number(worker));
@@ -129,7 +129,6 @@ impl Standings {
         }
     }
 
-    /// A record is written down.
     pub(super) fn written(
         &mut self,
         record: &Written,
@@ -152,7 +151,7 @@ impl Standings {
                 let plain = self.of_mut(worker, *engine);
                 if !plain.in_quarantine || at_ms + CLOCK_MS_MAX < plain.until_ms {
                     let (who, until_ms) = (worker_name(worker), plain.until_ms);
-                    let what = format!("{who} is let back at {at_ms} ms, and may come back at {until_ms} ms");
+                    let what = format!("{who} is readmitted at {at_ms} ms, but its quarantine ends at {until_ms} ms");
                     return Err(Violation { invariant: INVARIANT, what });
                 }
                 (plain.in_quarantine, plain.wrong_in_a_row) = (false, 0);
@@ -176,7 +175,7 @@ impl Standings {
                 QuarantineReason::WrongInARow(answers) => {
                     plain.wrong_in_a_row == answers && answers >= WRONG_IN_A_ROW
                 }
-                // What earlier versions put engines there for.
+                // Only earlier versions quarantine for the other reasons.
                 _ => false,
             };
         let is_honest = scenario.members.get(worker as usize).is_some_and(|m| !m.behaviour.is_faulty());
@@ -193,7 +192,6 @@ impl Standings {
         Err(Violation { invariant: INVARIANT, what })
     }
 
-    /// A worker gets a lease for one of its engines.
     pub(super) fn check_lease(
         &self,
         worker: u32,
@@ -208,13 +206,13 @@ impl Standings {
         Err(Violation { invariant: NO_LEASE, what })
     }
 
-    /// The coordinator crashed, and this is what is left of its log.
+    /// Recounts from the log that survived a crash.
     pub(super) fn rebuild(&mut self, entries: &[Entry], scenario: &Scenario) -> Result<(), Violation> {
         *self = Self::default();
         entries.iter().try_for_each(|entry| self.written(&entry.record, entry.at_ms, scenario))
     }
 
-    /// What the machine knows is what the log says.
+    /// Checks that the machine's standings match the log.
     pub(super) fn check(&self, machine: &Machine, scenario: &Scenario) -> Result<(), Violation> {
         if scenario.quarantines == Quarantines::LeftOut {
             return Ok(());
@@ -229,7 +227,7 @@ impl Standings {
             if known != expected || (is_due && !plain.in_quarantine) {
                 let who = worker_name(*worker);
                 let what =
-                    format!("of the {engine} of {who} the machine knows {record:?}, the log {plain:?}");
+                    format!("for the {engine} of {who}, the machine has {record:?} but the log has {plain:?}");
                 return Err(Violation { invariant: INVARIANT, what });
             }
         }

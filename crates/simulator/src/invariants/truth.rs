@@ -1,11 +1,11 @@
-//! No wrong value is accepted while there are no more faulty workers than the policy survives.
+//! Checks that no wrong value is accepted while the number of faulty workers is within the policy's bound.
 
 use record::verdict::Verdict;
 
 use super::{TaskKey, Violation};
 use crate::{scenario::Scenario, values};
 
-/// Whether a wrong value is accepted.
+/// Returns whether the verdict accepts a wrong value.
 #[must_use]
 pub fn is_wrong(task: TaskKey, verdict: &Verdict) -> bool {
     let truth = values::truth(values::task_id(task.job, task.index));

@@ -1,7 +1,8 @@
-//! Audits in a world: what a prover hands out travels like everything else, and what an auditor finds follows from it.
+//! Simulates audits: a prover's evidence travels over the simulated network, and an auditor's finding is
+//! derived from that evidence.
 //!
-//! Nothing is computed here, so nothing is tested either. An honest audit passes exactly if the outcome is the task's truth
-//! and its prover's proof holds; where no proof is asked for, the outcome speaks for itself.
+//! Nothing is really computed or tested. An honest audit passes exactly if the outcome is correct and, when a
+//! proof is required, the prover's proof is valid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,26 +21,25 @@ use crate::{
     values,
 };
 
-/// What the coordinator asked provers for, and what it got.
+/// The evidence that the coordinator has requested and received.
 #[derive(Debug, Default)]
 pub(super) struct Exhibits {
-    /// Whom it asked, about which task, and whether for a proof.
+    /// The pending requests by prover and task, each with whether it asks for a proof.
     asked: BTreeMap<(u32, TaskKey), bool>,
-    /// The outcomes that it got.
+    /// The outcomes that were received.
     outcomes: BTreeSet<(TaskKey, Digest)>,
-    /// The provers whose proof does not hold.
+    /// The provers whose proof is invalid.
     unsound: BTreeSet<(u32, TaskKey)>,
 }
 
 impl Exhibits {
-    /// The coordinator crashed.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
 }
 
 impl<D: Decider> World<D> {
-    /// Asks a prover for what auditors need.
+    /// Requests the evidence for an audit from its prover.
     pub(super) fn obtain(&mut self, task: TaskKey, order: &AuditOrder, witness: bool) -> Result<(), Stopped> {
         let number = values::worker_number(&order.prover);
         if self.sessions[number as usize].is_none() {
@@ -51,7 +51,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// A prover is asked for its evidence.
+    /// Makes a prover respond to a request for its evidence.
     pub(super) fn prove(&mut self, number: u32, (job, index): (JobId, u64), outcome: Digest) {
         let worker = &mut self.workers[number as usize];
         let stored = worker.stored.get(&(values::job_number(job), index));
@@ -63,7 +63,7 @@ impl<D: Decider> World<D> {
         worker.voice.say(WorkerSays::Evidence { job, index, evidence });
     }
 
-    /// A prover has answered.
+    /// Handles a prover's response.
     pub(super) fn hear_evidence(
         &mut self,
         number: u32,
@@ -80,7 +80,7 @@ impl<D: Decider> World<D> {
         self.tell(Input::EvidenceHeld { job, index, prover: values::node_id(number) })
     }
 
-    /// What was asked of a prover over a link that is gone is not answered any more.
+    /// Fails the evidence requests that were pending on a prover's closed link.
     pub(super) fn fail_evidence_of(&mut self, number: u32) -> Result<(), Stopped> {
         let first = (number, TaskKey { job: JobId([0; 16]), index: 0 });
         let asked = self.evidence.asked.range(first..).take_while(|((worker, _), _)| *worker == number);
@@ -98,21 +98,21 @@ impl<D: Decider> World<D> {
         self.tell(Input::EvidenceWithheld { job, index, prover: values::node_id(number) })
     }
 
-    /// What an auditor gets to see.
+    /// Builds the input that an auditor receives.
     pub(super) fn test(&self, task: TaskKey, order: &AuditOrder) -> Test {
         let prover = values::worker_number(&order.prover);
         let is_sound = !self.evidence.unsound.contains(&(prover, task));
         Test { prover, evidence: Evidence { outcome: order.outcome, is_sound } }
     }
 
-    /// Whether the outcome that is accepted is here because it was tested.
+    /// Returns whether the coordinator holds the accepted outcome because it was fetched for an audit.
     pub(super) fn was_obtained(&self, task: TaskKey, accepted: &Digest, machine: &Machine) -> bool {
         let tally = machine.job(task.job).and_then(|job| job.tally(task.index));
         self.evidence.outcomes.contains(&(task, *accepted))
             && tally.and_then(|tally| tally.decision()).is_some_and(|decision| decision.held)
     }
 
-    /// What an auditor will say.
+    /// Computes an auditor's finding.
     pub(super) fn audit(&self, number: u32, work: Work, test: &Test) -> Answer {
         let Evidence { outcome, is_sound } = test.evidence;
         let is_true = outcome == values::truth(work.replica.task);

@@ -1,5 +1,5 @@
-//! The coordinator of a world: it drives the decider with what arrives, and does what the decider says, as the real one
-//! does around the same machine. What tells anybody that something is decided waits for the disk.
+//! Simulates the coordinator: feeds incoming messages to the decider and executes its outputs, as the real
+//! coordinator does. Any output that reveals a decision waits for the disk.
 
 use driver::{Decider, Order, Orders, Peers, Step};
 use job::{
@@ -30,15 +30,12 @@ use crate::{
 
 /// The engines of every simulated task.
 const ENGINES: &[Engine] = &[Engine::Cpu, Engine::Gpu];
-/// The formulas of a task that has one.
 const ONE_FORMULA: &[Formula] = &[Formula::Direct];
-/// The formulas of a task that has two.
 const TWO_FORMULAS: &[Formula] = &[Formula::Chudnovsky, Formula::GaussLegendre];
 
-/// How long a client waits before it submits its job again, in microseconds.
+/// How long a client waits before it resubmits its job.
 const SUBMIT_AGAIN_US: u64 = 500_000;
 
-/// The tasks of a simulated job.
 struct SimulatedTasks {
     job: JobId,
     count: u64,
@@ -64,9 +61,8 @@ impl Tasks for SimulatedTasks {
     }
 }
 
-/// The tasks of a job, as they are planned.
 pub(super) fn tasks(scenario: &Scenario, job: JobId) -> Box<dyn Tasks> {
-    // Where there are two formulas, one of them sums a series: then an audit needs a proof beside the outcome.
+    // With two formulas, one of them sums a series, so an audit needs a proof as well as the outcome.
     let (formulas, audits) =
         if scenario.two_formulas { (TWO_FORMULAS, Audits::Residues) } else { (ONE_FORMULA, Audits::Members) };
     let count = scenario.jobs.get(values::job_number(job) as usize).map_or(0, |planned| planned.tasks);
@@ -74,18 +70,18 @@ pub(super) fn tasks(scenario: &Scenario, job: JobId) -> Box<dyn Tasks> {
 }
 
 impl<D: Decider> World<D> {
-    /// What the coordinator's clock says.
+    /// The time on the coordinator's clock.
     pub(super) fn coordinator_ms(&self) -> u64 {
         self.network.now_us() / 1000 + self.clock_ahead_ms
     }
 
-    /// When the driver wants to be woken, in the world's time.
+    /// The driver's next timeout, in simulated time.
     pub(super) fn wake_us(&self) -> Option<u64> {
         let at_ms = self.driver.next_timeout_ms().filter(|_| self.up)?;
         Some(at_ms.saturating_sub(self.clock_ahead_ms).saturating_mul(1000))
     }
 
-    /// A client submits a job, for the first time or because it never heard that it is taken.
+    /// Submits a job, for the first time or because its client received no acknowledgement.
     pub(super) fn submit(&mut self, number: u32) -> Result<(), Stopped> {
         if !self.up {
             self.network.plan(self.network.now_us() + SUBMIT_AGAIN_US, Event::Submit { job: number });
@@ -99,19 +95,20 @@ impl<D: Decider> World<D> {
         let policy = self.scenario.policy.clone();
         let tasks = tasks(&self.scenario, job);
         self.tell(Input::synthetic_job(job, policy, tasks))?;
-        // It may have crashed before it wrote the submission down.
+        // The coordinator may have crashed before it recorded the submission.
         if self.up {
             self.driver.when_durable_by_itself(job);
         }
         self.obey()
     }
 
-    /// Tells the decider, and does what follows. What cannot be was said by somebody faulty, or too late.
+    /// Feeds an input to the decider and executes the outputs. A rejected input came from a faulty worker or
+    /// arrived too late.
     pub(super) fn tell(&mut self, input: Input) -> Result<(), Stopped> {
         self.tell_and(input, |_| ())
     }
 
-    /// Tells the decider, notes what happened if it could be, and does what follows.
+    /// Feeds an input to the decider, calls `note` if the input is accepted, and executes the outputs.
     fn tell_and(&mut self, input: Input, note: impl FnOnce(&mut Self)) -> Result<(), Stopped> {
         if !self.up {
             return Ok(());
@@ -125,7 +122,6 @@ impl<D: Decider> World<D> {
         self.obey()
     }
 
-    /// Lets the driver do what is due.
     pub(super) fn wake(&mut self) -> Result<(), Stopped> {
         let now_ms = self.coordinator_ms();
         self.invariants.time(now_ms);
@@ -133,7 +129,7 @@ impl<D: Decider> World<D> {
         self.obey()
     }
 
-    /// A worker is connected over a new session; the one before, if any, is closed.
+    /// Connects a worker over a new session, which replaces any previous one.
     pub(super) fn worker_in(&mut self, number: u32, session: u64) -> Result<(), Stopped> {
         self.sessions[number as usize] = Some(session);
         self.fail_fetches_of(number)?;
@@ -152,7 +148,6 @@ impl<D: Decider> World<D> {
         self.fail_evidence_of(number)
     }
 
-    /// A worker's link is gone.
     pub(super) fn worker_out(&mut self, number: u32) -> Result<(), Stopped> {
         self.sessions[number as usize] = None;
         self.fail_fetches_of(number)?;
@@ -161,12 +156,12 @@ impl<D: Decider> World<D> {
         self.fail_evidence_of(number)
     }
 
-    /// Until when a worker that is back can learn what it missed.
+    /// The deadline for a worker that returns now to acknowledge the corrections that it missed.
     fn acknowledged_by_ms(&self) -> u64 {
         self.coordinator_ms() + self.scenario.policy.lease_ms
     }
 
-    /// What was asked of a worker over a link that is gone is not answered any more.
+    /// Fails the outcome requests that were pending on a worker's closed link.
     fn fail_fetches_of(&mut self, number: u32) -> Result<(), Stopped> {
         let first = (number, JobId([0; 16]), 0);
         let unanswered: Vec<_> =
@@ -179,8 +174,8 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Something arrives from a worker over a session: whatever follows the word that costs it the session is lost with
-    /// it.
+    /// Handles a batch of messages from a worker. If one message closes the session, the later ones are
+    /// dropped.
     pub(super) fn open(&mut self, number: u32, session: u64, words: Vec<WorkerSays>) -> Result<(), Stopped> {
         if self.is_with_deposed(number, session) {
             return self.open_deposed(number, words);
@@ -225,8 +220,9 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Ballots under one signature: one in another's name, or a signature of another, makes the whole bundle a forgery and
-    /// costs its sender the connection. Otherwise each ballot counts, or does not, by itself.
+    /// Handles a bundle. A ballot in another worker's name, or another worker's signature, makes the whole
+    /// bundle a forgery and closes the sender's connection. Otherwise each ballot is accepted or rejected on
+    /// its own.
     fn hear_bundle(&mut self, from: u32, bundle: Bundle) -> Result<(), Stopped> {
         let Bundle { ballots, signed_by } = bundle;
         let is_its_own =
@@ -257,7 +253,7 @@ impl<D: Decider> World<D> {
         let input = Input::BallotCast { ballot, outcome_held: self.scenario.inline_outcomes, compute_us };
         let rejected_before = self.counts.rejected;
         self.tell_and(input, |world| {
-            // One on a task that is settled has no vote.
+            // A ballot on a settled task does not count.
             if world.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index)).is_none() {
                 return;
             }
@@ -278,7 +274,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Ends a worker's connection because of what it sent; it will try again.
+    /// Closes the connection of a worker that sent a forgery. The worker will reconnect.
     fn close(&mut self, number: u32) -> Result<(), Stopped> {
         let session = self.sessions[number as usize];
         if self.workers[number as usize].session == session {
@@ -287,7 +283,7 @@ impl<D: Decider> World<D> {
         self.worker_out(number)
     }
 
-    /// Does everything that the driver says.
+    /// Executes the driver's pending steps, unless the coordinator crashes first.
     pub(super) fn obey(&mut self) -> Result<(), Stopped> {
         while self.up && !self.crashes_now()? {
             match self.driver.next_step() {
@@ -299,7 +295,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// What was ordered in this turn leaves, a message for each worker, and what was written down is synced.
+    /// Sends this step's orders as one message per worker, and starts a sync of the written entries.
     pub(super) fn end_turn(&mut self) -> Result<(), Stopped> {
         let now_ms = self.coordinator_ms();
         while !self.crashes_now()? {
@@ -313,7 +309,6 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Does what the decider has ordered.
     pub(super) fn execute(&mut self, output: Output) -> Result<(), Stopped> {
         match output {
             Output::Record(entry) => self.write_down(*entry)?,
@@ -340,7 +335,7 @@ impl<D: Decider> World<D> {
                     self.fetches.insert((number, job, index));
                     self.say(number, CoordinatorSays::Fetch { job, index, digest });
                 } else {
-                    // The real errand fails at once, too.
+                    // The real fetch also fails at once.
                     self.tell(Input::OutcomeWithheld { job, index, worker })?;
                 }
             }
@@ -371,7 +366,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Where jobs come in turn, the next one comes when those before it are over.
+    /// Schedules the next job if jobs run one after another.
     pub(super) fn submit_next(&mut self) {
         if self.scenario.in_turn && self.jobs_submitted < self.jobs_planned() {
             self.network.plan(self.network.now_us(), Event::Submit { job: self.jobs_submitted });
@@ -382,7 +377,7 @@ impl<D: Decider> World<D> {
         self.links().say(number, message);
     }
 
-    /// Counts what the network did; a dead link is noticed after a silence.
+    /// Counts a send result. After a loss, schedules the timeout at which the dead link is noticed.
     pub(super) fn note_sent(&mut self, sent: Sent, worker: u32, session: u64) {
         self.links().note_sent(sent, worker, session);
     }
@@ -392,10 +387,10 @@ impl<D: Decider> World<D> {
     }
 }
 
-/// The ways to the workers.
+/// The coordinator's links to the workers.
 pub(super) struct Links<'w> {
     pub(super) network: &'w mut Network<Event>,
-    /// The coordinator's end of each.
+    /// The coordinator's end of each link.
     pub(super) sessions: &'w [Option<u64>],
     pub(super) counts: &'w mut Counts,
 }

@@ -1,8 +1,9 @@
-//! A coordinator that another one has replaced, and that does not know it: it hung, or was cut off, and goes on with the workers that
-//! are still connected with it.
+//! Simulates a deposed leader that is unaware of its replacement, because it hung or was partitioned. It
+//! keeps serving the workers that are still connected to it.
 //!
-//! Nothing that it writes down is decided any more. So it may hand out work, which costs only time; but whatever it tells anybody
-//! must have been decided before. It acts when a worker speaks to it, and asks for no outcomes and no audits.
+//! None of its new entries are committed. It may grant leases, which only wastes time, but anything that it
+//! announces must have been committed earlier. It acts only when a worker sends it a message, and it requests
+//! no outcomes or audits.
 
 use driver::{Batch, Decider, Log, Order, Step};
 use vote::{Input, Output};
@@ -18,15 +19,14 @@ use super::{
 };
 use crate::{invariants::TaskKey, values};
 
-/// The coordinator that led before.
 pub(super) struct Deposed<D> {
     pub(super) driver: WorldDriver<D>,
-    /// Its end of each worker's link.
+    /// The deposed leader's end of each worker's link.
     pub(super) sessions: Vec<Option<u64>>,
     pub(super) clock_ahead_ms: u64,
 }
 
-/// Takes everything, and has nothing durably.
+/// A log that accepts every batch and never commits one.
 struct Undecided;
 
 impl Log<()> for Undecided {
@@ -36,12 +36,11 @@ impl Log<()> for Undecided {
 }
 
 impl<D: Decider> World<D> {
-    /// Whether a worker is connected with the coordinator that was replaced.
     pub(super) fn is_with_deposed(&self, number: u32, session: u64) -> bool {
         self.deposed.as_ref().is_some_and(|deposed| deposed.sessions[number as usize] == Some(session))
     }
 
-    /// The link between them is gone.
+    /// Closes a worker's session with the deposed leader.
     pub(super) fn leave_deposed(&mut self, number: u32, session: u64) {
         if self.is_with_deposed(number, session)
             && let Some(deposed) = &mut self.deposed
@@ -50,13 +49,13 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Something arrives there.
+    /// Handles a batch of messages that a worker sent to the deposed leader.
     pub(super) fn open_deposed(&mut self, number: u32, words: Vec<WorkerSays>) -> Result<(), Stopped> {
         let Some(mut deposed) = self.deposed.take() else { return Ok(()) };
         let now_ms = self.network.now_us() / 1000 + deposed.clock_ahead_ms;
         let outcome_held = self.scenario.inline_outcomes;
         for input in words.into_iter().flat_map(|said| inputs(number, said, outcome_held)) {
-            // What cannot be was said too late.
+            // A rejected input arrived too late.
             let _ = deposed.driver.tell(input, now_ms);
         }
         deposed.driver.handle_timeout(now_ms);
@@ -95,7 +94,7 @@ impl<D: Decider> World<D> {
                 self.invariants.announced_again(TaskKey { job, index }, &verdict)?;
             }
             Output::JobOver { job, state } => self.invariants.over(job, state)?,
-            // Nobody answers what it asks for.
+            // The simulation drops these outputs.
             Output::Lease { .. }
             | Output::Fetch { .. }
             | Output::Obtain { .. }
@@ -107,7 +106,8 @@ impl<D: Decider> World<D> {
     }
 }
 
-/// What a worker's words mean to the vote. Whoever lies is found by the coordinator that leads.
+/// Converts a worker's message to inputs. Forged ballots are skipped, because detecting them is left to the
+/// current leader.
 fn inputs(number: u32, said: WorkerSays, outcome_held: bool) -> Vec<Input> {
     let worker = values::node_id(number);
     match said {

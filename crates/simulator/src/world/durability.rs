@@ -1,8 +1,8 @@
-//! The coordinator's disk and its crashes: what is written down, what waits for it, and how a new life begins.
+//! Simulates the coordinator's writes, syncs, crashes and restarts.
 //!
-//! The coordinator may crash between any two things that it does: where is drawn, counted in things done. What was not
-//! synced is lost, or a part of it; connections, leases and whatever waited to be told are gone. The next leader takes
-//! over from a follower's state, and workers and clients come again.
+//! The coordinator may crash between any two actions, after a randomly chosen number of them. A crash loses
+//! some or all unsynced entries, and all connections, leases and pending announcements. The next leader takes
+//! over from a follower's state, and workers and clients reconnect.
 
 use std::collections::BTreeSet;
 
@@ -22,13 +22,13 @@ use crate::{
     values,
 };
 
-/// The version of every worker's program: an empty one takes no memory in a ballot.
+/// The build of every worker. It is empty so that ballots do not allocate for it.
 pub(super) const BUILD: &str = "";
-/// How far ahead of the world's the coordinator's clock may be after a restart, in milliseconds.
+/// The maximum lead of the coordinator's clock over simulated time after a restart.
 const CLOCK_AHEAD_MS_MAX: u64 = 120_000;
 
 impl<D: Decider> World<D> {
-    /// Writes a record down; a sync that makes it durable comes later.
+    /// Checks and appends an entry. A later sync makes it durable.
     pub(super) fn write_down(&mut self, entry: Entry) -> Result<(), Stopped> {
         if let Record::Decided(decided) = &entry.record {
             let task = TaskKey { job: decided.job, index: decided.index };
@@ -50,7 +50,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Syncs what has gathered, as soon as the driver wants that.
+    /// Starts a sync of the pending entries if the driver wants one.
     pub(super) fn sync(&mut self) {
         let now_ms = self.coordinator_ms();
         if self.up && self.driver.commit(&mut self.disk, now_ms) {
@@ -60,7 +60,7 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// A sync has ended: what waited for it is done.
+    /// Completes a sync and executes the outputs that waited for it.
     pub(super) fn synced(&mut self, life: u32) -> Result<(), Stopped> {
         if life != self.life || !self.up {
             return Ok(());
@@ -73,7 +73,7 @@ impl<D: Decider> World<D> {
         self.obey()
     }
 
-    /// A worker that the log does not know is written down.
+    /// Records a worker's enrolment unless the log already has it.
     pub(super) fn enrol(&mut self, number: u32) -> Result<(), Stopped> {
         if !self.up || !self.enrolled.insert(number) {
             return Ok(());
@@ -90,12 +90,11 @@ impl<D: Decider> World<D> {
         self.obey()
     }
 
-    /// Whether the coordinator knows the job.
     pub(super) fn is_taken(&self, job: JobId) -> bool {
         self.driver.machine().job(job).is_some()
     }
 
-    /// Whether the coordinator crashes before the next thing that it does.
+    /// Counts one action and triggers a crash if one is due. Returns whether the coordinator is down.
     pub(super) fn crashes_now(&mut self) -> Result<bool, Stopped> {
         self.acts += 1;
         let is_due = |crash: &CoordinatorCrash| crash.after_acts < self.acts;
@@ -143,7 +142,8 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Draws who leads next. Where the one that led is lost for good, another one joins after that, whose clock is so far ahead.
+    /// Chooses the next leader at random. If `heir_ahead_ms` is set, the old leader is lost permanently, and
+    /// a replacement with that clock lead joins after the election.
     fn elect(&mut self, heir_ahead_ms: Option<u64>) -> u32 {
         let heir = heir_ahead_ms.zip(self.group.last_key_value().map(|(last, _)| last + 1));
         if heir.is_some() {
@@ -158,7 +158,7 @@ impl<D: Decider> World<D> {
         elected
     }
 
-    /// Of the outcomes that the coordinator holds, so many in a million are there after the crash.
+    /// Lets each held outcome survive the crash with a probability of `per_million` in a million.
     fn keep_outcomes(&mut self, per_million: u32) {
         let tasks = self.invariants.record().tasks();
         let held = tasks.filter(|(_, seen)| seen.held).filter_map(|(_, seen)| match seen.verdict() {
@@ -168,7 +168,7 @@ impl<D: Decider> World<D> {
         self.outcomes_kept = held.filter(|_| self.disk_chance.happens(per_million)).collect();
     }
 
-    /// The coordinator begins again from its log.
+    /// Restarts the coordinator from its log.
     pub(super) fn coordinator_back(&mut self, life: u32) -> Result<(), Stopped> {
         if life != self.life || self.up {
             return Ok(());
@@ -179,7 +179,7 @@ impl<D: Decider> World<D> {
         } else if !self.is_calm && self.disk_chance.happens(250_000) {
             self.clock_ahead_ms = self.disk_chance.among(0..=CLOCK_AHEAD_MS_MAX);
         }
-        // As the real one: it is never earlier than in the last entry.
+        // As in the real coordinator, the clock is never behind the last entry.
         let at_ms = self.network.now_us() / 1000;
         self.clock_ahead_ms = self.clock_ahead_ms.max(self.disk.last_ms().saturating_sub(at_ms));
         if !self.group.is_empty() {
@@ -205,7 +205,7 @@ impl<D: Decider> World<D> {
         driver.take_over(takeover, at_ms + self.clock_ahead_ms);
         let before = std::mem::replace(&mut self.driver, driver);
         let workers = &self.workers;
-        // Who has noticed meanwhile is gone.
+        // Drop the sessions of workers that have noticed the failure in the meantime.
         let lingering = self.lingering.take().map(|sessions| {
             let pairs = sessions.into_iter().zip(workers);
             pairs.map(|(session, worker)| session.filter(|_| worker.session == session)).collect()
@@ -236,7 +236,7 @@ impl<D: Decider> World<D> {
         Ok(self.follower.size() - first)
     }
 
-    /// Clients submit again what the log does not know.
+    /// Rereads the enrolments from the log, and makes clients resubmit the jobs that the log lacks.
     fn clients_look(&mut self) {
         let (mut taken, mut over) = (BTreeSet::new(), 0);
         self.enrolled.clear();

@@ -1,7 +1,7 @@
-//! What is said over a simulated link, and everything else that can happen in a world.
+//! Defines the messages on a simulated link and all other events of a world.
 //!
-//! As over a real link, nothing travels alone: whatever one side has to say to the other at the end of a turn is one
-//! message, and what the network does to a message it does to the whole of it.
+//! As on a real link, messages are batched. Everything that one side sends to the other in one step travels
+//! as one unit, and a network fault affects that whole unit.
 
 use driver::Orders;
 use wire::{
@@ -19,27 +19,26 @@ use crate::scenario::Mishap;
 #[derive(Debug, Clone)]
 pub(super) struct Bundle {
     pub(super) ballots: Vec<Said<Ballot>>,
-    /// Who really signed them: in this network that stands in for the signature.
+    /// The actual signer. This field stands in for a signature.
     pub(super) signed_by: u32,
 }
 
-/// What a worker says.
 #[derive(Debug, Clone)]
 pub(super) enum WorkerSays {
     Cast(Bundle),
-    /// It cannot run a replica.
+    /// The worker cannot run a replica.
     Failed(ReplicaId),
-    /// These replicas are under way.
+    /// A heartbeat with the replicas in progress.
     Beat(Vec<ReplicaId>),
-    /// It holds the accepted outcome now.
+    /// The acknowledgement of a correction.
     Corrected(ReplicaId, Digest),
-    /// It hands out an outcome, or does not.
+    /// The response to a fetch. `given` is whether the outcome was delivered.
     Outcome {
         job: JobId,
         index: u64,
         given: bool,
     },
-    /// It hands out what auditors need, or does not.
+    /// The response to a request for evidence. `None` means that the evidence is withheld.
     Evidence {
         job: JobId,
         index: u64,
@@ -47,32 +46,31 @@ pub(super) enum WorkerSays {
     },
 }
 
-/// What a prover hands out.
+/// The evidence that a prover delivers for an audit.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Evidence {
     pub(super) outcome: Digest,
-    /// Whether the proof of it holds.
+    /// Whether the proof is valid.
     pub(super) is_sound: bool,
 }
 
-/// What an auditor is to test.
+/// The input of an audit.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Test {
     pub(super) prover: u32,
     pub(super) evidence: Evidence,
 }
 
-/// What the coordinator says.
 #[derive(Debug, Clone)]
 pub(super) enum CoordinatorSays {
     Orders(Box<Orders<Work>>),
-    /// Over a stream of its own.
+    /// A request for an outcome, sent on a separate stream.
     Fetch {
         job: JobId,
         index: u64,
         digest: Digest,
     },
-    /// Over a stream of its own, too: what auditors need of this outcome.
+    /// A request for the audit evidence of an outcome, sent on a separate stream.
     Obtain {
         job: JobId,
         index: u64,
@@ -80,18 +78,18 @@ pub(super) enum CoordinatorSays {
     },
 }
 
-/// A replica, and how it is computed.
+/// A leased replica and how to compute it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Work {
     pub(super) replica: ReplicaId,
     pub(super) engine: Engine,
     pub(super) formula: Formula,
-    /// What to test instead of computing.
+    /// Set if the replica is an audit.
     pub(super) audit: Option<Test>,
 }
 
-/// Something that happens. A `life`, of a worker or the coordinator, ends when it crashes, and what its former life had planned is void; so is
-/// what was sent over an earlier `session` of its link.
+/// A scheduled event. A crash ends the incarnation of a worker or coordinator and voids the events of that
+/// incarnation. Messages from an earlier `session` of a link are void too.
 #[derive(Debug, Clone)]
 pub(super) enum Event {
     ToCoordinator {
@@ -104,23 +102,23 @@ pub(super) enum Event {
         session: u64,
         message: CoordinatorSays,
     },
-    /// Computations end, one right after the other.
+    /// A batch of computations finishes.
     Computed {
         worker: u32,
         life: u32,
         run: Vec<Work>,
     },
-    /// It is time to say what is under way.
+    /// A heartbeat is due.
     Beat {
         worker: u32,
         life: u32,
     },
-    /// A worker tries to be connected.
+    /// A worker tries to connect.
     Connect {
         worker: u32,
         life: u32,
     },
-    /// Both ends notice that nothing comes over this session any more.
+    /// Both ends notice that this session is dead.
     Silence {
         worker: u32,
         session: u64,
@@ -129,25 +127,24 @@ pub(super) enum Event {
     Synced {
         life: u32,
     },
-    /// The coordinator is back after a crash.
+    /// The coordinator restarts after a crash.
     CoordinatorBack {
         life: u32,
     },
-    /// A job comes in.
+    /// A client submits a job.
     Submit {
         job: u32,
     },
-    /// Something goes wrong with a worker.
+    /// A fault is injected into a worker.
     Mishap {
         worker: u32,
         mishap: Mishap,
     },
-    /// A worker that crashed is back.
+    /// A crashed worker restarts.
     Restart {
         worker: u32,
         life: u32,
     },
-    /// A partition is lifted.
     Lifted {
         worker: u32,
         direction: Option<crate::network::Direction>,
@@ -156,6 +153,6 @@ pub(super) enum Event {
     ClockJump {
         ahead_ms: u64,
     },
-    /// Nothing goes wrong any more.
+    /// Fault injection stops.
     Calm,
 }

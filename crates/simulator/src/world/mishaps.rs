@@ -1,11 +1,12 @@
-//! What goes wrong with workers and links, and how it is noticed and mended.
+//! Injects crashes, stalls and partitions into workers and their links, and simulates the resulting timeouts
+//! and reconnections.
 
 use driver::Decider;
 
 use super::{Stopped, World, message::Event};
 use crate::scenario::Mishap;
 
-/// How long a worker waits before it tries to be connected again, in microseconds.
+/// The minimum and maximum delay before a worker tries to reconnect.
 const RETRY_US: (u64, u64) = (200_000, 2_000_000);
 
 impl<D: Decider> World<D> {
@@ -37,7 +38,7 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// The coordinator will notice that nothing comes from a worker any more.
+    /// Schedules the timeout at which the coordinator notices a silent worker.
     fn fall_silent(&mut self, worker: u32) {
         if let Some(session) = self.sessions[worker as usize] {
             let at_us = self.network.now_us() + self.network.silence_us();
@@ -45,7 +46,7 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Both ends notice that nothing comes over a session, unless they gave it up before.
+    /// Closes a timed-out session at each end that still has it open.
     pub(super) fn silence(&mut self, number: u32, session: u64) -> Result<(), Stopped> {
         if self.workers[number as usize].session == Some(session) {
             self.link_down(number);
@@ -57,7 +58,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// The worker's end of its link is gone; it tries again.
+    /// Closes the worker's end of its link and schedules a reconnection.
     pub(super) fn link_down(&mut self, number: u32) {
         self.workers[number as usize].session = None;
         self.try_later(number);
@@ -78,7 +79,6 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// A worker tries to be connected.
     pub(super) fn connect(&mut self, number: u32, life: u32) -> Result<(), Stopped> {
         let worker = &self.workers[number as usize];
         if worker.life != life || !worker.runs || worker.session.is_some() {
@@ -93,7 +93,7 @@ impl<D: Decider> World<D> {
             return Ok(());
         }
         if let Some(deposed) = &mut self.deposed {
-            // The link that it had is the same.
+            // A worker has only one link, so its session with the deposed leader ends.
             deposed.sessions[number as usize] = None;
         }
         self.sessions_made += 1;
@@ -105,7 +105,7 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// From now on nothing goes wrong: partitions are lifted, and whoever stalled or crashed is back.
+    /// Stops fault injection: heals all partitions, wakes stalled workers and restarts crashed ones.
     pub(super) fn calm(&mut self) {
         let now_us = self.network.now_us();
         self.is_calm = true;

@@ -1,7 +1,8 @@
-//! A world: one decider, its workers, the network between them and the virtual clock, run step by step.
+//! Runs one simulated cluster step by step: a coordinator, its workers, the network between them and a
+//! virtual clock.
 //!
-//! Each step is the next thing that happens, and everything that follows from it at once; then the invariants are
-//! checked. A world ends when nothing will happen any more, or when an invariant is violated.
+//! Each step handles the next event and all its immediate effects, and then checks the invariants. A world
+//! ends when no events remain or an invariant is violated.
 
 mod auditing;
 mod coordinator;
@@ -36,19 +37,18 @@ use crate::{
     values::{job_number, worker_number},
 };
 
-/// How many leases long a world may go on after everything is calm.
+/// How many lease durations a world may keep running after fault injection has stopped.
 const LEASES_AFTER_CALM: u64 = 30;
-/// After so many steps it is looked how much there is of everything: what grows without a bound still does a few steps later.
+/// The number of steps between size checks. Unbounded growth is still visible a few steps later.
 const SIZES_EVERY: u64 = 8;
 
-/// What happened in a world, in numbers.
+/// The event counters of a world.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Things that happened.
     pub steps: u64,
-    /// Tasks accepted, and synced as such.
+    /// Tasks with a durable accepting verdict.
     pub accepted: u64,
-    /// Of those, with a wrong value.
+    /// Accepted tasks whose value is wrong.
     pub wrong: u64,
     /// Tasks that ended undecided or failed.
     pub undecided: u64,
@@ -56,53 +56,51 @@ pub struct Counts {
     pub unfinished: u64,
     /// Tasks that ever had two different digests.
     pub disputes: u64,
-    /// Leases.
     pub leases: u64,
-    /// Bundles of ballots that were opened.
+    /// Bundles that passed authentication.
     pub bundles: u64,
-    /// Ballots taken.
+    /// Ballots that the machine accepted.
     pub ballots: u64,
     /// Jobs whose policy asks for audits.
     pub audited_jobs: u64,
-    /// Audits among them.
+    /// Accepted ballots that are audits.
     pub audits: u64,
-    /// Of those, the ones that reject what they tested.
+    /// Audits that rejected their outcome.
     pub rejections: u64,
     /// Corrections sent.
     pub corrections: u64,
-    /// Bundles with a ballot in the name of another, or without their worker's signature.
+    /// Bundles with a ballot in another worker's name, or without their sender's signature.
     pub forgeries: u64,
-    /// Facts that the machine rejected.
+    /// Inputs that the machine rejected.
     pub rejected: u64,
-    /// Messages lost, each with its link.
+    /// Lost messages. Each loss also breaks its link.
     pub lost: u64,
     /// Messages that arrived twice.
     pub doubled: u64,
-    /// Workers that crashed.
+    /// Worker crashes.
     pub crashes: u64,
     /// How often a worker was put on standby because it was silent.
     pub standbys: u64,
-    /// How often an engine of a faulty worker was put in quarantine.
+    /// Quarantines of a faulty worker's engine.
     pub quarantines: u64,
-    /// How often one of an honest worker was.
+    /// Quarantines of an honest worker's engine.
     pub honest_quarantines: u64,
-    /// How often an engine was let back.
     pub readmissions: u64,
-    /// Crashes of the coordinator, and elections where there are several.
+    /// With several coordinators, each crash also causes an election.
     pub coordinator_crashes: u64,
     /// How often another coordinator took over.
     pub takeovers: u64,
-    /// How often one was lost for good, and another one joined in its place.
+    /// How often a coordinator was lost permanently and replaced by a new one.
     pub replaced: u64,
-    /// Leases by one that another had replaced.
+    /// Leases granted by a deposed leader.
     pub deposed_leases: u64,
-    /// How often one of those told a worker that its ballot is safe.
+    /// Ballot confirmations sent by a deposed leader.
     pub deposed_words: u64,
-    /// Records that were written down.
+    /// Records that were written.
     pub records: u64,
     /// Syncs of the coordinator's disk.
     pub syncs: u64,
-    /// Records that a crash lost, because they were not synced.
+    /// Unsynced records that were lost in a crash.
     pub records_lost: u64,
     /// Records that were read again after a crash.
     pub replayed: u64,
@@ -111,23 +109,20 @@ pub struct Counts {
 /// How a world ended.
 #[derive(Debug, Clone)]
 pub struct WorldReport {
-    /// What it was drawn from.
     pub seed: u64,
-    /// How many tasks it had.
     pub tasks: u64,
-    /// How many of its workers were faulty.
+    /// The number of faulty workers.
     pub faulty: u32,
-    /// Whether those are no more than the policy survives.
+    /// Whether the policy tolerates that many faulty workers.
     pub keeps_fault_bound: bool,
-    /// What happened.
     pub counts: Counts,
-    /// The invariant that was violated, if one was: the world stopped there.
+    /// The violation that stopped the world, if any.
     pub violation: Option<Violation>,
-    /// The world's time at its end, in microseconds.
+    /// The simulated time at the end.
     pub ended_us: u64,
 }
 
-/// A world that cannot go on.
+/// The violation that stops a world.
 #[derive(Debug)]
 struct Stopped(Violation);
 
@@ -137,49 +132,49 @@ impl From<Violation> for Stopped {
     }
 }
 
-/// Whether anybody listens to what others send, and the most that somebody does with it.
+/// The strongest use that any worker makes of other workers' messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Eavesdroppers {
     Nobody,
     Copy,
-    /// Whoever sends it again needs whole bundles.
+    /// Replaying requires whole bundles to be retained.
     Replay,
 }
 
-/// The coordinator's: a client hears that its job is taken, and beside the entries nothing is kept.
+/// The coordinator's driver. Its only response to a client is the id of an accepted job, and it stores
+/// nothing but entries.
 type WorldDriver<D> = Driver<D, JobId, Work, ()>;
 
-/// Makes the decider of each life of the coordinator.
+/// Creates the decider for each incarnation of the coordinator.
 type Make<D> = Box<dyn Fn(Config, [u8; 32]) -> D>;
 
-/// A world.
 pub struct World<D> {
     scenario: Scenario,
     make: Make<D>,
     driver: WorldDriver<D>,
-    /// Whether the coordinator runs.
+    /// Whether the coordinator is running.
     up: bool,
-    /// Counts its crashes. Where there are several coordinators, it grows with each election.
+    /// The number of coordinator crashes so far. With several coordinators, this is the term.
     life: u32,
-    /// The number of the one that leads, from 0.
+    /// The leader's number, from 0.
     leader: u32,
-    /// Those that share the ledger, by their numbers, which are never used again, and how far ahead their clocks are, in milliseconds;
-    /// none where there is one.
+    /// Maps each coordinator's number to its clock's lead in milliseconds. Numbers are never reused. Empty if
+    /// there is only one coordinator.
     group: BTreeMap<u32, u64>,
-    /// The one that led before, where it does not know that another one leads.
+    /// The previous leader, if it is unaware that it was replaced.
     deposed: Option<Deposed<D>>,
-    /// The links of one that is being replaced and goes on.
+    /// The sessions of a leader that is being replaced but will keep running.
     lingering: Option<Vec<Option<u64>>>,
-    /// How much it did in this life: where it crashes is counted in that.
+    /// The number of actions in this incarnation, which determines when the next crash occurs.
     acts: u64,
-    /// The crashes that are to come, the next one last.
+    /// The remaining crashes, with the next one last.
     crashes: Vec<CoordinatorCrash>,
     disk: Disk,
     /// The state of a coordinator that only applies the log.
     follower: record::state::State,
-    /// The workers whose enrolment is written down.
+    /// The workers whose enrolment is recorded.
     enrolled: BTreeSet<u32>,
-    /// The accepted outcomes that it still had after the last crash.
+    /// The accepted outcomes that survived the last crash.
     outcomes_kept: BTreeSet<Digest>,
     disk_chance: Chance,
     network: Network<Event>,
@@ -187,31 +182,30 @@ pub struct World<D> {
     /// The coordinator's end of each worker's link.
     sessions: Vec<Option<u64>>,
     sessions_made: u64,
-    /// Outcomes that were asked for, by worker.
+    /// The pending outcome requests, ordered by worker.
     fetches: BTreeSet<(u32, JobId, u64)>,
-    /// What auditors need, where it was asked for, and where it is here.
+    /// The audit evidence that was requested or received.
     evidence: Exhibits,
     clock_ahead_ms: u64,
-    /// How far ahead it was when the coordinator began to lead, where there are several: from there it jumps.
+    /// With several coordinators, the clock's lead at the start of the term. Clock jumps are relative to it.
     clock_base_ms: u64,
     jobs_submitted: u32,
-    /// Heartbeats that are to come: where workers are watched, there are always some.
+    /// The number of scheduled heartbeats. With failure detection, some are always scheduled.
     beats_planned: usize,
     is_calm: bool,
     invariants: Invariants,
     counts: Counts,
     chance: Chance,
-    /// Whether anybody listens to what others send.
     eavesdroppers: Eavesdroppers,
-    /// The first ballot on each task, for those who copy it.
+    /// The first digest cast on each task, for workers that copy.
     overheard: BTreeMap<TaskKey, Digest>,
-    /// The last bundle of anybody, for those who send it again, or something out of it.
+    /// The last bundle from any worker, for workers that replay all or part of it.
     last_sent: Option<Bundle>,
     story: Option<Story>,
 }
 
 impl World<Machine> {
-    /// The world of a scenario, with the real machine.
+    /// Creates a world that runs the real machine.
     #[must_use]
     pub fn new(scenario: Scenario) -> Self {
         Self::with_decider(scenario, Machine::new)
@@ -219,8 +213,8 @@ impl World<Machine> {
 }
 
 impl<D: Decider> World<D> {
-    /// The world of a scenario, with the decider that `make` makes of its configuration and its seed: at first, and after
-    /// each crash of the coordinator.
+    /// Creates a world with a custom decider. `make` builds it from a configuration and a seed, at the start
+    /// and after each coordinator crash.
     pub fn with_decider(scenario: Scenario, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> Self {
         let driver = Driver::new(make(config(&scenario), machine_seed(scenario.seed, 0)));
         let mut network = Network::new(scenario.seed, scenario.weather, scenario.members.len());
@@ -294,14 +288,14 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Notes what happens in each round, for people.
+    /// Enables the transcript of rounds.
     #[must_use]
     pub fn with_story(mut self) -> Self {
         self.story = Some(Story::new(&self.scenario));
         self
     }
 
-    /// Lets everything happen, and tells how it ended.
+    /// Runs the world to its end.
     #[inline(never)] // Callers in other crates then reuse the copy in this one.
     pub fn run(mut self) -> (WorldReport, Option<Story>) {
         let end = self.run_to_rest();
@@ -343,8 +337,8 @@ impl<D: Decider> World<D> {
         Ok(())
     }
 
-    /// Where workers are watched they are heard for ever: a world is at rest when nothing else is to come, and whoever is
-    /// there was heard.
+    /// Returns whether the world is idle apart from heartbeats, which never stop when failure detection is
+    /// on. Every running worker must also have had time to send one.
     fn only_beats_are_left(&self) -> bool {
         let Some(rhythm) = self.scenario.rhythm else { return false };
         let settled_us =
@@ -357,7 +351,7 @@ impl<D: Decider> World<D> {
             && self.driver.machine().jobs().all(|(_, job)| job.state().is_over())
     }
 
-    /// The next thing that happens; false when there is none.
+    /// Handles the next event or timeout. Returns `false` if there is none.
     fn step(&mut self) -> Result<bool, Stopped> {
         let wake_us = self.wake_us();
         match (wake_us, self.network.next_us()) {
@@ -435,7 +429,7 @@ fn config(scenario: &Scenario) -> Config {
     }
 }
 
-/// The workers, for the invariants.
+/// The view of the workers that the invariants use.
 struct Crew<'w> {
     workers: &'w [Worker],
     sessions: &'w [Option<u64>],

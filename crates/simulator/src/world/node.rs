@@ -1,5 +1,5 @@
-//! What a simulated worker does when something reaches it: takes leases, computes, casts, obeys, and lies as it was
-//! planned to.
+//! Simulates how a worker reacts to messages and timers: it accepts leases, computes, casts ballots, applies
+//! corrections, and misbehaves as its scenario prescribes.
 
 use driver::{Decider, Orders};
 use wire::{ballot::ReplicaId, bundle::Said};
@@ -11,17 +11,17 @@ use super::{
 };
 use crate::{behaviour::Behaviour, invariants::TaskKey, values};
 
-/// How long a worker says that a computation took, in microseconds.
+/// The compute time that every worker reports.
 const COMPUTE_US: u64 = 10;
-/// A worker computes up to this power of two of its leases in one go, and says what came out together.
+/// The base-2 logarithm of the maximum number of leases that a worker computes and reports as one batch.
 const RUN_LOG2_MAX: u64 = 6;
 
 impl<D: Decider> World<D> {
-    /// Something arrives from the coordinator over the worker's present session.
+    /// Handles a message from the coordinator on the worker's current session.
     pub(super) fn obey_coordinator(&mut self, number: u32, session: u64, message: CoordinatorSays) {
         let worker = &mut self.workers[number as usize];
         if worker.stalled_until_us > self.network.now_us() {
-            // It reads when it is awake again.
+            // A stalled worker reads the message when it resumes.
             let event = Event::ToWorker { worker: number, session, message };
             return self.network.plan(worker.stalled_until_us, event);
         }
@@ -63,7 +63,7 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Whether a worker takes a lease that it has not taken yet.
+    /// Offers a lease to a worker. Returns whether the worker accepted it and did not already have it.
     fn takes(&mut self, number: u32, work: &Work) -> bool {
         let worker = &mut self.workers[number as usize];
         if worker.conduct.is_silent {
@@ -76,7 +76,7 @@ impl<D: Decider> World<D> {
         worker.under_way.insert(Key::of(&work.replica), *work).is_none()
     }
 
-    /// Computations end after a while: some together, as a worker computes light tasks, others alone.
+    /// Schedules the completion of leases in batches of random size, as a real worker batches light tasks.
     fn compute(&mut self, number: u32, mut leases: &[Work]) {
         let Worker { life, conduct, .. } = self.workers[number as usize];
         let delay_us = u64::try_from(conduct.delay.as_micros()).unwrap_or(u64::MAX);
@@ -90,7 +90,6 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Computations have ended.
     pub(super) fn computed(&mut self, number: u32, life: u32, run: Vec<Work>) {
         let worker = &self.workers[number as usize];
         if worker.life != life {
@@ -112,7 +111,7 @@ impl<D: Decider> World<D> {
         self.compute(number, &again);
     }
 
-    /// What a worker will say about a replica; nothing while it waits for somebody whom it can copy.
+    /// Computes a worker's answer for a replica. Returns `None` while a copying worker has no ballot to copy.
     fn answer(&mut self, number: u32, work: Work) -> Option<Answer> {
         if let Some(test) = &work.audit {
             return Some(self.audit(number, work, test));
@@ -143,14 +142,14 @@ impl<D: Decider> World<D> {
         if answer.work.audit.is_none() {
             worker.store(task_of(&replica), answer.digest);
         }
-        // Who forges is thrown out for it, and would be for ever if it tried the same again.
+        // A forgery closes the connection. Resending it on reconnection would lock the forger out forever.
         if worker.member.behaviour != Behaviour::Forges {
             worker.uncounted.insert(Key::of(&replica), answer);
         }
         self.cast(number, answer);
     }
 
-    /// Casts what is to be cast about a replica.
+    /// Queues the ballots for an answer.
     pub(super) fn cast(&mut self, number: u32, answer: Answer) {
         let voter = match self.workers[number as usize].member.behaviour {
             Behaviour::Forges => {
@@ -169,7 +168,8 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Heartbeats come in the rhythm by which workers are watched, or else as leases need them. Who is silent is silent.
+    /// Schedules the next heartbeat, at the failure detector's interval or else often enough to renew leases.
+    /// A silent worker sends none.
     pub(super) fn plan_beat(&mut self, number: u32) {
         let worker = &mut self.workers[number as usize];
         if !worker.beats && !worker.conduct.is_silent {
@@ -184,7 +184,7 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// Says what is under way; where nobody is watched, only as long as anything is.
+    /// Sends a heartbeat. Without failure detection, heartbeats stop when no replica is in progress.
     pub(super) fn beat(&mut self, number: u32, life: u32) {
         let worker = &mut self.workers[number as usize];
         if worker.life == life && worker.stalled_until_us > self.network.now_us() {
@@ -203,7 +203,7 @@ impl<D: Decider> World<D> {
         }
     }
 
-    /// The link is up again: what nobody counted is cast again.
+    /// Resends all unconfirmed ballots after a reconnection.
     pub(super) fn cast_again(&mut self, number: u32) {
         let worker = &self.workers[number as usize];
         let uncounted: Vec<Answer> = worker.uncounted.values().copied().collect();

@@ -1,7 +1,7 @@
-//! What a simulated worker is about to say: it gathers while the worker's turn lasts, and leaves as one message.
+//! Collects a simulated worker's outgoing messages during one step and sends them as one batch.
 //!
-//! Ballots are one bundle under one signature. Liars add to it what must not harm the good ballots in it: doubles, old
-//! ballots, and ballots about what others were leased.
+//! The ballots form one bundle under one signature. Faulty workers add duplicates, old ballots and ballots
+//! for other workers' leases, none of which may affect the good ballots in the bundle.
 
 use driver::Decider;
 use wire::{ballot::Ballot, bundle::Said};
@@ -12,12 +12,11 @@ use super::{
 };
 use crate::{behaviour::Behaviour, network::Direction, values};
 
-/// How often somebody sends a whole bundle of another again, in a million.
+/// The probability that a worker replays another worker's whole bundle.
 const OF_ANOTHER_PER_MILLION: u32 = 50_000;
-/// How often something is added to a bundle, in a million.
+/// The probability of each kind of addition to a bundle.
 const ADDED_PER_MILLION: u32 = 250_000;
 
-/// What has gathered.
 #[derive(Debug, Default)]
 pub(super) struct Voice {
     ballots: Vec<Said<Ballot>>,
@@ -29,7 +28,7 @@ impl Voice {
         self.ballots.push(said);
     }
 
-    /// Whatever is no ballot.
+    /// Queues a message other than a ballot.
     pub(super) fn say(&mut self, message: WorkerSays) {
         self.others.push(message);
     }
@@ -40,13 +39,13 @@ impl Voice {
 }
 
 impl<D: Decider> World<D> {
-    /// A worker's turn is over: everything that it said leaves together, if it has a link.
+    /// Sends a worker's queued messages as one batch, or drops them if the worker is disconnected.
     pub(super) fn let_out(&mut self, number: u32) {
         let worker = &mut self.workers[number as usize];
         if worker.voice.is_empty() {
             return;
         }
-        // The room for what gathers stays where it is.
+        // Draining preserves the buffer's allocation.
         let ballots: Vec<_> = worker.voice.ballots.drain(..).collect();
         let mut words = std::mem::take(&mut worker.voice.others);
         let Some(session) = worker.session else { return };
@@ -58,7 +57,7 @@ impl<D: Decider> World<D> {
         self.note_sent(sent, number, session);
     }
 
-    /// Signs what is to be cast, and whatever else the worker is up to.
+    /// Bundles the ballots, and adds the replays or bad ballots that the worker's behaviour calls for.
     fn add_bundle(&mut self, number: u32, mut ballots: Vec<Said<Ballot>>, words: &mut Vec<WorkerSays>) {
         let behaviour = self.workers[number as usize].member.behaviour;
         if behaviour == Behaviour::Mixes {
@@ -78,7 +77,8 @@ impl<D: Decider> World<D> {
         words.push(WorkerSays::Cast(bundle));
     }
 
-    /// Puts among good ballots one of them a second time, an old one, and one about what another worker was leased.
+    /// Randomly inserts a duplicate, an old ballot, and a ballot for another worker's lease among the good
+    /// ballots.
     fn mix(&mut self, number: u32, ballots: &mut Vec<Said<Ballot>>) {
         let mut others = Vec::new();
         let own = self.workers[number as usize].last_sent.as_ref();

@@ -1,7 +1,8 @@
-//! A simulated worker: what it has under way, what nobody counted yet, and what it stored.
+//! Holds the state of a simulated worker: its replicas in progress, its unconfirmed ballots and its stored
+//! outcomes.
 //!
-//! It keeps to what the real one does: a broken link stops no computation, ballots are cast again until they are counted,
-//! and a restart forgets everything but the stored outcomes.
+//! It behaves like the real worker: computations continue over a broken link, ballots are resent until they
+//! are confirmed, and a restart loses everything but the stored outcomes.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,7 @@ use super::{
 };
 use crate::{scenario::Member, values};
 
-/// A replica, as a worker finds it again: whole ids are slow to compare, and these are ordered like them.
+/// A compact key for a replica. It sorts like the full id and is faster to compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
     task: (u32, u64),
@@ -35,17 +36,17 @@ impl Key {
     }
 }
 
-/// A task, as a worker finds it again.
+/// A compact key for a task: job number and task index.
 pub(super) fn task_of(replica: &ReplicaId) -> (u32, u64) {
     (values::job_number(replica.job), replica.index)
 }
 
-/// What a worker said about a replica.
+/// A worker's answer for one replica.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Answer {
     pub(super) work: Work,
     pub(super) digest: Digest,
-    /// What else it said about the same replica.
+    /// The second digest, if the worker equivocates.
     pub(super) contradiction: Option<Digest>,
 }
 
@@ -53,7 +54,7 @@ pub(super) struct Answer {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Stored {
     pub(super) digest: Digest,
-    /// Whether it was put there by a correction.
+    /// Whether the outcome came from a correction.
     pub(super) corrected: bool,
 }
 
@@ -65,27 +66,25 @@ fn device_of(engine: Engine) -> String {
 pub(super) struct Worker {
     pub(super) number: u32,
     pub(super) member: Member,
-    /// What it does with its leases, as far as a drill says it.
+    /// The drill's conduct, or the honest conduct if the worker runs no drill.
     pub(super) conduct: Conduct,
-    /// Whether it has a processor beside what else it computes with: audits are work for one.
+    /// Whether the worker offers a CPU engine in addition to its own. Audits need one.
     has_processor: bool,
-    /// Whether the process runs.
+    /// Whether the process is running.
     pub(super) runs: bool,
-    /// Counts its restarts.
+    /// The number of crashes so far.
     pub(super) life: u32,
-    /// The link that it believes to be up.
+    /// The session that the worker believes to be open.
     pub(super) session: Option<u64>,
-    /// Before this time it does nothing.
     pub(super) stalled_until_us: u64,
     pub(super) under_way: BTreeMap<Key, Work>,
     pub(super) uncounted: BTreeMap<Key, Answer>,
-    /// The outcomes on its disk; a correction is never overwritten by what it computes itself.
+    /// The outcomes on the worker's disk. Its own results never overwrite a correction.
     pub(super) stored: BTreeMap<(u32, u64), Stored>,
-    /// Whether a heartbeat is planned.
+    /// Whether a heartbeat is scheduled.
     pub(super) beats: bool,
-    /// What it is about to say.
     pub(super) voice: Voice,
-    /// The last bundle that it sent, for those who send it again, or something out of it.
+    /// The worker's last bundle, for behaviours that replay all or part of it.
     pub(super) last_sent: Option<Bundle>,
 }
 
@@ -109,7 +108,6 @@ impl Worker {
         }
     }
 
-    /// What it computes with, as it introduces itself.
     pub(super) fn engines(&self) -> Vec<EngineIntroduction> {
         let own = EngineIntroduction { engine: self.member.engine, device: device_of(self.member.engine) };
         let adds_processor = self.has_processor && self.member.engine != Engine::Cpu;
@@ -118,7 +116,6 @@ impl Worker {
         std::iter::once(own).chain(processor).collect()
     }
 
-    /// The process dies.
     pub(super) fn crash(&mut self) {
         self.runs = false;
         self.life += 1;
@@ -131,7 +128,7 @@ impl Worker {
         self.last_sent = None;
     }
 
-    /// Keeps what it computed.
+    /// Stores a computed outcome, unless a correction is already stored.
     pub(super) fn store(&mut self, task: (u32, u64), digest: Digest) {
         let stored = self.stored.entry(task).or_insert(Stored { digest, corrected: false });
         if !stored.corrected {
@@ -139,25 +136,24 @@ impl Worker {
         }
     }
 
-    /// Nobody waits for what it has to say about a replica.
+    /// Stops resending the answer for a replica.
     pub(super) fn forget_answer(&mut self, replica: &ReplicaId) {
         self.uncounted.remove(&Key::of(replica));
     }
 
-    /// The replicas that it names when it is connected again.
+    /// The replicas that the worker asks to resume when it reconnects.
     pub(super) fn resumes(&self) -> Vec<ReplicaId> {
         let uncounted = self.uncounted.values().map(|answer| answer.work.replica);
         uncounted.chain(self.replicas_under_way()).take(RESUMES_MAX).collect()
     }
 
-    /// What it computes.
     pub(super) fn replicas_under_way(&self) -> impl Iterator<Item = ReplicaId> {
         self.under_way.values().map(|work| work.replica)
     }
 
-    /// A ballot in the name of `voter`.
+    /// Builds a ballot in the name of `voter`.
     pub(super) fn ballot(&self, voter: u32, work: &Work, digest: Digest) -> Ballot {
-        // Nobody looks at the challenge here: what an audit finds is known.
+        // The challenge seed is unused, because the simulation already knows each audit's result.
         let audit = work.audit.map(|test| Audited {
             outcome: test.evidence.outcome,
             prover: values::node_id(test.prover),

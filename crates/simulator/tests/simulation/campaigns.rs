@@ -1,10 +1,10 @@
-//! Campaigns: many worlds, no violation, and wrong verdicts only as often as chance has it.
+//! Runs campaigns of many worlds, and checks that no invariant is violated and that colluders win only as
+//! often as predicted.
 
 use simulator::{Campaign, Options, Scenario, World, options::Faults};
 
-/// Runs a campaign to its end.
 fn run(options: Options, seed: u64, referendums: u64) -> Campaign {
-    options.check().expect("such worlds can be");
+    options.check().expect("the options are valid");
     let mut campaign = Campaign::new(options, seed, referendums);
     while campaign.run_next() {}
     campaign
@@ -32,8 +32,8 @@ fn nothing_is_violated_whatever_goes_wrong() {
     }
 }
 
-/// The coordinator crashes between any two things that it does, ten thousand times, over a disk that keeps what was synced
-/// and any prefix of the rest.
+/// The coordinator crashes ten thousand times, between arbitrary actions. The disk preserves the synced
+/// entries and a random prefix of the others.
 #[test]
 fn ten_thousand_crashes_of_the_coordinator_lose_nothing_that_was_told() {
     let campaign = run(Options::default(), 3_000_000, 220_000);
@@ -52,7 +52,6 @@ fn ten_thousand_crashes_of_the_coordinator_lose_nothing_that_was_told() {
     assert_eq!((counts.accepted, totals.wrong_within_bound), (220_000, 0));
 }
 
-/// A million votes with everything going wrong.
 #[test]
 fn a_million_referendums_with_every_fault_violate_nothing() {
     let campaign = run(Options::default(), 4_000_000, 1_000_000);
@@ -61,7 +60,7 @@ fn a_million_referendums_with_every_fault_violate_nothing() {
     assert_eq!((totals.counts.accepted, totals.wrong_within_bound), (1_000_000, 0));
 }
 
-/// Of all worlds, those with audits: both modes, each with whatever else goes wrong.
+/// Covers both audit modes at every fault level.
 #[test]
 fn five_hundred_worlds_with_audits_violate_nothing() {
     for faults in [Faults::None, Faults::Network, Faults::All] {
@@ -89,8 +88,8 @@ fn beyond_the_fault_bound_a_wrong_value_may_win_and_never_without_the_votes() {
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
 }
 
-/// The honest limit of counting heads. The colluders join one after the other, so an assignment that they could foresee
-/// would put them together far more often than this.
+/// The colluders join consecutively, so a predictable assignment would seat them together far more often than
+/// the binomial tail allows.
 #[test]
 fn colluders_win_as_often_as_the_binomial_tail_says() {
     for (collude, replicas, percent) in [(0.1, 3, 2.8), (0.1, 5, 0.856), (0.2, 3, 10.4), (0.2, 5, 5.792)] {
@@ -101,7 +100,7 @@ fn colluders_win_as_often_as_the_binomial_tail_says() {
             ..Options::default()
         };
         let campaign = run(options, 10, 100_000);
-        let expected = campaign.expectation().expect("the options say who colludes");
+        let expected = campaign.expectation().expect("the options fix collusion and replicas");
         assert!((100.0 * expected.rate - percent).abs() < 1e-9, "{expected:?}");
         let rate = campaign.totals().wrong_rate;
         let deviation = rate.deviation_from(expected.rate).expect("the worlds differ");

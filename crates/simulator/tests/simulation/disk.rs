@@ -1,4 +1,4 @@
-//! The simulated disk.
+//! Tests which entries of the simulated disk survive a crash.
 
 use driver::{Batch, Log};
 use record::ledger::{Entry, Record};

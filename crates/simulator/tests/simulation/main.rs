@@ -1,5 +1,5 @@
-//! What the simulator shows: the machine keeps its promises in every world, a planted bug is found, and the same seed
-//! gives the same world.
+//! Tests that the invariants hold in every simulated world, that they catch planted bugs, and that a seed
+//! reproduces its world.
 
 mod campaigns;
 mod disk;

@@ -1,10 +1,10 @@
-//! The statistics by which campaigns are judged.
+//! Tests the binomial tail and the standard error that campaigns are evaluated with.
 
 use simulator::statistics::{ClusteredRate, binomial_tail};
 
 #[test]
 fn the_tail_is_what_the_closed_form_says() {
-    // p^2 (3 - 2p) for three heads.
+    // The closed form for three voters is p^2 (3 - 2p).
     for probability in [0.0, 0.1, 0.2, 0.5, 0.9, 1.0] {
         let closed = probability * probability * (3.0 - 2.0 * probability);
         assert!((binomial_tail(3, 2, probability) - closed).abs() < 1e-12, "{probability}");
@@ -23,7 +23,7 @@ fn the_error_of_worlds_that_do_not_differ_is_nothing_and_grows_with_their_differ
         rate
     };
     assert_eq!(rate_of(&[3, 3, 3]).standard_error(), Some(0.0));
-    // Means 0.2 and 0.4 have a standard deviation of 0.1414 and their mean one of 0.1.
+    // The rates 0.2 and 0.4 have a standard deviation of 0.1414, so their mean has a standard error of 0.1.
     let error = rate_of(&[2, 4]).standard_error().expect("two worlds");
     assert!((error - 0.1).abs() < 1e-12, "{error}");
     assert_eq!(rate_of(&[2]).standard_error(), None);

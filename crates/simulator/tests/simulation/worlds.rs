@@ -1,4 +1,5 @@
-//! Single worlds: the same seed gives the same one, and options that cannot be are refused.
+//! Tests single worlds: a seed reproduces its world, the transcript matches the run, and invalid options are
+//! rejected.
 
 use proptest::prelude::*;
 use record::verdict::Verdict;
@@ -69,7 +70,7 @@ fn each_round_tells_who_said_what_and_whom_it_convicts() {
     let scenario = Scenario::draw(&options, 4, 3).in_rounds();
     let (report, story) = World::new(scenario).with_story().run();
     assert_eq!(report.violation, None);
-    let story = story.expect("it was asked for");
+    let story = story.expect("the transcript is enabled");
     assert_eq!(story.rounds().count(), 3);
     for (_, round) in story.rounds() {
         assert!(matches!(round.result, Some(Verdict::Accepted(_))) && round.is_right, "{round:?}");
@@ -86,7 +87,7 @@ fn where_coordinators_share_the_ledger_it_is_told_who_leads() {
     let options = Options { coordinators: Some(3), faults: Faults::None, ..Options::default() };
     let (report, story) = World::new(Scenario::draw(&options, 7, 20).in_rounds()).with_story().run();
     assert_eq!((report.violation, report.counts.accepted), (None, 20));
-    let story = story.expect("it was asked for");
+    let story = story.expect("the transcript is enabled");
     let elections = story.elections();
     assert!(elections.len() as u64 == report.counts.coordinator_crashes + 1 && elections.len() > 1);
     assert!(elections.is_sorted_by(|one, next| one.term < next.term && one.at_us <= next.at_us));
@@ -101,7 +102,7 @@ fn the_two_bounds_are_those_of_the_books() {
 
 #[test]
 fn options_that_cannot_be_are_refused_with_what_to_do() {
-    let refused = |options: Options| options.check().expect_err("it cannot be").to_string();
+    let refused = |options: Options| options.check().expect_err("the options are invalid").to_string();
     let options = Options::default;
     assert_eq!(Options { nodes: Some(0), ..options() }.check(), Err(OptionsFault::Nodes(0)),);
     assert!(refused(Options { nodes: Some(NODES_MAX + 1), ..options() }).contains("1 to 1000"));

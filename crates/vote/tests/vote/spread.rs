@@ -85,7 +85,7 @@ fn three_workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_
     let other =
         cluster.leases.iter().map(|lease| lease.2).find(|other| *other != formula).expect("two formulas");
     let waiting = format!(
-        "task 0 waits for another worker: each answers once, and all 3 here have been asked, and those that agree have the formula \
+        "task 0 waits for another worker: each answers once, and all 3 here have been asked, and the agreeing ballots have the formula \
          `{formula}`, where 2 different ones must agree; another answer came by `{other}`"
     );
     assert_eq!(cluster.waiting(), Some(waiting));

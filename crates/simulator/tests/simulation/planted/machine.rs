@@ -1,5 +1,5 @@
-//! A decider that passes everything on to the real machine, and does one thing wrong: it decides by a count of its own that
-//! has a bug, or loses, repeats or misplaces an order.
+//! Wraps the real machine in a decider with one deliberate bug. The wrapper either decides by its own faulty
+//! count, or loses, repeats or misdirects an output.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,59 +20,58 @@ use wire::{
     status::Liveness,
 };
 
-/// What is wrong with the decider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Bug {
     None,
     /// One ballot fewer than the quorum is enough.
     QuorumOffByOne,
-    /// A ballot that arrives again counts again.
+    /// A duplicate ballot is counted again.
     CountsTwice,
-    /// More than half of the first replicas is enough, however many there are by now.
+    /// A majority of the initial replicas is enough, even after seats were added.
     BarDoesNotGrow,
-    /// What was announced is announced again.
+    /// Each verdict is announced twice.
     AnnouncesAgain,
-    /// Dissenters are not told.
+    /// Corrections are dropped.
     CorrectsNobody,
-    /// Six of seven leases are lost, and the machine does not know.
+    /// Six of every seven leases are dropped without the machine's knowledge.
     LosesLeases,
-    /// What is decided is announced before it is written down.
+    /// A verdict is announced before it is recorded.
     AnnouncesBeforeTheSync,
-    /// Verdicts are announced and not written down at all.
+    /// Verdicts are announced but never recorded.
     WritesNothing,
-    /// A restart forgets what became of each job's first task.
+    /// A restart loses the verdict on each job's first task.
     ForgetsVerdicts,
-    /// When a job is over, its last replica is leased once more.
+    /// When a job finishes, its last replica is leased again.
     LeasesDecidedTasks,
     /// Workers on standby get leases.
     LeasesToTheSilent,
-    /// When one ballot of a bundle is refused, those behind it are refused with it.
+    /// When one ballot of a bundle is refused, the later ones are refused too.
     DropsTheRestOfABundle,
-    /// When one ballot of a bundle is refused, those behind it are not even looked at, and nobody is told.
+    /// When one ballot of a bundle is refused, the later ones are silently dropped.
     LosesTheRestOfABundle,
-    /// A bundle that arrives again counts again.
+    /// A duplicate bundle is counted again.
     CountsBundlesTwice,
-    /// Who has the majority is accepted, whatever audits the policy asks for.
+    /// A majority is accepted without the audits that the policy requires.
     AcceptsWithoutAudits,
-    /// Whoever computed something counts as one that audited it, too.
+    /// A prover counts as an auditor of its own outcome.
     VouchesForItself,
-    /// What one auditor rejects is struck out: no further audit of it is heard.
+    /// One rejection strikes an outcome out, and later audits of it are ignored.
     OneRejectionStrikesOut,
     /// Engines in quarantine get leases.
     LeasesToTheQuarantined,
-    /// A restart forgets who was in quarantine.
+    /// A restart loses all quarantines.
     ForgetsQuarantines,
-    /// Nobody is put in quarantine.
     QuarantinesNobody,
-    /// Whoever is in quarantine is let back at once.
+    /// A quarantined engine is readmitted at once.
     LetsBackAtOnce,
 }
 
-/// Who rejected whose outcome of which task.
+/// Maps a task and a prover to the first auditor that rejected the prover.
 type Struck = BTreeMap<(JobId, u64, NodeId), NodeId>;
 
 impl Bug {
-    /// Whether it decides otherwise where there are audits, and else where there are none.
+    /// Returns whether the faulty count applies to policies with audits. Otherwise it applies to policies
+    /// without audits.
     fn is_about_audits(self) -> bool {
         matches!(self, Self::AcceptsWithoutAudits | Self::VouchesForItself)
     }
@@ -82,18 +81,17 @@ pub(super) struct Planted {
     bug: Bug,
     machine: Machine,
     policies: BTreeMap<JobId, Policy>,
-    /// The naive count: every ballot that was taken, in order.
+    /// Every accepted ballot in order, for the faulty count.
     counted: BTreeMap<(JobId, u64), Vec<SignedBallot>>,
-    /// The tasks that it decided before the machine did.
+    /// The tasks that the wrapper decided before the machine did.
     decided: BTreeSet<(JobId, u64)>,
-    /// The last lease that was given out, and who was noted as being on standby since.
     last_lease: Option<Output>,
     standby: Option<NodeId>,
     outputs: VecDeque<Output>,
     leases: u64,
-    /// Whether a ballot of the bundle that is read was refused.
+    /// The rejection of an earlier ballot in the current bundle.
     refused: Option<Rejected>,
-    /// The bundles of two and more ballots that have arrived, and whether the one that is read is among them.
+    /// Every bundle of two or more ballots that has arrived.
     bundles: BTreeSet<Vec<(NodeId, ReplicaId)>>,
     is_again: bool,
     struck: Struck,
@@ -121,7 +119,7 @@ impl Planted {
         }
     }
 
-    /// Whether a digest has won, by the count with the bug.
+    /// Returns whether a digest has won by the faulty count.
     fn wins(&self, job: JobId, ballots: &[SignedBallot], digest: Digest) -> bool {
         let Some(policy) = self.policies.get(&job) else { return false };
         let rule = policy.audit_rule();
@@ -152,7 +150,7 @@ impl Planted {
         }
     }
 
-    /// Decides by the count with the bug, and orders what the machine would.
+    /// Decides a task and emits the outputs that the machine would.
     fn decide(&mut self, ballots: Vec<SignedBallot>, accepted: Digest) {
         let Some(replica) = ballots.first().map(|signed| signed.ballot.replica) else { return };
         let (job, index) = (replica.job, replica.index);
@@ -180,7 +178,7 @@ impl Planted {
         self.outputs.push_back(Output::Announce { job, index, verdict });
     }
 
-    /// Does the one thing wrong with an order of the machine.
+    /// Forwards an output of the machine, with the bug applied.
     fn pass_on(&mut self, output: Output) {
         let is_decided = match &output {
             Output::Announce { job, index, .. } => self.decided.contains(&(*job, *index)),

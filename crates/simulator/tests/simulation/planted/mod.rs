@@ -1,5 +1,5 @@
-//! Bugs that are planted in front of the machine, each of which the invariants must find, and by the right one. Without a bug
-//! nothing is changed, which is tested as well.
+//! Tests the invariants by planting bugs in a wrapper around the machine. Each bug must be caught by the
+//! intended invariant, and the wrapper without a bug must pass.
 
 mod machine;
 
@@ -9,7 +9,7 @@ use simulator::{Campaign, Options, Violation, options::Faults};
 
 use machine::{Bug, Planted};
 
-/// What a campaign of 200 worlds finds first, if anything.
+/// Returns the first violation in a campaign of 200 worlds.
 fn first_violation(bug: Bug, options: Options) -> Option<Violation> {
     first_violation_from(5, bug, options)
 }
@@ -43,7 +43,8 @@ fn a_quorum_that_is_off_by_one_is_found() {
 
 #[test]
 fn a_quorum_that_is_off_by_one_lets_a_lie_pass_within_the_fault_bound() {
-    // The lie of a single worker is announced before anything else looks at the count.
+    // In some world, the first violation is the accepted lie of a single worker, which is checked before the
+    // vote count.
     let options = Options { nodes: Some(3), faulty: Some(1), faults: Faults::None, ..Options::default() };
     let mut found = BTreeSet::new();
     for seed in 0..200 {
@@ -80,7 +81,7 @@ fn a_second_announcement_is_found() {
 #[test]
 fn a_dissenter_that_nobody_corrects_is_found() {
     let options = Options { faults: Faults::None, ..Options::default() };
-    assert_found(Bug::CorrectsNobody, options, "every dissenter is corrected", "holds something else");
+    assert_found(Bug::CorrectsNobody, options, "every dissenter is corrected", "still holds another outcome");
 }
 
 #[test]
@@ -97,7 +98,7 @@ fn an_announcement_before_the_sync_is_found() {
             Bug::AnnouncesBeforeTheSync,
             options,
             "accepted means durable",
-            "what is synced of it is None",
+            "its synced verdict is None",
         );
     }
 }
@@ -110,12 +111,12 @@ fn a_verdict_that_is_not_written_down_is_found() {
 
 #[test]
 fn a_coordinator_that_comes_back_without_a_verdict_is_found() {
-    // Where it crashed before anybody was told of the verdict, the standing of those who voted shows it instead.
+    // If the crash precedes the verdict's announcement, the voters' standings reveal the bug instead.
     let found = |seed| first_violation_from(seed, Bug::ForgetsVerdicts, Options::default());
     let found: Vec<Violation> = (0..10).map(|campaign| 1000 * campaign).filter_map(found).collect();
     assert_eq!(found.len(), 10, "each campaign finds it: {found:?}");
     let is_by_what_was_told = |it: &Violation| {
-        it.invariant == "accepted means durable" && it.what.contains("came back without that")
+        it.invariant == "accepted means durable" && it.what.contains("a restart lost that verdict")
     };
     assert!(found.iter().any(is_by_what_was_told), "{found:?}");
 }
@@ -213,12 +214,12 @@ fn a_quarantine_that_a_restart_forgets_is_found() {
 #[test]
 fn a_machine_that_puts_nobody_in_quarantine_is_found() {
     let options = Options { faults: Faults::None, ..Options::default() };
-    assert_found(Bug::QuarantinesNobody, options, "standing follows from the ledger", "the machine knows");
+    assert_found(Bug::QuarantinesNobody, options, "standing follows from the ledger", "the machine has");
 }
 
 #[test]
 fn a_way_back_before_the_pause_is_over_is_found() {
     let options = Options { faults: Faults::None, ..Options::default() };
     let invariant = "standing follows from the ledger";
-    assert_found(Bug::LetsBackAtOnce, options, invariant, "and may come back at");
+    assert_found(Bug::LetsBackAtOnce, options, invariant, "but its quarantine ends at");
 }
