@@ -1,9 +1,10 @@
-//! `cargo bench -p quorate-benches --bench audits`: what an audit of digits costs against computing them.
+//! Compares the cost of auditing digits with the cost of computing them:
+//! `cargo bench -p quorate-benches --bench audits`.
 //!
-//! Contenders, taking turns, on one thread: the digits alone, and the digits with the witness that an audit needs. The
-//! second then audits its own outcome, as any other worker would. Times are CPU times, of program and system.
-//! `--digits N` (default 10 million), `--constant C` (default pi), `--formula F` (default the fastest), `--rounds R`
-//! (default 3), `--json`.
+//! Two single-threaded contenders alternate. One computes only the digits. The other also computes the
+//! witness, and then audits its own outcome as another worker would. Times are user plus system CPU time.
+//! Options: `--digits N` (default 10 million), `--constant C` (default pi), `--formula F` (default the
+//! fastest), `--rounds R` (default 3), `--json`.
 
 use std::{env, error::Error, process::ExitCode};
 
@@ -25,7 +26,7 @@ use serde::Serialize;
 use wire::formula::Formula;
 
 const USAGE: &str = "usage: audits [--digits N] [--constant C] [--formula F] [--rounds R] [--json]";
-/// Audits of one outcome, each with another seed.
+/// The number of audits per outcome, each with a different seed.
 const AUDITS: u8 = 5;
 const ALONE: &str = "digits alone";
 const WITNESSED: &str = "digits with a witness";
@@ -67,7 +68,7 @@ impl Arguments {
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
                 "--json" => parsed.json = true,
                 CONTENDER_FLAG => parsed.contender = Some(value()?),
-                // Cargo adds it to every benchmark.
+                // Cargo passes this flag to every benchmark.
                 "--bench" => {}
                 _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
             }
@@ -128,7 +129,7 @@ fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Err
                 Finding::Passed { strength: Strength::ErrorBelow { log2 } } => {
                     error_bits = i32::try_from(-log2)?;
                 }
-                other => return Err(format!("the audit came to {other:?}").into()),
+                other => return Err(format!("unexpected audit result: {other:?}").into()),
             }
         }
         phases.push((AUDIT.to_owned(), median(audits).unwrap_or(0.0)));
@@ -156,7 +157,7 @@ struct Report {
     same_digits: bool,
 }
 
-/// Lets the contenders take turns and prints what came out.
+/// Runs the contenders alternately and prints the results.
 fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     let (constant, formula) = (arguments.constant.to_string(), arguments.formula().to_string());
     let digits = arguments.digits.to_string();

@@ -1,9 +1,17 @@
-//! `cargo bench -p quorate-benches --bench constants`: constants against FLINT, and pi against MPFR and gmp-chudnovsky as well.
+//! Compares the speed of our constants with FLINT, and that of pi also with MPFR and gmp-chudnovsky:
+//! `cargo bench -p quorate-benches --bench constants`.
 //!
-//! Contenders, taking turns: ours on one thread and on two; FLINT likewise, where `QUORATE_PEER_FLINT` names the folder that
-//! has it in `include` and `lib` (`cc` builds `peers/flint.c`); and of pi MPFR's constant with its decimal string, and the program
-//! that `QUORATE_PEER_GMP_CHUDNOVSKY` names, called with `DIGITS 0` (it then prints no digits).
-//! `--constant NAME` (default pi), `--digits N` (default 10 million), `--rounds R` (default 3), `--json`.
+//! These contenders alternate:
+//!
+//! - Quorate, on one thread and on two.
+//! - FLINT, on one thread and on two, if `QUORATE_PEER_FLINT` names a prefix with `include` and `lib`. `cc`
+//!   builds `peers/flint.c` against it.
+//! - For pi, MPFR's constant including its decimal conversion.
+//! - For pi, the program that `QUORATE_PEER_GMP_CHUDNOVSKY` names. It is called with `DIGITS 0`, so it prints
+//!   no digits.
+//!
+//! Options: `--constant NAME` (default pi), `--digits N` (default 10 million), `--rounds R` (default 3),
+//! `--json`.
 
 use std::{
     env,
@@ -26,7 +34,7 @@ const PEER_VARIABLE: &str = "QUORATE_PEER_GMP_CHUDNOVSKY";
 const FLINT_VARIABLE: &str = "QUORATE_PEER_FLINT";
 const USAGE: &str = "usage: constants [--constant NAME] [--digits N] [--rounds R] [--json]";
 
-/// Contenders by column: our own by threads, FLINT likewise, then MPFR, then the peer that is a program.
+/// The contenders' names, indexed by the column constants below.
 const NAMES: [&str; 6] = ["quorate-1", "quorate-2", "flint-1", "flint-2", "mpfr", "gmp-chudnovsky"];
 const ONE: usize = 0;
 const TWO: usize = 1;
@@ -57,7 +65,7 @@ impl Arguments {
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
                 "--json" => parsed.json = true,
                 CONTENDER_FLAG => parsed.contender = Some(value()?),
-                // Cargo adds it to every benchmark.
+                // Cargo passes this flag to every benchmark.
                 "--bench" => {}
                 _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
             }
@@ -87,7 +95,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Runs one of our contenders in this process.
+/// Runs a Quorate or MPFR contender in this process.
 fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Error>> {
     let decimals = arguments.digits;
     let control = Control::default();
@@ -105,7 +113,7 @@ fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Err
     Ok(Measurement { seconds, phases, peak_bytes: peak_bytes(), digest })
 }
 
-/// A constant by our fastest formula.
+/// Computes the constant with Quorate's fastest formula.
 fn by_quorate(arguments: &Arguments, threads: usize, control: &Control) -> Result<String, Box<dyn Error>> {
     let Arguments { constant, digits: decimals, .. } = *arguments;
     let formula = *constant.formulas().first().ok_or("no formula")?;
@@ -113,7 +121,7 @@ fn by_quorate(arguments: &Arguments, threads: usize, control: &Control) -> Resul
     Ok(pool.install(|| digits(constant, formula, u64::from(decimals), control))?)
 }
 
-/// Builds the program that asks FLINT, where its library was named.
+/// Builds the FLINT contender. Returns `None` if `QUORATE_PEER_FLINT` is not set.
 fn flint(folder: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     let Some(prefix) = env::var_os(FLINT_VARIABLE).filter(|prefix| !prefix.is_empty()).map(PathBuf::from)
     else {
@@ -129,15 +137,14 @@ fn flint(folder: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     compiler.arg(format!("-Wl,-rpath,{}", libraries.display()));
     let status = compiler.args(["-lflint", "-lmpfr", "-lgmp", "-lm", "-lpthread"]).status()?;
     if !status.success() {
-        return Err(format!("no program against FLINT in {}", prefix.display()).into());
+        return Err(format!("cannot compile against FLINT in {}", prefix.display()).into());
     }
     Ok(Some(program))
 }
 
-/// A constant by FLINT.
 fn by_flint(program: &Path, arguments: &Arguments, threads: &str) -> Result<Measurement, Box<dyn Error>> {
     let Arguments { constant, digits, .. } = arguments;
-    let program = program.to_str().ok_or("a path that is no text")?;
+    let program = program.to_str().ok_or("the path is not UTF-8")?;
     let (_, printed) = run_peer(program, &[&constant.to_string(), &digits.to_string(), threads])?;
     let (seconds, text) = printed.split_once('\n').ok_or("FLINT printed no digits")?;
     let length = text.find('.').map_or(0, |point| point + 1 + *digits as usize);
@@ -146,7 +153,7 @@ fn by_flint(program: &Path, arguments: &Arguments, threads: &str) -> Result<Meas
     Ok(Measurement { seconds: seconds.parse()?, phases: Vec::new(), peak_bytes: None, digest })
 }
 
-/// pi as rug gives it: MPFR's constant, and MPFR's decimal string of one digit more than is kept.
+/// Computes pi with MPFR through rug. The decimal conversion produces extra digits, which are truncated.
 fn by_mpfr(decimals: u32, control: &Control) -> String {
     let precision = u32::try_from(u64::from(decimals) * 3_322 / 1_000 + 64).unwrap_or(u32::MAX);
     let value = control.phase("constant", || Float::with_val(precision, float::Constant::Pi));
@@ -158,7 +165,7 @@ fn by_mpfr(decimals: u32, control: &Control) -> String {
     })
 }
 
-/// What one contender did over all rounds.
+/// One contender's results over all rounds.
 #[derive(Debug, Serialize)]
 struct Row {
     name: &'static str,
@@ -167,7 +174,7 @@ struct Row {
     peak_bytes_per_digit: Option<f64>,
 }
 
-/// One number that the house promises something about.
+/// A ratio of two contenders' times, for which the project has a target.
 #[derive(Debug, Serialize)]
 struct Ratio {
     what: &'static str,
@@ -184,7 +191,7 @@ struct Report {
     ratios: Vec<Ratio>,
 }
 
-/// Lets the contenders take turns and prints what came out.
+/// Runs the contenders alternately and prints the results.
 fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     let is_pi = arguments.constant == Constant::Pi;
     let peer = env::var(PEER_VARIABLE).ok().filter(|path| is_pi && !path.is_empty());
@@ -275,7 +282,7 @@ fn report(
     }
 }
 
-/// The median of each phase, in the order of the first run.
+/// Returns the median time of each phase, in the order of the first run.
 fn median_phases(measurements: &[Measurement]) -> Vec<(String, f64)> {
     let Some(first) = measurements.first() else { return Vec::new() };
     let times = |name: &str| {
@@ -304,7 +311,7 @@ fn print(report: &Report, has_peer: bool) {
     }
 }
 
-/// Bytes as a float; a peak is known to the kibibyte anyway.
+/// Converts to bytes as a float. Peak memory is only known to the kibibyte.
 fn kibibytes_as_bytes(kibibytes: u64) -> f64 {
     f64::from(u32::try_from(kibibytes).unwrap_or(u32::MAX)) * 1024.0
 }

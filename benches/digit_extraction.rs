@@ -1,12 +1,14 @@
-//! `cargo bench -p quorate-benches --bench digit_extraction`: terms a second of each path on one thread, and of the
-//! crate pihex at the same position; both sum the same seven components of Bellard's formula, and a term is one
-//! component at one k.
+//! Measures the terms per second of each digit-extraction code path on one thread, against the pihex crate at
+//! the same position: `cargo bench -p quorate-benches --bench digit_extraction`. Both sum the same seven
+//! components of Bellard's formula. A term is one component at one k.
 //!
-//! Contenders take turns, and rates are of processor time: pihex starts a thread for each component. It can be asked
-//! for whole windows only, which ends being possible soon after 10^6 digits. Elsewhere its loop stands in for it:
-//! pihex's power and sum, transcribed here, over the same stretch of terms as ours; at the first position both are
-//! measured, so that one sees that they agree. `--rounds R` (default 3), `--json`, and `--digits AFTER`, which prints the
-//! 32 digits of pi after so many by each formula instead.
+//! The contenders alternate. Rates use CPU time, because pihex starts a thread for each component. pihex can
+//! only evaluate a whole series, which is impractical much beyond 10^6 digits. At larger positions, a
+//! transcription of its inner loop stands in for it and sums the same range of terms as our code. Both are
+//! measured at the first position to show that they agree.
+//!
+//! Options: `--rounds R` (default 3), `--json`. `--digits AFTER` instead prints, for each formula, the 32
+//! digits of pi that follow the first `AFTER`.
 
 use std::{
     env,
@@ -26,26 +28,27 @@ use quorate_benches::timing::Rounds;
 use serde::Serialize;
 
 const USAGE: &str = "usage: digit_extraction [--rounds R] [--json] [--digits AFTER]";
-/// After how many digits the terms are summed; the last is beyond what registers of 52-bit limbs take.
+/// The digit positions to measure. The last one exceeds the range of the kernels with 52-bit limbs.
 const POSITIONS: [u64; 6] =
     [1_000_000, 100_000_000, 1_000_000_000, 10_000_000_000, 10_000_000_000_000, 1_000_000_000_000_000];
-/// Where the crate pihex itself is measured: it evaluates a whole series, so it needs a small one.
+/// The position at which the pihex crate itself is measured. It must be small, because pihex evaluates the
+/// whole series.
 const PIHEX_AFTER: u64 = POSITIONS[0];
-/// Terms of each component that the loop of pihex sums in one round.
+/// The number of terms per component in one pass of pihex's loop.
 const PIHEX_TERMS: u64 = 1 << 14;
-/// Terms of each component that a path sums in one round.
+/// The number of terms per component in one pass of our code.
 const TERMS: u64 = 1 << 18;
 
-/// How long a contender runs at least.
+/// The minimum running time of a contender.
 const SECONDS_MIN: f64 = 0.5;
 
-/// One contender at one position.
+/// The result of one contender at one position.
 #[derive(Debug, Serialize)]
 struct Row {
     contender: String,
     after: u64,
     terms_per_second: f64,
-    /// Of terms a second, in the same round, to pihex's loop at the same position.
+    /// The speedup over pihex's loop at the same position and in the same round.
     ratio_to_pihex: f64,
 }
 
@@ -68,7 +71,7 @@ fn run() -> Result<(), Box<dyn Error>> {
             "--rounds" => rounds = value()?.parse::<usize>()?.max(1),
             "--json" => is_json = true,
             "--digits" => return print_digits(value()?.replace('_', "").parse()?),
-            // Cargo adds it to every benchmark.
+            // Cargo passes this flag to every benchmark.
             "--bench" => {}
             _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
         }
@@ -91,7 +94,7 @@ fn run() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Seconds per term of each contender, in turns.
+/// Runs the contenders alternately and returns their median rates.
 fn compare(rounds: usize) -> Result<Vec<Row>, Box<dyn Error>> {
     let series = HexConstant::Pi.series(HexFormula::Bellard).ok_or("no such formula")?;
     let contenders: Vec<(Path, u64)> =
@@ -124,7 +127,7 @@ fn compare(rounds: usize) -> Result<Vec<Row>, Box<dyn Error>> {
     Ok(rows)
 }
 
-/// Seconds for one term, in the middle of the series: the exponents are then the average ones.
+/// Measures the seconds per term in the middle of the series, where the exponents are of average size.
 fn seconds_per_term(path: Path, series: &DigitSeries, after: u64) -> Result<f64, Box<dyn Error>> {
     let fraction_bits = 192;
     let middle = series.terms(after, fraction_bits) / 2;
@@ -135,7 +138,7 @@ fn seconds_per_term(path: Path, series: &DigitSeries, after: u64) -> Result<f64,
     let before = processor_seconds()?;
     let mut evaluations = 0;
     let mut seconds = 0.0;
-    // The clock ticks in hundredths of a second.
+    // Repeat, because the CPU clock ticks in hundredths of a second.
     while seconds < SECONDS_MIN {
         black_box(partial_sum_by(path, &task, &control)?);
         evaluations += task.evaluations();
@@ -144,7 +147,7 @@ fn seconds_per_term(path: Path, series: &DigitSeries, after: u64) -> Result<f64,
     Ok(seconds / as_float(evaluations))
 }
 
-/// Seconds of one processor for one term of pihex.
+/// Measures the CPU seconds per term of the pihex crate.
 fn pihex_seconds_per_term() -> Result<f64, Box<dyn Error>> {
     let before = processor_seconds()?;
     black_box(pihex::bellard::pihex(PIHEX_AFTER));
@@ -152,8 +155,9 @@ fn pihex_seconds_per_term() -> Result<f64, Box<dyn Error>> {
     Ok(seconds / as_float(7 * (2 * PIHEX_AFTER + 2) / 5))
 }
 
-/// Seconds for one term of pihex's loop in the middle of its series: `series_sum` and `pow_mod` of pihex 0.1.9,
-/// Copyright (c) 2017-2026 itchyny, MIT licence, for the seven components in turn.
+/// Measures the seconds per term of pihex's loop in the middle of the series, over all seven components. The
+/// loop is transcribed from `series_sum` and `pow_mod` of pihex 0.1.9, Copyright (c) 2017-2026 itchyny, MIT
+/// licence.
 fn pihex_loop_seconds_per_term(after: u64) -> Result<f64, Box<dyn Error>> {
     let first = ((2 * after + 2) / 5 / 2).saturating_sub(PIHEX_TERMS / 2);
     let before = processor_seconds()?;
@@ -181,7 +185,7 @@ fn pihex_power(base: u64, exponent: u64, modulus: u64) -> u64 {
         pihex_power_inner(base, exponent, modulus)
     } else {
         let power = pihex_power_inner(u128::from(base), u128::from(exponent), u128::from(modulus));
-        // Below the modulus.
+        // The result is below the modulus, so it fits.
         u64::try_from(power).unwrap_or(u64::MAX)
     }
 }
@@ -200,17 +204,18 @@ where
     }
 }
 
-/// Processor time of all threads of this process so far, ended ones included; from Linux, in hundredths of a second.
+/// Returns the CPU time of all threads of this process, including finished ones. Linux reports it in
+/// hundredths of a second.
 fn processor_seconds() -> Result<f64, Box<dyn Error>> {
     let stat = std::fs::read_to_string("/proc/self/stat")?;
-    let (_, fields) = stat.rsplit_once(')').ok_or("/proc/self/stat has another form")?;
+    let (_, fields) = stat.rsplit_once(')').ok_or("/proc/self/stat has an unexpected format")?;
     let fields: Vec<&str> = fields.split_whitespace().collect();
     let ticks = |place: usize| fields.get(place).and_then(|field| field.parse::<f64>().ok());
     let both = ticks(11).zip(ticks(12)).map(|(user, system)| user + system);
-    Ok(both.ok_or("/proc/self/stat has another form")? / 100.0)
+    Ok(both.ok_or("/proc/self/stat has an unexpected format")? / 100.0)
 }
 
-/// The digits by each formula of pi, with the time that each took.
+/// Prints the digits that each formula for pi yields, and the time that it took.
 fn print_digits(after: u64) -> Result<(), Box<dyn Error>> {
     for formula in HexConstant::Pi.formulas() {
         let series = HexConstant::Pi.series(*formula).ok_or("no such formula")?;

@@ -1,9 +1,10 @@
-//! `cargo bench -p quorate-benches --bench groups`: what it costs that no single machine can stop the cluster.
+//! Measures the cost of replicating the coordinator: `cargo bench -p quorate-benches --bench groups`.
 //!
-//! One coordinator, and three that share a ledger, each with three workers, all as processes of their own on one machine: the
-//! time of one verdict on an idle cluster, and checks decided a second, each its own task or 1,000 in one. The two kinds take
-//! turns. Then the leader is killed in the middle of a job of single checks; the time until the next verdict is that of the whole command that asks
-//! for it. `--rounds N` (default 5), `--items N` (default 20000).
+//! It alternates between a single coordinator and a group of three. Each cluster has three workers, and all
+//! nodes are separate processes on one machine. It measures the latency of one verdict on an idle cluster,
+//! and the checks decided per second with one and with 1,000 checks per task. It then kills the leader during
+//! a job of single checks, and measures the time until a `coordinator ask` process gets the next verdict.
+//! Options: `--rounds N` (default 5), `--items N` (default 20000).
 
 use std::{
     error::Error,
@@ -19,9 +20,9 @@ use quorate_benches::{
     timing::{Rounds, median},
 };
 
-/// How many coordinators there are.
+/// The numbers of coordinators to compare.
 const KINDS: [usize; 2] = [1, 3];
-/// How long the next verdict may take before the benchmark gives up.
+/// How long to wait for the next verdict after the leader is killed.
 const PATIENCE: Duration = Duration::from_mins(1);
 
 fn main() -> ExitCode {
@@ -30,7 +31,7 @@ fn main() -> ExitCode {
 
 fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build()?;
-    // Seconds for one check in each way, by the number of coordinators.
+    // The seconds per check for each measurement, with one column per group size.
     let [mut latency, mut single, mut batched] = [Rounds::default(), Rounds::default(), Rounds::default()];
     let mut lost = Vec::new();
     for _ in 0..rounds {
@@ -75,7 +76,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Kills the coordinator that leads, and asks for a verdict until there is one; returns the seconds in between.
+/// Kills the leader under load, and returns the seconds until the next verdict.
 fn until_next_verdict(cluster: &mut Cluster, folder: &Path, items: u32) -> Result<f64, Box<dyn Error>> {
     let job = folder.join("load.toml");
     fs::write(folder.join("load.txt"), "1 + 1 == 2\n".repeat(10 * items as usize))?;
@@ -84,7 +85,8 @@ fn until_next_verdict(cluster: &mut Cluster, folder: &Path, items: u32) -> Resul
         "name = \"load\"\nkind = \"expressions\"\n[expressions]\nfile = \"load.txt\"\nbatch = 1\n",
     )?;
     run(cluster.client(&["submit", "--detach"])?.arg(job))?;
-    // A second job takes turns with it, so the long one is under way when this returns.
+    // This second job shares the workers with the long one, so the long one is running when this call
+    // returns.
     cluster.rate(Part::Single, items)?;
     cluster.lose_coordinator();
     let began = Instant::now();

@@ -1,9 +1,11 @@
-//! `cargo bench -p quorate-benches --bench isolation`: what a bad worker costs the others.
+//! Measures how much one bad worker slows down the cluster:
+//! `cargo bench -p quorate-benches --bench isolation`.
 //!
-//! A coordinator with its ledger on the disk and three workers run as processes of their own, and a fourth one is a hundred
-//! times slower than they are, or stops reading in the middle (the process is stopped). Checks of a task of their own, and
-//! checks in batches, are decided as fast as they are taken; each rate is that of a fresh cluster, and the four kinds of
-//! clusters take turns. `--rounds N` (default 5), `--items N` (default 20000), `--json`.
+//! A coordinator with a durable ledger and three workers run as separate processes. A fourth worker is
+//! absent, honest, a hundred times slower, or stopped by a signal so that it does not read its connection.
+//! The benchmark measures the maximum throughput of single and batched checks. Each measurement uses a fresh
+//! cluster, and the four cases alternate. Options: `--rounds N` (default 5), `--items N` (default 20000),
+//! `--json`.
 
 use std::{
     env,
@@ -19,12 +21,12 @@ use quorate_benches::{
 use serde::Serialize;
 
 const USAGE: &str = "usage: isolation [--rounds N] [--items N] [--json]";
-/// A batch of 1,000 checks takes a worker about a quarter of a millisecond.
+/// A hundred times the quarter of a millisecond that a worker needs for a batch of 1,000 checks.
 const SLOW: &str = "slow=25ms";
-/// How much less than without the bad worker the others may decide.
+/// The fraction of throughput that the bad worker may cost at most.
 const LOSS_MAX: f64 = 0.05;
 
-/// What the fourth worker is.
+/// The behaviour of the fourth worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Fourth {
@@ -57,7 +59,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, Box<dyn E
             "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
             "--items" => parsed.items = value()?.parse::<u32>()?.max(1000),
             "--json" => parsed.json = true,
-            // Cargo adds it to every benchmark.
+            // Cargo passes this flag to every benchmark.
             "--bench" => {}
             _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
         }
@@ -98,7 +100,7 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The rate of a fresh cluster.
+/// Measures the checks per second of a fresh cluster.
 fn rate(fourth: Fourth, part: Part, items: u32) -> Result<f64, Box<dyn Error>> {
     let folder = tempfile::tempdir()?;
     let mut cluster = Cluster::start(folder.path())?;

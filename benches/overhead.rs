@@ -1,9 +1,11 @@
-//! `cargo bench -p quorate-benches --bench overhead`: what agreement costs over computing the same replicas alone.
+//! Measures the CPU overhead of agreement over computing the same replicas without a cluster:
+//! `cargo bench -p quorate-benches --bench overhead`.
 //!
-//! In turns: a job of digits of pi on the embedded cluster, all three replicas of which must vote; and `worker compute`
-//! of exactly the replicas that voted, by the same formulas on as many threads. Compared is the CPU time of the whole
-//! processes, from their start to their end: joining, hashing, signing, transport, the vote and the written results.
-//! `--decimals N` (default 2 million), `--rounds R` (default 5), `--json`.
+//! It alternates between two runs. The first is a job for digits of pi on the embedded cluster, in which all
+//! three replicas must vote. The second is `worker compute` for the same replicas, with the same formulas and
+//! thread counts. It compares the CPU time of the whole processes, which includes joining, hashing, signing,
+//! transport, the vote and writing the results. Options: `--decimals N` (default 2 million), `--rounds R`
+//! (default 5), `--json`.
 
 use std::{env, error::Error, fs, path::Path, process::ExitCode, thread};
 
@@ -15,12 +17,12 @@ use serde::Serialize;
 use serde_json::Value;
 
 const USAGE: &str = "usage: overhead [--decimals N] [--rounds R] [--json]";
-/// What the house promises.
+/// The project's target for the ratio of the two CPU times.
 const RATIO_MAX: f64 = 1.10;
-/// The columns.
+/// Column indices in `Rounds`.
 const CLUSTER: usize = 0;
 const ALONE: usize = 1;
-/// Replicas of the one task, all of which must vote.
+/// The number of replicas of the job's only task. All of them must vote.
 const REPLICAS: usize = 3;
 
 struct Arguments {
@@ -38,7 +40,7 @@ impl Arguments {
                 "--decimals" => parsed.decimals = value()?.replace('_', "").parse()?,
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
                 "--json" => parsed.json = true,
-                // Cargo adds it to every benchmark.
+                // Cargo passes this flag to every benchmark.
                 "--bench" => {}
                 _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
             }
@@ -57,7 +59,6 @@ fn main() -> ExitCode {
     }
 }
 
-/// What came out.
 #[derive(Debug, Serialize)]
 struct Report {
     decimals: u64,
@@ -115,7 +116,7 @@ struct Replica {
     digest: String,
 }
 
-/// Runs the job on the embedded cluster; returns its replicas and the CPU seconds.
+/// Runs the job on the embedded cluster, and returns its replicas and the CPU seconds.
 fn on_the_cluster(job: &Path, out: &Path) -> Result<(Vec<Replica>, f64), Box<dyn Error>> {
     let (_, seconds) =
         run_timed(command("coordinator")?.arg("submit").arg(job).arg("--out").arg(out).arg("--json"))?;
@@ -135,17 +136,17 @@ fn on_the_cluster(job: &Path, out: &Path) -> Result<(Vec<Replica>, f64), Box<dyn
     Ok((replicas, seconds))
 }
 
-/// Computes one replica alone; returns the CPU seconds.
+/// Computes one replica without a cluster, and returns the CPU seconds.
 fn alone(job: &Path, replica: &Replica) -> Result<f64, Box<dyn Error>> {
     let Replica { formula, digest } = replica;
-    // As many threads as each of the embedded workers has.
+    // Use the same number of threads as an embedded worker.
     let threads = (thread::available_parallelism()?.get() / REPLICAS).max(1).to_string();
     let mut compute = program::command("worker")?;
     compute.arg("compute").arg(job).args(["--formula", formula, "--threads", &threads, "--json"]);
     let (printed, seconds) = run_timed(&mut compute)?;
     let printed: Value = serde_json::from_slice(&printed)?;
     if printed["digests"][0].as_str() != Some(digest.as_str()) {
-        return Err(format!("{formula} alone gives another outcome than in the cluster").into());
+        return Err(format!("{formula} alone gives a different outcome than in the cluster").into());
     }
     Ok(seconds)
 }

@@ -1,7 +1,9 @@
-//! `cargo bench -p quorate-benches --bench page`: what it takes to watch a cluster of a thousand workers and ten thousand jobs.
+//! Measures the cost of the gateway's status page for a cluster with a thousand workers and ten thousand
+//! jobs: `cargo bench -p quorate-benches --bench page`.
 //!
-//! The gateway is asked what the page asks each second, all of it at once. Then checks are decided with nobody watching and with the
-//! page open, in turns: the processor time of coordinator and gateway for each. `--rounds N` (default 5), `--items N` (default 50000).
+//! It first times the concurrent requests that the page sends every second. It then decides checks
+//! alternately with the page closed and open, and compares the CPU time of the coordinator and the gateway.
+//! Options: `--rounds N` (default 5), `--items N` (default 50000).
 
 use std::{
     error::Error,
@@ -21,12 +23,12 @@ use quorate_benches::{
 };
 use serde_json::Value;
 
-/// Workers: so many processes, each with so many copies.
+/// The number of worker processes, and the number of workers in each.
 const WORKERS: (usize, usize) = (4, 250);
 const JOBS: usize = 10_000;
-/// So many jobs are submitted at a time.
+/// The number of concurrent job submissions.
 const AT_ONCE: usize = 16;
-/// What the page asks each second.
+/// The routes that the page requests every second.
 const ASKED: [&str; 5] = ["jobs?limit=200", "workers", "members", "counts", "votes"];
 const LOOKS: usize = 20;
 const PAUSE: Duration = Duration::from_secs(1);
@@ -47,11 +49,11 @@ impl Gateway {
         gateway.args(["--listen", "127.0.0.1:0"]).env("XDG_STATE_HOME", cluster.folder().join("gateway"));
         let (process, line) = Background::start(cluster.reached_by(&mut gateway), "the cluster at http://")?;
         let url = line.split_once("http://").and_then(|(_, url)| url.trim().split_once("/#"));
-        let (address, key) = url.ok_or("the gateway does not say where it is")?;
+        let (address, key) = url.ok_or("the gateway did not print its address")?;
         Ok(Self { process, address: address.to_owned(), key: key.to_owned() })
     }
 
-    /// The answer to a request, over a connection of its own.
+    /// Sends an HTTP request on a new connection and returns the response body.
     fn ask(&self, request: &str, body: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
         let Self { address, key, .. } = self;
         let length = body.len();
@@ -63,7 +65,7 @@ impl Gateway {
         )?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer)?;
-        let (head, body) = answer.split_once("\r\n\r\n").ok_or("the answer has no end of its headers")?;
+        let (head, body) = answer.split_once("\r\n\r\n").ok_or("the response headers are incomplete")?;
         if head.starts_with("HTTP/1.1 2") { Ok(body.to_owned()) } else { Err(answer.into()) }
     }
 
@@ -71,25 +73,27 @@ impl Gateway {
         self.ask(&format!("GET /api/v1/{what}"), "")
     }
 
-    /// Asks as the page does; returns how long that took, in seconds.
+    /// Sends the page's requests concurrently, and returns the elapsed seconds.
     fn look(&self) -> Result<f64, Box<dyn Error + Send + Sync>> {
         let began = Instant::now();
         thread::scope(|scope| {
             let asked = ASKED.map(|what| scope.spawn(move || self.get(what)));
             asked.into_iter().try_for_each(|answer| match answer.join() {
                 Ok(answer) => answer.map(drop),
-                Err(_) => Err("a question was not asked".into()),
+                Err(_) => Err("a request thread panicked".into()),
             })
         })?;
         Ok(began.elapsed().as_secs_f64())
     }
 
-    /// Looks each second, as long as the second of these is there; the first tells how many seconds that took.
+    /// Refreshes every second until the returned sender is dropped. The returned receiver yields the duration
+    /// of each refresh in seconds.
     fn watch<'s>(&'s self, scope: &'s Scope<'s, '_>) -> (Receiver<f64>, SyncSender<()>) {
         let ((told, looks), (open, closed)) = (sync_channel(LOOKS), sync_channel(1));
         scope.spawn(move || {
             while let Err(RecvTimeoutError::Timeout) = closed.recv_timeout(PAUSE) {
-                // What it costs shows all the same, and nobody may want to hear it.
+                // Ignore errors. A failed refresh still costs CPU time, and the caller may not read the
+                // durations.
                 let _ = self.look().map(|took_s| told.try_send(took_s));
             }
         });
@@ -129,7 +133,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             (0..AT_ONCE).map(|first| scope.spawn(move || gateway.submit(first))).collect();
         submitted
             .into_iter()
-            .try_for_each(|ended| ended.join().unwrap_or_else(|_| Err("nobody submits".into())))
+            .try_for_each(|ended| ended.join().unwrap_or_else(|_| Err("a submitting thread panicked".into())))
     })
     .map_err(plainly)?;
 
@@ -163,7 +167,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         cpu.push(times);
     }
     println!(
-        "  processor time a verdict with the page open, against without: {:.2}",
+        "  CPU time per verdict, page open / page closed: {:.2}",
         cpu.ratio(1, 0).unwrap_or(f64::NAN)
     );
     Ok(())

@@ -1,8 +1,10 @@
-//! `cargo bench -p quorate-benches --bench programs`: what it costs to run a program so that every machine gives the same.
+//! Measures the cost of running a program in the deterministic sandbox:
+//! `cargo bench -p quorate-benches --bench programs`.
 //!
-//! The same C is compiled for this machine by `cc -O2` and for WebAssembly by `clang -O2`, which needs clang, lld and wasi-libc. Both
-//! run in turns: `collatz.c` computes with integers, `planets.c` with floating-point numbers. Then a program that does nothing shows
-//! what a task costs beside its work, alone and among a thousand runs. `--rounds N` (default 5).
+//! The same C source is compiled natively with `cc -O2` and to WebAssembly with `clang -O2`, which needs
+//! clang, lld and wasi-libc. The two builds run alternately. `collatz.c` uses integers, and `planets.c` uses
+//! floating point. An empty program then measures the fixed cost of a run, both as a task of its own and as
+//! one of many runs in a task. Options: `--rounds N` (default 5).
 
 use std::{
     error::Error,
@@ -20,9 +22,9 @@ use quorate_benches::{
 };
 use worker::programs::Sandboxes;
 
-/// The programs, and what they are asked.
+/// Each program's name and argument.
 const PROGRAMS: [(&str, &str); 2] = [("collatz", "3000000"), ("planets", "5000000")];
-/// Does nothing.
+/// A WebAssembly module that does nothing.
 const IDLE: &[u8] = b"(module (memory (export \"memory\") 1) (func (export \"_start\")))";
 const BOUNDS: Bounds = Bounds { instructions: 1_000_000_000_000, memory_mib: 64, output_kib: 64 };
 
@@ -38,7 +40,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     for (name, argument) in PROGRAMS {
         let code = compile(name, folder.path())?;
         let own = folder.path().join(name);
-        // The first run compiles it.
+        // The first run compiles the module, so it is not measured.
         in_sandbox(&sandboxes, &code, &[name, "1"], 1)?;
         let mut times = Rounds::default();
         for _ in 0..rounds {
@@ -49,7 +51,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             let runs = in_sandbox(&sandboxes, &code, &[argument], 1)?;
             times.push(vec![Some(native), Some(began.elapsed().as_secs_f64())]);
             if runs.first() != Some(&Run::Ended { code: 0, output: expected }) {
-                return Err(format!("{name} gives another output in the sandbox: {runs:?}").into());
+                return Err(format!("{name} gives a different output in the sandbox: {runs:?}").into());
             }
         }
         let speed = times.ratio(0, 1).unwrap_or(f64::NAN);
@@ -75,7 +77,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Compiles a program for this machine, into the folder, and for the sandbox.
+/// Compiles a program natively into `folder`, and returns its WebAssembly build.
 fn compile(name: &str, folder: &Path) -> Result<Code, Box<dyn Error>> {
     let source = format!("{}/peers/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let (own, portable) = (folder.join(name), folder.join("program.wasm"));

@@ -1,11 +1,14 @@
-//! `cargo bench -p quorate-benches --bench votes`: what one ballot costs the machine that decides, and what it holds.
+//! Measures the time per ballot and the memory use of the vote's state machine:
+//! `cargo bench -p quorate-benches --bench votes`.
 //!
-//! The machine runs alone: no network and no disk, and ballots are signed and checked outside of what is timed. Workers
-//! take as many leases as they have room for and answer them in the order in which they got them; every task is accepted
-//! with two ballots. With more workers and more open tasks a ballot should cost the same, but for the caches of the
-//! processor. Each line is measured in a process of its own, which `--workers N --tasks N` asks for alone; it also says
-//! what a campaign of the simulator decides in a second without faults.
-//! `--ballots N` (default 100000), `--referendums N` (default 100000).
+//! The state machine runs without a network or disk, and signing and verifying ballots is not timed. Workers
+//! take as many leases as they have slots for and answer them in order. Every task is accepted with two
+//! ballots. Apart from CPU cache effects, the cost of a ballot should not grow with the number of workers or
+//! open tasks.
+//!
+//! Each size is measured in its own process, and `--workers N --tasks N` measures a single size. The
+//! benchmark also reports how many referendums per second the simulator decides without faults. Other
+//! options: `--ballots N` (default 100000), `--referendums N` (default 100000).
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -34,11 +37,11 @@ use wire::{
 };
 
 const USAGE: &str = "usage: votes [--ballots N] [--referendums N] [--workers N --tasks N]";
-/// Workers and tasks of each line.
+/// The numbers of workers and tasks to measure.
 const SIZES: [(u32, u64); 5] =
     [(3, 1_000), (3, 1_000_000), (1_000, 1_000), (1_000, 1_000_000), (1_000, 10_000_000)];
 const JOB: JobId = JobId([7; 16]);
-/// Heavy tasks that a worker takes at once; it takes 32 times as many light ones.
+/// The number of heavy tasks that a worker takes at once. It takes 32 times as many light ones.
 const SLOTS: u32 = 64;
 const PAGE_BYTES: u64 = 4096;
 
@@ -64,7 +67,7 @@ impl Tasks for Light {
     }
 }
 
-/// What a worker says to a lease.
+/// Builds a worker's signed ballot for a lease.
 fn answer(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Error>> {
     let domain = FailureDomain {
         operator: "operator".into(),
@@ -79,10 +82,10 @@ fn answer(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Error>> 
     Ok(Input::BallotCast { ballot, outcome_held: true, compute_us: 10 })
 }
 
-/// The memory that the process holds, in bytes.
+/// Returns the resident memory of this process.
 fn held_bytes() -> Result<u64, Box<dyn Error>> {
     let counted = fs::read_to_string("/proc/self/statm")?;
-    let pages = counted.split_whitespace().nth(1).ok_or("/proc/self/statm is not as it used to be")?;
+    let pages = counted.split_whitespace().nth(1).ok_or("/proc/self/statm has an unexpected format")?;
     Ok(pages.parse::<u64>()? * PAGE_BYTES)
 }
 
@@ -102,7 +105,7 @@ impl Cluster {
     }
 
     fn tell(&mut self, input: Input) {
-        // What is late is rejected once nobody keeps its task any more.
+        // A late ballot is rejected once its task has been dropped.
         let _ = self.machine.handle(input, self.now_ms);
         self.obey();
         while self.machine.next_timeout_ms().is_some_and(|at_ms| at_ms <= self.now_ms) {
@@ -133,7 +136,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
         });
     }
     let joined_bytes = held_bytes()?;
-    // A task is decided by all that are asked, so that there are as many open ones as can be.
+    // Every replica is needed for the verdict, which maximises the number of open tasks.
     let policy = Policy { replicas: 2, ..Policy::default() };
     cluster.tell(Input::synthetic_job(JOB, policy, Box::new(Light(tasks))));
     let open = cluster.machine.sizes().tallies;
@@ -146,14 +149,14 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
         if cast % 1000 == 0 {
             cluster.now_ms += 1;
         }
-        let key = keys.get(&worker).ok_or("a lease for nobody")?;
+        let key = keys.get(&worker).ok_or("a lease names an unknown worker")?;
         let input = answer(key, replica)?;
         let began = Instant::now();
         cluster.tell(input);
         took += began.elapsed();
     }
     let left = cluster.machine.sizes().tallies;
-    #[expect(clippy::cast_precision_loss, reason = "counts and durations for people")]
+    #[expect(clippy::cast_precision_loss, reason = "the figures are only printed")]
     {
         let each_us = took.as_secs_f64() * 1e6 / cast.max(1) as f64;
         let each_worker = joined_bytes.saturating_sub(empty_bytes) as f64 / f64::from(workers);
@@ -171,7 +174,7 @@ fn campaign(referendums: u64) {
     let mut campaign = Campaign::new(options, 1, referendums);
     let began = Instant::now();
     while campaign.run_next() {}
-    #[expect(clippy::cast_precision_loss, reason = "counts and durations for people")]
+    #[expect(clippy::cast_precision_loss, reason = "the figures are only printed")]
     let rate = campaign.totals().referendums as f64 / began.elapsed().as_secs_f64();
     println!("{rate:.0} simulated referendums a second on one core, 3 to 12 nodes, without faults");
 }
@@ -185,7 +188,7 @@ fn run(mut words: impl Iterator<Item = String>) -> Result<(), Box<dyn Error>> {
             "--referendums" => referendums = number()?.parse()?,
             "--workers" => workers = Some(number()?.parse()?),
             "--tasks" => tasks = Some(number()?.parse()?),
-            // Cargo adds it to every benchmark.
+            // Cargo passes this flag to every benchmark.
             "--bench" => {}
             _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
         }

@@ -1,8 +1,9 @@
-//! The arguments of benchmarks that have no others than how often and how much.
+//! Parses the arguments of benchmarks that take only `--rounds` and `--items`.
 
 use std::{env, error::Error, process::ExitCode};
 
-/// Runs the benchmark with this name: `--rounds N` (default 5), and `--items N` with this default. It gets both.
+/// Parses `--rounds N` (default 5) and `--items N` (default `items`), and calls `measure` with both. `name`
+/// appears in the usage message.
 pub fn measure_with(
     name: &str,
     items: u32,
@@ -29,7 +30,7 @@ fn parse(
         match word.as_str() {
             "--rounds" => rounds = value()?.parse::<usize>()?.max(1),
             "--items" => items = value()?.parse::<u32>()?.max(1000),
-            // Cargo adds it to every benchmark.
+            // Cargo passes this flag to every benchmark.
             "--bench" => {}
             _ => return Err(format!("unknown argument {word}; {usage}").into()),
         }

@@ -1,4 +1,5 @@
-//! One coordinator or several, their ledgers on the disk, and workers, as processes of their own on loopback; they end with it.
+//! Runs a cluster for benchmarks: one or more coordinators with durable ledgers, and workers, as child
+//! processes on loopback. Dropping the cluster kills them.
 
 use std::{
     error::Error,
@@ -10,26 +11,25 @@ use serde_json::Value;
 
 use crate::program::{Background, command, run};
 
-/// How often it is asked whether a coordinator votes.
+/// The maximum number of polls for a new coordinator to become a voter.
 const TRIES_MAX: usize = 1000;
 
-/// A cluster that runs.
 #[derive(Debug)]
 pub struct Cluster {
     address: String,
     state_dir: PathBuf,
     token: String,
     folder: PathBuf,
-    /// None that was lost.
+    /// The coordinators that have not been killed.
     coordinators: Vec<Background>,
     workers: Vec<Background>,
 }
 
 impl Cluster {
-    /// A coordinator without workers, whose state is in `folder`.
+    /// Starts one coordinator without workers, with its state under `folder`.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the coordinator does not start.
     pub fn start(folder: &Path) -> Result<Self, Box<dyn Error>> {
         let state_dir = folder.join("coordinator");
         let (coordinator, address) = serve(&state_dir, &[])?;
@@ -40,10 +40,10 @@ impl Cluster {
         Ok(Self { address, state_dir, token, folder, coordinators, workers: Vec::new() })
     }
 
-    /// Adds a coordinator that shares the ledger with the others, and waits until it votes with them.
+    /// Adds a coordinator to the group and waits until it is a voter.
     ///
     /// # Errors
-    /// When it does not join.
+    /// Fails if the coordinator does not join.
     pub fn add_coordinator(&mut self) -> Result<(), Box<dyn Error>> {
         let mut token = command("coordinator")?;
         token.args(["token", "--coordinator", "--state-dir"]).arg(&self.state_dir);
@@ -54,7 +54,7 @@ impl Cluster {
         self.coordinators.push(coordinator);
         self.address = format!("{},{address}", self.address);
         for _ in 0..TRIES_MAX {
-            // While the group begins, nobody may answer.
+            // The request may fail while the group is being founded.
             let Ok(told) = run(&mut self.client(&["members", "--json"])?) else { continue };
             let told: Value = serde_json::from_slice(&told)?;
             let members = told.as_array().map(Vec::as_slice).unwrap_or_default();
@@ -65,27 +65,28 @@ impl Cluster {
         Err("the coordinator that joined does not vote".into())
     }
 
-    /// Kills the first coordinator, which leads as long as none was lost.
+    /// Kills the first coordinator, which is the leader unless one was killed before.
     pub fn lose_coordinator(&mut self) {
         self.coordinators.remove(0);
     }
 
-    /// What workers join with.
+    /// Returns the join token for workers.
     #[must_use]
     pub fn token(&self) -> &str {
         &self.token
     }
 
-    /// The process of the first coordinator.
+    /// Returns the process id of the first coordinator.
     #[must_use]
     pub fn coordinator_id(&self) -> u32 {
         self.coordinators[0].id()
     }
 
-    /// Adds a worker with one thread and these further arguments, and waits until it has joined; returns its process.
+    /// Starts a single-threaded worker with the extra `arguments`, waits until it has joined, and returns its
+    /// process id.
     ///
     /// # Errors
-    /// When it does not join.
+    /// Fails if the worker does not join.
     pub fn add_worker(&mut self, arguments: &[&str]) -> Result<u32, Box<dyn Error>> {
         let name = format!("bench-{}", self.workers.len() + 1);
         let mut worker = command("worker")?;
@@ -97,50 +98,50 @@ impl Cluster {
         Ok(id)
     }
 
-    /// The folder of everything.
+    /// Returns the directory with the state of all nodes.
     #[must_use]
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Adds where the cluster is to a command that talks to it.
+    /// Adds the arguments that connect `command` to this cluster.
     pub fn reached_by<'c>(&self, command: &'c mut Command) -> &'c mut Command {
         command.args(["--coordinator", &self.address, "--state-dir"]).arg(&self.state_dir)
     }
 
-    /// A command of `coordinator` that talks to the cluster.
+    /// Builds a `coordinator` client command for this cluster.
     ///
     /// # Errors
-    /// When the program was not built.
+    /// Fails if the program is not built.
     pub fn client(&self, words: &[&str]) -> Result<Command, Box<dyn Error>> {
         let mut client = command("coordinator")?;
         self.reached_by(client.args(words));
         Ok(client)
     }
 
-    /// Checks decided a second, each its own task or 1,000 in one, in one run of so many.
+    /// Measures the checks decided per second in one run with `--items` set to `items`.
     ///
     /// # Errors
-    /// When the load cannot be run.
+    /// Fails if `coordinator bench agreement` fails.
     pub fn rate(&self, part: Part, items: u32) -> Result<f64, Box<dyn Error>> {
         let only = match part {
             Part::Single => "single",
             Part::Batched => "batched",
         };
         let said = self.load(only, &["--items", &items.to_string()])?;
-        Ok(said["checks_per_s"].as_f64().ok_or("the load says no rate")?)
+        Ok(said["checks_per_s"].as_f64().ok_or("the benchmark reported no rate")?)
     }
 
-    /// The median time of one verdict while nothing else is to do, in seconds.
+    /// Measures the median latency of a verdict on the idle cluster, in seconds.
     ///
     /// # Errors
-    /// When the load cannot be run.
+    /// Fails if `coordinator bench agreement` fails.
     pub fn latency_s(&self) -> Result<f64, Box<dyn Error>> {
         let said = self.load("latency", &[])?;
-        Ok(said["p50_ms"].as_f64().ok_or("the load says no time")? / 1e3)
+        Ok(said["p50_ms"].as_f64().ok_or("the benchmark reported no latency")? / 1e3)
     }
 
-    /// Runs a part of the load once.
+    /// Runs one measurement of `coordinator bench agreement` and returns its JSON result.
     fn load(&self, only: &str, arguments: &[&str]) -> Result<Value, Box<dyn Error>> {
         let mut load = self.client(&["bench", "agreement", "--rounds", "1", "--json", "--only", only])?;
         let mut said: Value = serde_json::from_slice(&run(load.args(arguments))?)?;
@@ -148,20 +149,20 @@ impl Cluster {
     }
 }
 
-/// Starts a coordinator; returns where it listens as well.
+/// Starts a coordinator and returns its process and listening address.
 fn serve(state_dir: &Path, arguments: &[&str]) -> Result<(Background, String), Box<dyn Error>> {
     let mut serve = command("coordinator")?;
     serve.args(["serve", "--listen", "127.0.0.1:0", "--state-dir"]).arg(state_dir).args(arguments);
     let (coordinator, line) = Background::start(&mut serve, "listening on ")?;
     let address = line.split_once("listening on ").and_then(|(_, rest)| rest.split_whitespace().next());
-    Ok((coordinator, address.ok_or("the coordinator does not say where it listens")?.to_owned()))
+    Ok((coordinator, address.ok_or("the coordinator did not print its address")?.to_owned()))
 }
 
-/// What a load consists of.
+/// The kind of load for a throughput measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
-    /// Each check a task of its own.
+    /// One check per task.
     Single,
-    /// 1,000 checks a task.
+    /// 1,000 checks per task.
     Batched,
 }

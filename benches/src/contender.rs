@@ -1,5 +1,5 @@
-//! One contender, measured in a process of its own: the benchmark calls itself again with the contender's name, and the
-//! child answers with one line of JSON.
+//! Measures one contender in its own process. The benchmark re-executes itself with the contender's name, and
+//! the child prints one line of JSON.
 
 use std::{
     env,
@@ -10,26 +10,26 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-/// The argument before the name of the contender that a child is to run.
+/// The flag that tells a child which contender to run.
 pub const CONTENDER_FLAG: &str = "--contender";
 
-/// What a child found out.
+/// The result that a child reports.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Measurement {
-    /// Seconds from the first instruction of the computation to the digits in memory, wall-clock.
+    /// The wall-clock time from the start of the computation until the digits are in memory.
     pub seconds: f64,
-    /// Name and seconds of each phase, in order.
+    /// The name and seconds of each phase, in order.
     pub phases: Vec<(String, f64)>,
-    /// The most memory that the process held, in bytes, where the system tells.
+    /// The peak resident memory, if the OS reports it.
     pub peak_bytes: Option<u64>,
-    /// BLAKE3 of what was computed, to see that all contenders computed the same.
+    /// The BLAKE3 digest of the output, to check that all contenders agree.
     pub digest: String,
 }
 
-/// Runs `contender` of this very program in a child, with `arguments` behind.
+/// Runs `contender` in a child process of the current executable, with the extra `arguments`.
 ///
 /// # Errors
-/// When the child cannot be started, fails, or answers with something else.
+/// Fails if the child cannot be started, fails, or prints no valid measurement.
 pub fn run_in_child(contender: &str, arguments: &[String]) -> Result<Measurement, Box<dyn Error>> {
     let output = Command::new(env::current_exe()?)
         .arg(CONTENDER_FLAG)
@@ -43,10 +43,10 @@ pub fn run_in_child(contender: &str, arguments: &[String]) -> Result<Measurement
     Ok(serde_json::from_slice(&output.stdout)?)
 }
 
-/// Wall-clock seconds of another program, from its start to its end, and what it printed.
+/// Runs an external program and returns its wall-clock seconds and its standard output.
 ///
 /// # Errors
-/// When it cannot be started or fails.
+/// Fails if the program cannot be started or fails.
 pub fn run_peer(program: &str, arguments: &[&str]) -> Result<(f64, String), Box<dyn Error>> {
     let start = Instant::now();
     let output = Command::new(program).args(arguments).stderr(Stdio::inherit()).output();
@@ -58,7 +58,7 @@ pub fn run_peer(program: &str, arguments: &[&str]) -> Result<(f64, String), Box<
     Ok((seconds, String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 
-/// The most memory that this process has held so far, in bytes; Linux tells it (`VmHWM`), other systems give `None`.
+/// Returns the peak resident memory of this process (`VmHWM`), or `None` on systems other than Linux.
 #[must_use]
 pub fn peak_bytes() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;

@@ -1,8 +1,8 @@
-//! What the benchmarks share: contenders that take turns, each in a process of its own, and the medians and ratios of
-//! their times.
+//! Provides the shared parts of the benchmarks: runs competing implementations (contenders) alternately, each
+//! in its own process, and computes medians and ratios of their times.
 //!
-//! Turns instead of blocks, because the speed of a machine drifts: a ratio within one round compares what ran under the
-//! same conditions. A process each, because a peak of memory belongs to one contender only if nobody else ran in it.
+//! Contenders alternate because a machine's speed drifts, so only times from the same round are comparable.
+//! Each has its own process so that peak memory can be attributed to it.
 
 pub mod arguments;
 pub mod cluster;

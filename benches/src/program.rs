@@ -1,4 +1,5 @@
-//! Our own programs as children: found beside the benchmark, run without the user's settings, and their CPU time.
+//! Builds the project's executables, runs them as child processes without the user's settings, and measures
+//! their CPU time.
 
 use std::{
     env,
@@ -16,21 +17,21 @@ use nix::sys::{
     time::TimeVal,
 };
 
-/// So many lines wait to be read; beyond them the program waits when it writes.
+/// The maximum number of buffered output lines. Beyond it, the child blocks when it writes.
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
-/// Builds `coordinator` and `worker` in the release profile; nothing happens where they are up to date.
+/// Builds `coordinator` and `worker` in the release profile, unless they are up to date.
 ///
 /// # Errors
-/// When cargo cannot be run or the build fails.
+/// Fails if cargo cannot be run or the build fails.
 pub fn build() -> Result<(), Box<dyn Error>> {
     build_with(&[])
 }
 
-/// As [`build`], with the programs of these further packages.
+/// Like [`build`], but also builds `packages`.
 ///
 /// # Errors
-/// Likewise.
+/// Fails if cargo cannot be run or the build fails.
 pub fn build_with(packages: &[&str]) -> Result<(), Box<dyn Error>> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
@@ -40,13 +41,14 @@ pub fn build_with(packages: &[&str]) -> Result<(), Box<dyn Error>> {
     if status.success() { Ok(()) } else { Err(format!("the programs cannot be built: {status}").into()) }
 }
 
-/// A command that runs one of our programs, which stands beside the benchmark's folder, without the user's settings.
+/// Returns a command for one of the project's executables, with all `QUORATE_` variables removed. The
+/// executable is found one directory above the benchmark.
 ///
 /// # Errors
-/// When the program was not built.
+/// Fails if the executable is not built.
 pub fn command(name: &str) -> Result<Command, Box<dyn Error>> {
     let own = env::current_exe()?;
-    let folder = own.parent().and_then(Path::parent).ok_or("the benchmark stands in no folder")?;
+    let folder = own.parent().and_then(Path::parent).ok_or("the benchmark has no parent directory")?;
     let path: PathBuf = folder.join(name);
     if !path.exists() {
         return Err(format!("{} is missing; run this with `cargo bench`", path.display()).into());
@@ -59,10 +61,10 @@ pub fn command(name: &str) -> Result<Command, Box<dyn Error>> {
     Ok(command)
 }
 
-/// Runs a command to its end; returns what it printed.
+/// Runs a command to completion and returns its standard output.
 ///
 /// # Errors
-/// When it cannot be started or fails.
+/// Fails if the command cannot be started or fails.
 pub fn run(command: &mut Command) -> Result<Vec<u8>, Box<dyn Error>> {
     let output = command.output()?;
     if output.status.success() {
@@ -72,41 +74,41 @@ pub fn run(command: &mut Command) -> Result<Vec<u8>, Box<dyn Error>> {
     Err(format!("{} failed with {}: {errors}", command.get_program().display(), output.status).into())
 }
 
-/// Runs a command to its end; returns what it printed and the CPU seconds that it took, all its threads together.
+/// Runs a command to completion and returns its standard output and the CPU seconds of all its threads.
 ///
 /// # Errors
-/// When it cannot be started or fails.
+/// Fails if the command cannot be started or fails.
 pub fn run_timed(command: &mut Command) -> Result<(Vec<u8>, f64), Box<dyn Error>> {
     let before = children_cpu_s()?;
     let printed = run(command)?;
     Ok((printed, children_cpu_s()? - before))
 }
 
-/// CPU seconds, in the program and in the system for it, of this process so far.
+/// Returns the user plus system CPU seconds of this process.
 ///
 /// # Errors
-/// When the system does not tell.
+/// Fails if `getrusage` fails.
 pub fn own_cpu_s() -> Result<f64, Box<dyn Error>> {
     let usage = getrusage(UsageWho::RUSAGE_SELF)?;
     Ok(seconds(usage.user_time()) + seconds(usage.system_time()))
 }
 
-/// The same of another process, which runs.
+/// Returns the user plus system CPU seconds of another running process.
 ///
 /// # Errors
-/// When there is none with this number.
+/// Fails if no process has this id.
 pub fn cpu_s_of(process: u32) -> Result<f64, Box<dyn Error>> {
-    let other = || format!("/proc/{process}/stat has another form");
+    let other = || format!("/proc/{process}/stat has an unexpected format");
     let stat = fs::read_to_string(format!("/proc/{process}/stat"))?;
     let (_, fields) = stat.rsplit_once(')').ok_or_else(other)?;
     let times: Vec<f64> =
         fields.split_whitespace().skip(11).take(2).map_while(|ticks| ticks.parse().ok()).collect();
     let [user, system] = times[..] else { return Err(other().into()) };
-    // Linux counts hundredths of a second there, whatever the clock of its scheduler.
+    // Linux reports these times in hundredths of a second, regardless of the scheduler's tick rate.
     Ok((user + system) / 100.0)
 }
 
-/// CPU seconds, in the program and in the system for it, of all children that have ended.
+/// Returns the user plus system CPU seconds of all children that have exited.
 fn children_cpu_s() -> Result<f64, Box<dyn Error>> {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
     Ok(seconds(usage.user_time()) + seconds(usage.system_time()))
@@ -117,15 +119,15 @@ fn seconds(time: TimeVal) -> f64 {
     time.tv_sec() as f64 + time.tv_usec() as f64 / 1e6
 }
 
-/// A program that runs beside the benchmark and ends with it.
+/// A child process that is killed when this handle is dropped.
 #[derive(Debug)]
 pub struct Background(Child);
 
 impl Background {
-    /// Starts a command and waits until it prints a line with `text`, which is returned as well.
+    /// Starts a command, waits until it prints a line that contains `text`, and returns that line too.
     ///
     /// # Errors
-    /// When it cannot be started, or ends without such a line.
+    /// Fails if the command cannot be started or exits without printing such a line.
     pub fn start(command: &mut Command, text: &str) -> Result<(Self, String), Box<dyn Error>> {
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (sender, lines) = sync_channel(LINES_WAITING_MAX);
@@ -145,18 +147,19 @@ impl Background {
     }
 }
 
-/// Passes on lines, and goes on reading when nobody wants them any more, so that the program never waits.
+/// Forwards lines to `lines`. Keeps reading after the receiver is dropped, so that the child never blocks on
+/// its pipe.
 fn listen(output: impl Read + Send + 'static, lines: SyncSender<String>) {
     thread::spawn(move || {
         for line in BufReader::new(output).lines().map_while(Result::ok) {
-            // Nobody listens once the line that was waited for is there.
+            // The receiver is dropped once the awaited line has arrived.
             let _ = lines.send(line);
         }
     });
 }
 
 impl Background {
-    /// The number of its process.
+    /// Returns the process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.0.id()
@@ -165,7 +168,7 @@ impl Background {
 
 impl Drop for Background {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

@@ -1,25 +1,25 @@
-//! Times of contenders that take turns: medians, and ratios of what ran in the same round.
+//! Summarises the times of alternating contenders as medians, and as ratios within each round.
 
-/// The times of some contenders over some rounds, in seconds.
+/// The seconds of each contender in each round.
 #[derive(Debug, Clone, Default)]
 pub struct Rounds {
-    /// One row a round, one column a contender; a contender that did not run is `None`.
+    /// One row per round and one column per contender. `None` means that the contender did not run.
     rows: Vec<Vec<Option<f64>>>,
 }
 
 impl Rounds {
-    /// Adds a round: the seconds of each contender, always in the same order.
+    /// Adds a round. The contenders must be in the same order in every round.
     pub fn push(&mut self, seconds: Vec<Option<f64>>) {
         self.rows.push(seconds);
     }
 
-    /// The median time of a contender, if it ran.
+    /// Returns the median time of a contender, or `None` if it never ran.
     #[must_use]
     pub fn median(&self, contender: usize) -> Option<f64> {
         median(self.rows.iter().filter_map(|row| *row.get(contender)?).collect())
     }
 
-    /// The median over the rounds of one contender's time divided by another's, if both ran.
+    /// Returns the median ratio of `contender`'s time to `baseline`'s, over the rounds in which both ran.
     #[must_use]
     pub fn ratio(&self, contender: usize, baseline: usize) -> Option<f64> {
         let pairs = self.rows.iter().filter_map(|row| Some((*row)[contender]? / (*row)[baseline]?));
@@ -27,20 +27,20 @@ impl Rounds {
     }
 }
 
-/// The value below which this fraction of the others lies (the nearest rank); `None` of nothing. `sorted` goes up.
+/// Returns the nearest-rank quantile of the ascending values in `sorted`, or `None` if there are none.
 #[must_use]
 #[expect(
     clippy::cast_precision_loss,
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "a rank is a whole number within the length"
+    reason = "a rank is an integer within the length"
 )]
 pub fn quantile(sorted: &[f64], fraction: f64) -> Option<f64> {
     let rank = (sorted.len() as f64 * fraction).ceil() as usize;
     sorted.get(rank.clamp(1, sorted.len().max(1)) - 1).copied()
 }
 
-/// The middle value, or the mean of the two middle ones; `None` of nothing.
+/// Returns the middle value, or the mean of the two middle values. Returns `None` if `values` is empty.
 #[must_use]
 pub fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);

@@ -1,12 +1,12 @@
-//! Agreement throughput: how many majority verdicts a second, how long one takes, and what it costs.
+//! Measures the throughput, latency and cost of majority verdicts.
 //!
-//! *Single*: a job whose every check is a task of its own, so that each verdict costs its own leases, ballots and tally.
-//! *Batched*: many checks in a task. The two take turns, and the median run of each counts. *Latency*: one check after the
-//! other on an idle cluster, from submission to the result in the client's hands. Beside the single rate stand the bytes
-//! on the wire and the processor time of each stage.
+//! *Single* runs a job with one check per task, so each verdict has its own leases, ballots and tally.
+//! *Batched* puts many checks in each task. The two alternate, and the median run of each is reported.
+//! *Latency* times one check at a time on an idle cluster, from submission until the client has the result.
+//! The single rate comes with the bytes on the wire and the CPU time of each stage.
 //!
-//! `coordinator bench agreement` is the command, so the coordinator uses this package, and this one cannot use the
-//! coordinator: it sees a cluster as a client does, through [`Cluster`], and is handed what writes to the ledger.
+//! This crate implements `coordinator bench agreement`, so it cannot depend on the coordinator. It reaches a
+//! cluster through the [`Cluster`] trait, and the caller supplies the function that writes to the ledger.
 #![forbid(unsafe_code)]
 
 mod load;
@@ -24,34 +24,34 @@ pub use load::{CHECK, Latency, Rate};
 pub use plot::{Point, draw, draw_costs};
 pub use stages::{Stages, take_apart};
 
-/// So many times more checks are sent in batches, where each costs far less.
+/// The batched measurement sends this many times more checks, because each costs far less.
 const BATCHED_MORE: u32 = 20;
-/// The batches of a plot.
+/// The batch sizes in a plot.
 const SWEEP_BATCHES: [u32; 6] = [1, 4, 16, 64, 256, 1024];
-/// The numbers of workers of a plot.
+/// The worker counts in a plot.
 const SWEEP_WORKERS: [u32; 4] = [3, 10, 30, 100];
-/// Of the checks of an ordinary measurement, so many less are sent for one point of a plot.
+/// One point of a plot uses the normal number of checks divided by this.
 const SWEEP_LESS: u32 = 4;
 
-/// A cluster, as its client sees it.
+/// The client operations that the benchmark needs from a cluster.
 pub trait Cluster: Sync {
     type Error: From<Unexpected>;
 
-    /// Submits a job, and waits for its last verdict.
+    /// Submits a job and waits for its last verdict.
     fn decide(
         &self,
         job: &str,
         checks: Bytes,
     ) -> impl Future<Output = Result<JobProgress, Self::Error>> + Send;
 
-    /// Submits a job, and waits until every outcome is in the client's hands.
+    /// Submits a job and waits until the client has every outcome.
     fn ask(&self, job: &str, checks: Option<Bytes>) -> impl Future<Output = Result<(), Self::Error>> + Send;
 
-    /// Its workers, with what went to and from each so far.
+    /// Returns the status of the workers, including their traffic counters.
     fn workers(&self) -> impl Future<Output = Result<Vec<WorkerStatus>, Self::Error>> + Send;
 }
 
-/// What cannot be measured, and why.
+/// Why a measurement failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Unexpected(pub String);
@@ -62,71 +62,68 @@ impl Unexpected {
     }
 }
 
-// How much is measured. (As documentation, this would be printed as what the command is for.)
+// The size of the measurement. Not a doc comment, because clap would print that as the command's description.
 #[derive(Debug, Clone, Args)]
 pub struct Load {
-    /// How many checks for the rate of checks that are each a task of their own; 20 times as many are sent in batches
+    /// Number of checks for the single rate (one check per task); the batched rate uses 20 times as many
     #[arg(long, default_value = "20000")]
     pub items: NonZeroU32,
-    /// How many checks in one task, where they are batched
+    /// Number of checks per task for the batched rate
     #[arg(long, default_value = "1000")]
     pub batch: NonZeroU32,
-    /// How many checks, one after the other, for the latency
+    /// Number of sequential checks for the latency
     #[arg(long, default_value = "500")]
     pub singles: NonZeroU32,
-    /// How often each rate is measured; the median run counts
+    /// Number of runs of each rate; the median is reported
     #[arg(long, default_value = "3")]
     pub rounds: NonZeroU32,
-    /// Measure only this
+    /// Run only this measurement
     #[arg(long, value_enum)]
     pub only: Option<Part>,
 }
 
-/// What can be measured alone.
+/// A measurement that can be run by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Part {
-    /// Verdicts a second, each check its own task
+    /// Verdicts per second, with one check per task
     Single,
-    /// Checks a second, many in a task
+    /// Checks per second, with many checks per task
     Batched,
-    /// The time of one verdict on an idle cluster
+    /// Latency of one verdict on an idle cluster
     Latency,
 }
 
-/// What was measured on a cluster.
+/// The results of the benchmark.
 #[derive(Debug, Serialize)]
 pub struct Figures {
-    /// The check.
     pub check: &'static str,
-    /// How many checks in one task, where they are batched.
+    /// The number of checks per task in the batched measurement.
     pub batch: u32,
-    /// Each check its own task.
+    /// The rate with one check per task.
     pub single: Option<Rate>,
-    /// What went over the wire for it.
+    /// The network traffic of the single measurement.
     pub wire: Option<Wire>,
-    /// Many checks a task.
+    /// The rate with `batch` checks per task.
     pub batched: Option<Rate>,
-    /// One check at a time.
     pub latency: Option<Latency>,
 }
 
-/// What the coordinator and its workers said to each other for single checks.
+/// The traffic between the coordinator and its workers for single checks.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Wire {
-    /// Bytes of UDP's payload for one verdict, both ways, all workers together.
+    /// UDP payload bytes per verdict, in both directions and over all workers.
     pub bytes_per_verdict: f64,
-    /// Ballots in one frame.
     pub ballots_per_bundle: f64,
 }
 
-/// Measures agreement.
+/// Runs the measurements that `load` selects.
 ///
 /// # Errors
-/// When the cluster cannot be asked, or a verdict is not the expected one.
+/// Fails if a request to the cluster fails or a verdict is not the expected one.
 pub async fn measure<C: Cluster>(cluster: &C, load: &Load) -> Result<Figures, C::Error> {
     let (items, batch) = (load.items.get(), load.batch.get());
     let wants = |part| load.only.is_none_or(|only| only == part);
-    // A first run finds threads, caches and congestion windows cold.
+    // Warm up threads, caches and congestion windows.
     load::rate(cluster, items.min(1000), 1).await?;
     let (mut single, mut batched, mut wires) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..load.rounds.get() {
@@ -159,7 +156,7 @@ fn wire(before: &[WorkerStatus], after: &[WorkerStatus], verdicts: u32) -> Wire 
     }
 }
 
-/// The points of a plot, each for a cluster of its own: how many checks in a task, and how many workers.
+/// Returns the points of a plot as pairs of batch size and worker count. Each point needs its own cluster.
 pub fn sweep() -> impl Iterator<Item = (u32, u32)> {
     let of_batches = SWEEP_BATCHES.map(|batch| (batch, SWEEP_WORKERS[0]));
     let of_workers = SWEEP_WORKERS.map(|workers| (1, workers));
@@ -169,7 +166,7 @@ pub fn sweep() -> impl Iterator<Item = (u32, u32)> {
 /// Measures one point of a plot.
 ///
 /// # Errors
-/// As [`measure`].
+/// Fails if a request to the cluster fails or a verdict is not the expected one.
 pub async fn point<C: Cluster>(
     cluster: &C,
     load: &Load,

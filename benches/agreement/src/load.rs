@@ -1,4 +1,4 @@
-//! The load: checks sent as fast as they are taken, and checks asked one after the other.
+//! Generates the benchmark's load: many checks at once for throughput, and sequential checks for latency.
 
 use std::time::{Duration, Instant};
 
@@ -10,43 +10,37 @@ use wire::status::JobState;
 
 use crate::{Cluster, Unexpected};
 
-/// The check that is measured.
+/// The expression that the benchmark verifies.
 pub const CHECK: &str = "2 * 2 * 2 * 2 == 16";
 
-/// How fast checks were decided.
+/// The throughput of one run.
 #[derive(Debug, Clone, Serialize)]
 pub struct Rate {
-    /// How many checks.
     pub checks: u32,
-    /// In how many tasks, each of which was voted on.
+    /// The number of tasks, each with its own vote.
     pub tasks: u64,
-    /// In how long, from submission to the last verdict, in seconds.
+    /// The time from submission to the last verdict.
     pub elapsed_s: f64,
-    /// Checks decided a second.
     pub checks_per_s: f64,
-    /// Tasks decided a second.
     pub tasks_per_s: f64,
-    /// Processor time of this process for one check, in microseconds, where the system tells it: of the coordinator, all
-    /// workers and the client, where the cluster is in this process.
+    /// The CPU time of this process per check, if the OS reports it. With an embedded cluster, this covers
+    /// the coordinator, all workers and the client.
     pub cpu_us_per_check: Option<f64>,
 }
 
-/// A distribution of times.
+/// A latency distribution.
 #[derive(Debug, Clone, Serialize)]
 pub struct Latency {
-    /// How many checks.
+    /// The number of samples.
     pub items: u32,
-    /// The median, in milliseconds.
     pub p50_ms: f64,
-    /// The 99th percentile, in milliseconds.
     pub p99_ms: f64,
-    /// The 999th of 1000, in milliseconds.
+    /// The 99.9th percentile.
     pub p999_ms: f64,
-    /// The longest, in milliseconds.
     pub max_ms: f64,
 }
 
-/// The job file of checks, so many in a task.
+/// Returns a job file with `batch` checks per task.
 pub(super) fn job_text(batch: u32) -> String {
     format!(
         "name = \"bench\"\nkind = \"expressions\"\n[expressions]\nfile = \"checks.txt\"\nbatch = {batch}\n\
@@ -54,10 +48,10 @@ pub(super) fn job_text(batch: u32) -> String {
     )
 }
 
-/// Sends `checks` checks in one job, `batch` in a task, and waits for the last verdict.
+/// Submits one job with `checks` checks, `batch` per task, and waits for the last verdict.
 ///
 /// # Errors
-/// When the cluster cannot be asked, or a check is not accepted.
+/// Fails if a request to the cluster fails or a check is not accepted.
 pub(super) async fn rate<C: Cluster>(cluster: &C, checks: u32, batch: u32) -> Result<Rate, C::Error> {
     let lines = format!("{CHECK}\n").repeat(checks as usize);
     let cpu_before_s = cpu_s();
@@ -69,7 +63,7 @@ pub(super) async fn rate<C: Cluster>(cluster: &C, checks: u32, batch: u32) -> Re
         let reason = format!("{} of {} tasks were not accepted", progress.unaccepted, progress.tasks);
         return Err(Unexpected(reason).into());
     }
-    // The sizes of tasks are bounded, so there are far fewer than 2^32.
+    // A job has far fewer than 2^32 tasks.
     let tasks = u32::try_from(progress.tasks).unwrap_or(u32::MAX);
     Ok(Rate {
         checks,
@@ -81,27 +75,27 @@ pub(super) async fn rate<C: Cluster>(cluster: &C, checks: u32, batch: u32) -> Re
     })
 }
 
-/// The run of the median rate.
+/// Returns the run with the median rate.
 pub(super) fn median(mut rates: Vec<Rate>) -> Option<Rate> {
     rates.sort_by(|one, other| one.checks_per_s.total_cmp(&other.checks_per_s));
     let middle = rates.len() / 2;
     (!rates.is_empty()).then(|| rates.swap_remove(middle))
 }
 
-/// Processor time of this process so far, in seconds; Linux tells it, in hundredths.
+/// Returns the CPU seconds of this process. Linux reports them in hundredths.
 fn cpu_s() -> Option<f64> {
     let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
-    // The name in parentheses may hold anything; the times in user and in system mode are the 12th and 13th word
-    // after it (proc(5)).
+    // The process name in parentheses may contain any character. User and system time are the 12th and 13th
+    // fields after it (proc(5)).
     let mut words = stat.rsplit_once(')')?.1.split_whitespace().skip(11);
     let mut hundredths = || words.next()?.parse::<u32>().ok();
     Some((f64::from(hundredths()?) + f64::from(hundredths()?)) / 100.0)
 }
 
-/// Asks one task after the other, each of `batch` checks, from submission to its result in the client's hands.
+/// Submits `items` tasks of `batch` checks one at a time, and times each until the client has its result.
 ///
 /// # Errors
-/// When the cluster cannot be asked, or a task has no accepted outcome.
+/// Fails if a request to the cluster fails or a task has no accepted outcome.
 pub(super) async fn latency<C: Cluster>(cluster: &C, items: u32, batch: u32) -> Result<Latency, C::Error> {
     let text = job_text(batch);
     let lines = Bytes::from(format!("{CHECK}\n").repeat(batch as usize));

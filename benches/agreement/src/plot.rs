@@ -1,4 +1,4 @@
-//! The plot: rates and latencies against the number of checks in a task and the number of workers.
+//! Plots throughput and latency against the batch size and the number of workers.
 
 use std::{ops::Range, path::Path};
 
@@ -20,26 +20,24 @@ const SIZE: (u32, u32) = (1200, 840);
 /// One point of the sweep.
 #[derive(Debug, Clone, Serialize)]
 pub struct Point {
-    /// How many checks one task has.
+    /// The number of checks per task.
     pub batch: u32,
-    /// How many workers there are.
     pub workers: u32,
-    /// How fast checks were decided.
     pub rate: Rate,
-    /// How long one task took.
+    /// The latency of one task.
     pub latency: Latency,
 }
 
-/// A line of a panel: its name and its points.
+/// A named series of points in a panel.
 type Line = (&'static str, Vec<(f64, f64)>);
 type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 type Drawn = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 
-/// Draws the points into an SVG file: those with the fewest workers against the checks in a task, and those with one check
-/// in a task against the workers.
+/// Draws the sweep into an SVG file. The points with the fewest workers are plotted against the batch size,
+/// and the points with one check per task against the number of workers.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn draw(points: &[Point], path: &Path) -> Drawn {
     let title = format!("Quorate: `{CHECK}`, majority of three, signed, on one machine");
     let root = SVGBackend::new(path, SIZE).into_drawing_area();
@@ -66,10 +64,11 @@ pub fn draw(points: &[Point], path: &Path) -> Drawn {
     Ok(())
 }
 
-/// Draws error against overhead into an SVG file: a panel for each percentage of colluders, with a line for each policy.
+/// Draws the error rate against the overhead into an SVG file, with one panel per percentage of colluders and
+/// one line per policy.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn draw_costs(panels: &[(u32, Vec<Line>)], path: &Path) -> Drawn {
     let root = SVGBackend::new(path, SIZE).into_drawing_area();
     root.fill(&WHITE)?;
@@ -94,7 +93,7 @@ fn times(points: &[&Point], place: impl Fn(&Point) -> f64) -> Vec<Line> {
     ]
 }
 
-/// A range that holds all values, from one power of ten to another.
+/// Returns the smallest range between powers of ten that contains all values.
 fn decades(values: impl Iterator<Item = f64>) -> Range<f64> {
     let (low, high) =
         values.fold((f64::MAX, f64::MIN_POSITIVE), |(low, high), value| (low.min(value), high.max(value)));

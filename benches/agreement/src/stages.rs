@@ -1,8 +1,8 @@
-//! Where the processor time of a verdict goes: each stage does its part of the same verdicts alone, on one thread.
+//! Breaks the CPU time of a verdict down by stage, by timing each stage separately on one thread.
 //!
-//! The words are those of a real vote: a job of single checks, three workers, leases and ballots in bundles, a verdict by
-//! the second ballot and a third one that is late. Only the outcomes are made up. What the cluster takes beyond the
-//! stages is transport, computing, scheduling and the client.
+//! The messages are those of a real vote: a job of single checks, three workers, bundled leases and ballots,
+//! a verdict at the second ballot, and a late third ballot. Only the outcomes are synthetic. The rest of a
+//! real cluster's time goes to transport, computation, scheduling and the client.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -27,30 +27,31 @@ use crate::{
     load::{CHECK, job_text},
 };
 
-/// How many verdicts are taken apart.
+/// The number of verdicts to time.
 const VERDICTS: u32 = 4096;
-/// How many entries go into one commit.
+/// The number of entries per commit.
 const COMMIT_ENTRIES: usize = 256;
 
-/// Processor time of each stage for one verdict, in microseconds.
+/// The CPU time of each stage per verdict.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub struct Stages {
-    /// How many leases or ballots stood in one frame.
+    /// The number of leases or ballots per frame.
     pub bundle: u32,
-    /// Messages to bytes and back, tasks included.
+    /// Encoding and decoding messages, including tasks.
     pub codec_us: f64,
-    /// Digests, trees and signatures, made and checked.
+    /// Computing and verifying digests, Merkle trees and signatures.
     pub crypto_us: f64,
-    /// The machine: who is asked, and what the ballots decide.
+    /// The vote's state machine, which assigns leases and counts ballots.
     pub tally_us: f64,
-    /// Writing down, on the disk or in memory as the cluster did.
+    /// Writing the ledger, with the same durability as the measured cluster.
     pub ledger_us: f64,
 }
 
-/// Takes verdicts apart whose ballots come `bundle` at a time. `write` writes entries to a ledger.
+/// Times the stages of verdicts whose ballots arrive in bundles of `bundle`. `write` appends entries to a
+/// ledger.
 ///
 /// # Errors
-/// When the entries cannot be written.
+/// Fails if the entries cannot be written or the vote stalls.
 pub fn take_apart(
     bundle: u32,
     mut write: impl FnMut(&[Entry]) -> Result<(), Unexpected>,
@@ -70,7 +71,7 @@ pub fn take_apart(
             timed(&mut stages.ledger_us, || write(&commit))?;
         }
         if vote.decided == before && vote.workers.iter().all(|worker| worker.leases.is_empty()) {
-            return Err(Unexpected::of(&"the vote came to a stop"));
+            return Err(Unexpected::of(&"the vote stalled"));
         }
     }
     let verdicts = f64::from(vote.decided);
@@ -80,7 +81,7 @@ pub fn take_apart(
     Ok(stages)
 }
 
-/// Does something, and adds the processor time that it took.
+/// Runs `work` and adds its CPU time to `sum_us`.
 fn timed<T>(sum_us: &mut f64, work: impl FnOnce() -> T) -> T {
     let before_us = processor_us();
     let done = work();
@@ -88,8 +89,8 @@ fn timed<T>(sum_us: &mut f64, work: impl FnOnce() -> T) -> T {
     done
 }
 
-/// Processor time of this thread so far, in microseconds; of the process where the system does not tell threads apart,
-/// and nothing where it does not tell at all.
+/// Returns the CPU microseconds of this thread on Linux, of the process on other Unix systems, and 0
+/// elsewhere.
 fn processor_us() -> f64 {
     #[cfg(unix)]
     {
@@ -109,7 +110,7 @@ fn processor_us() -> f64 {
 #[cfg(unix)]
 #[expect(
     clippy::cast_precision_loss,
-    reason = "seconds and microseconds of processor time are far below 2^53"
+    reason = "seconds and microseconds of CPU time are far below 2^53"
 )]
 fn to_f64(time: i64) -> f64 {
     time as f64
@@ -180,7 +181,7 @@ impl Vote {
         Ok(vote)
     }
 
-    /// One worker hears what was said to it, and casts a bundle.
+    /// Delivers the pending messages to one worker, which then casts a bundle of ballots.
     fn turn(
         &mut self,
         worker: usize,
@@ -259,7 +260,8 @@ impl Vote {
                         self.workers[*place].counted.push(replica);
                     }
                 }
-                // A task that is decided is computed and said all the same: it is under way when the word comes.
+                // Ignore cancellations. A real worker has already started the task when one arrives, and
+                // still votes.
                 _ => {}
             }
         }

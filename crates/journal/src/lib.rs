@@ -107,7 +107,7 @@ impl Journal {
         self.0.staged.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Calls `look` with the contents, including staged operations.
+    /// Calls the closure with the contents, including staged operations.
     pub fn look<T>(&self, look: impl FnOnce(&Contents) -> T) -> T {
         look(&self.staged().contents)
     }
