@@ -1,6 +1,6 @@
-//! The numbers of the transport: how long silence is borne, and how much one peer and one listener may take.
+//! Configures the timeouts and resource limits of connections and listeners.
 //!
-//! Each has a default that a cluster on the internet can live with; tests shorten the times.
+//! The defaults suit a cluster on the internet. Tests shorten the timeouts.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,50 +9,49 @@ use wire::limits::{CLIENTS_MAX, WORKERS_MAX};
 
 use crate::organisation::CertificateFiles;
 
-/// So many packets that ask for an acknowledgement may go without one, as long as it travels with an answer or 25 ms later:
-/// most words here are answered, and a packet that says nothing but that another one came costs as much as one that says
-/// something. Below QUIC's first congestion window of ten packets or so, which would wait otherwise.
+/// The number of ack-eliciting packets that may arrive before an immediate acknowledgement is due. Otherwise
+/// the acknowledgement is sent with a response or after 25 ms. Most messages get a response, and a bare
+/// acknowledgement costs as much as a packet with data. The value stays below QUIC's initial congestion
+/// window of about ten packets, so the sender does not stall.
 const UNACKNOWLEDGED_PACKETS_MAX: u32 = 8;
 
-/// The largest datagram that is sent and taken in, in bytes, where the path lets it through: as many as QUIC sends at once are
-/// less than the 64 KiB that the kernel takes at once.
+/// The largest datagram that is sent or received, if the path allows it. A full batch of QUIC's datagrams
+/// then stays below the 64 KiB that the kernel accepts in one call.
 const DATAGRAM_BYTES_MAX: u16 = 6000;
 
-/// What an endpoint takes in.
 pub(crate) fn endpoint_config() -> EndpointConfig {
     let mut config = EndpointConfig::default();
-    // Refused is only what is shorter than any QUIC datagram; then the default stands.
+    // This fails only for a size below QUIC's minimum, and then the default applies.
     let _ = config.max_udp_payload_size(DATAGRAM_BYTES_MAX);
     config
 }
 
-/// How one connection behaves. The idle timeout that counts is the shorter one of the two sides.
+/// The settings of one connection. The shorter idle timeout of the two sides applies.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectionConfig {
-    /// After this much silence a packet asks whether the peer is still there. Under half of `idle_timeout`.
+    /// The idle time after which a keep-alive packet is sent. Must be less than half of `idle_timeout`.
     pub keep_alive: Duration,
-    /// After this much silence the connection is given up.
+    /// The idle time after which the connection is closed.
     pub idle_timeout: Duration,
-    /// Streams that the peer may have open at a time; further ones wait on its side.
+    /// The maximum number of streams that the peer may have open. The peer waits to open more.
     pub streams_max: u32,
-    /// Bytes that the peer may send on one stream ahead of what was read.
+    /// The flow-control window of one stream.
     pub stream_window_bytes: u32,
-    /// Bytes that the peer may send on all streams ahead of what was read: the memory that one peer can take.
+    /// The flow-control window of all streams together, which bounds the memory that one peer can occupy.
     pub connection_window_bytes: u32,
-    /// Bytes that were written and not yet acknowledged, over all streams, before writers wait.
+    /// The maximum number of unacknowledged bytes over all streams. Writers wait when it is reached.
     pub send_window_bytes: u32,
-    /// The largest datagram that is tried, in bytes, from 1200 to 6000. QUIC finds out by itself what fits through a path:
-    /// through Ethernet 1452 bytes, through jumbo frames and the machine itself more, and a long packet costs little more
-    /// than a short one.
+    /// The upper bound for path MTU discovery, from 1200 to 6000. Ethernet allows 1452 bytes, and jumbo
+    /// frames and loopback allow more. A long packet costs little more than a short one.
     pub datagram_bytes_max: u16,
-    /// How long a peer that opened a stream may take to say what it is for.
+    /// The time within which a peer must send the opening frame of a new stream.
     pub opening_timeout: Duration,
-    /// Where the organisation has an authority of its own: both sides show a certificate of it.
+    /// If set, both sides must present a certificate from the organisation's own CA.
     pub certificates: Option<CertificateFiles>,
 }
 
 impl ConnectionConfig {
-    /// The usual one, with these certificates.
+    /// Returns the default configuration with these certificates.
     #[must_use]
     pub fn showing(certificates: Option<CertificateFiles>) -> Self {
         Self { certificates, ..Self::default() }
@@ -98,30 +97,31 @@ impl ConnectionConfig {
     }
 }
 
-/// How a listener behaves.
+/// The settings of a listener.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerConfig {
-    /// Tells apart listeners with the same key in their stateless resets. It should outlive a restart. Default: empty.
+    /// Distinguishes the stateless resets of listeners that share a key. It should stay the same across
+    /// restarts. Default: empty.
     pub reset_salt: Vec<u8>,
-    /// How its connections behave.
     pub connection: ConnectionConfig,
-    /// How long a handshake may take.
     pub handshake_timeout: Duration,
-    /// Handshakes under way at a time, at least 1; further peers wait. From half of this on, a peer must first show that it
-    /// receives at its address.
+    /// The maximum number of concurrent handshakes, at least 1. Further peers wait. Once half of this number
+    /// are in progress, a peer must validate its address first.
     pub handshakes_max: usize,
-    /// How long a handshake keeps its place while others wait for it: a few round trips of a peer that is far away.
+    /// How long a handshake may hold its slot while other peers wait: a few round trips to a distant peer.
     pub handshake_turn: Duration,
-    /// Connections at a time; further ones are told that the listener is full.
+    /// The maximum number of connections. Further peers are refused with the reason that the listener is
+    /// full.
     pub connections_max: usize,
 }
 
-/// How many streams a peer of a listener may have open at a time. It has many peers, and each takes memory for so many; a few
-/// are enough for whoever talks on one of them and fetches a blob now and then. Others are allowed more when it is known who
-/// they are ([`Connection::allow_streams`](crate::Connection::allow_streams)).
+/// The initial stream limit for a listener's peers. Every allowed stream costs memory for each of many peers,
+/// and a few are enough for a control stream and occasional blobs. Peers that need more get them after they
+/// are identified ([`Connection::allow_streams`](crate::Connection::allow_streams)).
 const LISTENER_STREAMS_MAX: u32 = 12;
 
-/// The largest datagram that a listener tries: the buffer of each connection grows to hold it, and by doubling to this one.
+/// A listener's largest datagram. Each connection's buffer doubles until it can hold one, and this size is
+/// reached exactly by doubling.
 const LISTENER_DATAGRAM_BYTES_MAX: u16 = 2400;
 
 impl Default for ListenerConfig {

@@ -1,8 +1,8 @@
-//! The side that reaches out: to an address, for one node, within a time.
+//! Opens a connection to a node with a known key, within a timeout.
 //!
-//! A name may have several addresses (`localhost` has two), and over UDP a dead one just stays silent. So the next
-//! address is tried a moment after the last one, without giving that one up, and the first that proves the expected
-//! key wins (as in RFC 8305). What goes wrong is told in the words of the person who typed the address.
+//! A host name may resolve to several addresses (`localhost` has two), and over UDP a dead address gives no
+//! error. The attempts therefore start one after another and run concurrently, and the first server that
+//! proves the expected key wins (as in RFC 8305). Errors name the address as the user typed it.
 
 use std::{
     io,
@@ -30,100 +30,78 @@ use crate::{
     vouching,
 };
 
-/// How long after one address the next one is tried.
+/// The delay between the starts of two attempts.
 const STAGGER: Duration = Duration::from_millis(150);
-/// Most addresses of one name that are tried.
+/// The maximum number of a name's addresses that are tried.
 const ADDRESSES_MAX: usize = 8;
-/// Once a server has answered and it was the wrong one or full, how long the other addresses may still take.
+/// The time left for the other attempts once one server has responded but is wrong or full.
 const AFTER_REFUSAL: Duration = Duration::from_secs(2);
 
-/// Why there is no connection.
+/// Why connecting failed. Each `address` is as the caller gave it.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ConnectError {
-    /// The text is no address, or its name is unknown.
+    /// The address is malformed or its host name does not resolve.
     #[error("cannot find the coordinator's address `{address}`: {reason}; it must be host:port")]
     Address {
-        /// As given.
         address: String,
-        /// What is wrong with it.
         reason: String,
     },
-    /// Nobody answered.
     #[error(
         "nothing answers at {address} within {waited_ms} ms; is the coordinator running there, and does the network \
          let UDP through to that port?"
     )]
     NoAnswer {
-        /// As given.
         address: String,
-        /// How long it was tried.
         waited_ms: u64,
     },
-    /// Somebody else answered.
     #[error(
         "the coordinator at {address} shows the key {shown}, the token names {expected}; it may run with another state \
-         directory than before: start it with its own, or ask its operator for a new token, and do not go on if nobody \
-         knows why"
+         directory than before: start it with its own, or ask its operator for a new token, and do not continue if the change is unexplained"
     )]
     WrongKey {
-        /// As given.
         address: String,
-        /// The key that was expected.
         expected: NodeId,
-        /// The key that was shown.
         shown: NodeId,
     },
-    /// It speaks another version.
     #[error(
         "the coordinator at {address} does not speak this program's protocol, {}; run the same version on both sides",
         String::from_utf8_lossy(ALPN)
     )]
     OtherVersion {
-        /// As given.
         address: String,
     },
-    /// It has no room now.
     #[error("the coordinator at {address} takes no further connection now: {reason}")]
     Full {
-        /// As given.
         address: String,
-        /// What it said.
+        /// The reason that the server gave.
         reason: String,
     },
-    /// The handshake failed in another way.
+    /// The handshake failed for another reason.
     #[error("the connection to {address} failed: {reason}")]
     Failed {
-        /// As given.
         address: String,
-        /// What happened.
         reason: String,
     },
-    /// No socket could be opened.
     #[error("cannot open a UDP socket to reach {address}: {reason}")]
     Socket {
-        /// As given.
         address: String,
-        /// What the system said.
         reason: String,
     },
-    /// One side does not take the other's certificate.
+    /// One side rejected the other's certificate.
     #[error("{whose} is refused: {reason}")]
     Certificate {
-        /// Whose, with the address as given.
+        /// Describes the rejected certificate, including the server's address.
         whose: String,
-        /// What is wrong with it.
         reason: &'static str,
     },
-    /// This node's own certificates cannot be used.
     #[error(transparent)]
     Certificates(#[from] CertificateError),
-    /// TLS cannot be set up.
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
 
 impl ConnectError {
-    /// Whether trying again later, without anybody changing anything, can help.
+    /// Returns whether a retry can succeed without any change in configuration.
     #[must_use]
     pub fn is_temporary(&self) -> bool {
         match self {
@@ -131,9 +109,9 @@ impl ConnectError {
             | Self::Full { .. }
             | Self::Failed { .. }
             | Self::Socket { .. }
-            // They may be being renewed.
+            // The files may be in the middle of a renewal.
             | Self::Certificates(_) => true,
-            // A name may be unknown for a while, a missing port never comes.
+            // A DNS failure may be temporary, but a missing port is not.
             Self::Address { address, .. } => host_and_port(address).is_some(),
             Self::WrongKey { .. }
             | Self::OtherVersion { .. }
@@ -149,7 +127,7 @@ impl ConnectError {
         )
     }
 
-    /// How much it tells the user, when several addresses failed in different ways.
+    /// Ranks errors by how informative they are, to choose one when several addresses fail differently.
     pub(crate) fn weight(&self) -> u8 {
         match self {
             Self::WrongKey { .. } => 6,
@@ -163,11 +141,12 @@ impl ConnectError {
     }
 }
 
-/// Connects to the node `expected` at `address` (`host:port`), as the node with `key`, with the default
-/// [`ConnectionConfig`]. Both sides have proven their keys when this returns; the caller says hello next.
+/// Connects to the node `expected` at `address` (`host:port`) with the default [`ConnectionConfig`],
+/// authenticating with `key`. On return both sides have proven their keys, and the caller must send a hello
+/// next.
 ///
 /// # Errors
-/// [`ConnectError`]. [`ConnectError::is_temporary`] tells whether to try again.
+/// [`ConnectError`]. Use [`ConnectError::is_temporary`] to decide whether to retry.
 pub async fn connect(
     key: &SecretKey,
     expected: NodeId,
@@ -177,7 +156,7 @@ pub async fn connect(
     connect_with(key, expected, address, timeout, &ConnectionConfig::default()).await
 }
 
-/// As [`connect`], with a configuration.
+/// Like [`connect`], with a custom configuration.
 ///
 /// # Errors
 /// As [`connect`].
@@ -191,9 +170,9 @@ pub async fn connect_with(
     connect_from(&mut Origin::default(), key, expected, address, timeout, config).await
 }
 
-/// Where a node reaches out from, for one that does so again and again. The sockets are new each time, as the way out may be
-/// another one; the 12 MB that QUIC sets aside to read into stay. Taken anew they would have to be cleared, by a thousand
-/// workers of one process all at once.
+/// Reusable QUIC endpoints for a node that reconnects repeatedly. Each attempt binds a new socket, because
+/// the route may have changed, but reuses QUIC's 12 MB receive buffer. Otherwise a thousand workers in one
+/// process would all zero new buffers at once.
 #[derive(Debug, Default)]
 pub struct Origin {
     v4: Option<Endpoint>,
@@ -216,7 +195,7 @@ impl Origin {
     }
 }
 
-/// As [`connect_with`], from the same origin as before.
+/// Like [`connect_with`], but reuses the endpoints in `origin`.
 ///
 /// # Errors
 /// As [`connect`].
@@ -233,13 +212,13 @@ pub async fn connect_from(
         let reason = "the name look-up takes too long".to_owned();
         return Err(ConnectError::Address { address: address.to_owned(), reason });
     };
-    // The first attempt begins when all are made: each new socket takes the place of the one before.
+    // Create all attempts before starting any, because each new socket replaces the endpoint's previous one.
     let attempts = targets?
         .into_iter()
         .map(|target| Attempt::new(origin.endpoint_for(&target), key, expected, address, target, config));
     let connected = first_of(attempts.collect::<Result<_, _>>()?, deadline).await;
     if matches!(connected, Err(Some(ConnectError::Failed { .. }))) {
-        // What failed may be this side's endpoint.
+        // The local endpoint may be the cause, so discard it.
         *origin = Origin::default();
     }
     connected.map_err(|worst| {
@@ -250,12 +229,12 @@ pub async fn connect_from(
     })
 }
 
-/// The first connection of these attempts, each of which begins a moment after the one before; else what tells the user most.
+/// Runs the attempts with staggered starts. Returns the first connection, or else the most informative error.
 async fn first_of(planned: Vec<Attempt>, mut deadline: Instant) -> Result<Connection, Option<ConnectError>> {
     let mut attempts = JoinSet::new();
     for (delay, attempt) in (0_u32..).map(|n| STAGGER * n).zip(planned) {
         attempts.spawn(async move {
-            // A sleep of no length would still last until the timer's next millisecond.
+            // A zero-length sleep would still wait for the timer's next millisecond.
             if !delay.is_zero() {
                 sleep(delay).await;
             }
@@ -264,7 +243,7 @@ async fn first_of(planned: Vec<Attempt>, mut deadline: Instant) -> Result<Connec
     }
     let mut worst: Option<ConnectError> = None;
     while let Ok(Some(attempt)) = timeout_at(deadline, attempts.join_next()).await {
-        // A task that was cancelled or panicked tells nothing; the others go on.
+        // Ignore a task that was cancelled or panicked. The other attempts continue.
         let Ok(attempt) = attempt else { continue };
         match attempt {
             Ok(connection) => return Ok(connection),
@@ -281,7 +260,7 @@ async fn first_of(planned: Vec<Attempt>, mut deadline: Instant) -> Result<Connec
     Err(worst)
 }
 
-/// Host and port, where the text has both.
+/// Splits `host:port`. Returns `None` if either part is missing or invalid.
 fn host_and_port(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let port = port.parse().ok()?;
@@ -298,7 +277,7 @@ async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ConnectError> {
     if targets.is_empty() { Err(failed("its name has no address".to_owned())) } else { Ok(targets) }
 }
 
-/// A coordinator that listens on all addresses of this machine is reached here on its own.
+/// Replaces an unspecified IP address, on which a local coordinator may listen, with the loopback address.
 fn of_one_machine(mut address: SocketAddr) -> SocketAddr {
     match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
@@ -308,7 +287,7 @@ fn of_one_machine(mut address: SocketAddr) -> SocketAddr {
     address
 }
 
-/// One address of the coordinator.
+/// A connection attempt to one resolved address.
 struct Attempt {
     endpoint: io::Result<Endpoint>,
     key: SecretKey,
@@ -342,7 +321,7 @@ impl Attempt {
 
     async fn run(self) -> Result<Connection, ConnectError> {
         let endpoint = self.endpoint.as_ref().map_err(|error| self.socket_failed(error))?;
-        // Keys need no name; a certificate is for the one that was given.
+        // Raw keys need no server name, but a certificate must match the host that the user gave.
         let host = host_and_port(&self.address).map_or(SERVER_NAME, |(host, _)| host);
         let name =
             if self.config.certificates.is_some() { host.trim_matches(['[', ']']) } else { SERVER_NAME };
@@ -353,14 +332,14 @@ impl Attempt {
         if self.config.certificates.is_some() {
             self.meet(&connection).await?;
         }
-        // No other key came so far.
+        // The peer has proven the expected key, or an earlier step would have failed.
         Ok(Connection::new(connection, self.expected, &self.config, None))
     }
 
-    /// Lets the server prove its key, where it has shown a certificate.
+    /// Exchanges key proofs with a server that presented a certificate.
     async fn meet(&self, connection: &quinn::Connection) -> Result<(), ConnectError> {
         let shown = vouching::meet_server(connection, &self.key).await.map_err(|reason| {
-            // That this side's certificate is refused comes after the handshake.
+            // The server's rejection of the client's certificate arrives only after the handshake.
             connection.close_reason().map_or_else(|| self.failed(reason), |error| self.explained(error))
         })?;
         if shown == self.expected {
@@ -412,7 +391,7 @@ impl Attempt {
         if code == Some(TransportErrorCode::CONNECTION_REFUSED) {
             return ConnectError::Full {
                 address,
-                reason: "all places are taken; try again later".to_owned(),
+                reason: "it is at its connection limit; try again later".to_owned(),
             };
         }
         match ConnectionLost::from(error) {

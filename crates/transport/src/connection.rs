@@ -1,7 +1,7 @@
-//! One connection between two nodes that have proven their keys.
+//! Wraps a QUIC connection between two nodes that have proven their keys.
 //!
-//! The handle is cheap to clone. When the last clone and the last stream are gone the connection closes without a
-//! word; [`Connection::close`] says one.
+//! The handle is cheap to clone. When the last clone and the last stream are dropped, the connection closes
+//! without a reason. Use [`Connection::close`] to give one.
 
 use std::{fmt, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -16,20 +16,20 @@ use crate::{
     stream::{Opening, Stream},
 };
 
-/// How long [`Connection::close_and_tell`] waits for the peer to have been told.
+/// The longest time that [`Connection::close_and_tell`] waits for the close frame to be sent.
 const FAREWELL_MAX: Duration = Duration::from_secs(1);
-/// So often it looks again at once whether the farewell is on its way, and then after a pause each time.
+/// The number of times that it yields while polling for that, before it starts to sleep between polls.
 const FAREWELL_YIELDS: u32 = 256;
 const FAREWELL_PAUSE: Duration = Duration::from_millis(1);
-/// How long it waits where it cannot see whether the peer has been told.
+/// The time that it waits if it cannot determine whether the close frame was sent.
 const FAREWELL_MARGIN: Duration = Duration::from_millis(5);
 
-/// Blobs that are fetched over one connection at a time; further fetches wait before they ask. With the windows of
-/// [`ConnectionConfig::default`](crate::ConnectionConfig) these can fill three quarters of what a connection buffers,
-/// so that the control stream always finds room.
+/// The maximum number of concurrent blob fetches on one connection. Further fetches wait before they send
+/// their request. With the windows of [`ConnectionConfig::default`](crate::ConnectionConfig), the fetches
+/// fill at most three quarters of the connection's window, so the control stream is never starved.
 pub const FETCHES_MAX: usize = 3;
 
-/// A connection whose both sides have proven who they are.
+/// A mutually authenticated connection.
 #[derive(Clone)]
 pub struct Connection {
     quic: quinn::Connection,
@@ -40,16 +40,13 @@ struct Shared {
     peer: NodeId,
     opening_timeout: Duration,
     fetches: Semaphore,
-    /// The place in the listener's count, given back when the last handle goes.
+    /// The connection's slot in the listener, released when the last handle is dropped.
     _place: Option<OwnedSemaphorePermit>,
 }
 
-/// What a connection has carried.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Traffic {
-    /// Bytes that went out.
     pub sent_bytes: u64,
-    /// Bytes that came in.
     pub received_bytes: u64,
 }
 
@@ -65,53 +62,54 @@ impl Connection {
         Self { quic, shared: Arc::new(Shared { peer, opening_timeout, fetches, _place: place }) }
     }
 
-    /// Who is on the other side, as proven in the handshake.
+    /// Returns the key that the peer proved in the handshake.
     #[must_use]
     pub fn peer(&self) -> NodeId {
         self.shared.peer
     }
 
-    /// From where it speaks now; a peer may move to another address within a connection.
+    /// Returns the peer's current address, which can change during a connection.
     #[must_use]
     pub fn remote_address(&self) -> SocketAddr {
         self.quic.remote_address()
     }
 
-    /// The present estimate of the time that a packet takes there and back.
+    /// Returns the current estimate.
     #[must_use]
     pub fn round_trip_time(&self) -> Duration {
         self.quic.rtt()
     }
 
-    /// How long the datagrams may be that this side sends, in bytes, as far as is known by now.
+    /// Returns the path MTU discovered so far for outgoing datagrams.
     #[must_use]
     pub fn datagram_bytes(&self) -> u16 {
         self.quic.stats().path.current_mtu
     }
 
-    /// How many bytes went out and came in, as UDP's payload.
+    /// Returns the UDP payload bytes sent and received.
     #[must_use]
     pub fn traffic(&self) -> Traffic {
         let stats = self.quic.stats();
         Traffic { sent_bytes: stats.udp_tx.bytes, received_bytes: stats.udp_rx.bytes }
     }
 
-    /// Lets the peer have so many streams open at a time from now on, where the configuration lets it have fewer.
+    /// Raises the number of streams that the peer may have open above the configured limit.
     pub fn allow_streams(&self, streams_max: u32) {
         self.quic.set_max_concurrent_bi_streams(VarInt::from_u32(streams_max));
     }
 
-    /// Opens a stream and says what it is for. Waits while the peer allows no further stream.
+    /// Opens a stream and sends its opening frame. Waits while the peer's stream limit is reached.
     ///
     /// # Errors
-    /// [`StreamError`] when the connection is gone, or the opening is over the limit of a frame.
+    /// [`StreamError`] if the connection is closed or the opening exceeds the frame limit.
     pub async fn open_stream(&self, opening: &Opening) -> Result<Stream, StreamError> {
         let mut stream = self.prepare_stream(opening).await?;
         stream.writer.flush().await?;
         Ok(stream)
     }
 
-    /// Opens a stream and says everything that this side has to say there, in as few packets as it takes.
+    /// Opens a stream, sends the opening and `rest` in as few packets as possible, and finishes the sending
+    /// side.
     ///
     /// # Errors
     /// As [`Connection::open_stream`].
@@ -132,35 +130,36 @@ impl Connection {
         Ok(stream)
     }
 
-    /// The next stream that the peer opened. What it is for is read with [`Stream::opening`], in a task of the
-    /// stream's own, so that a slow peer does not hold up its other streams. Cancel-safe.
+    /// Accepts the peer's next stream. Call [`Stream::opening`] in a separate task, so that one slow stream
+    /// does not block the peer's others. Cancel-safe.
     ///
     /// # Errors
-    /// [`ConnectionLost`] when there will be no more.
+    /// [`ConnectionLost`] if the connection is closed.
     pub async fn accept_stream(&self) -> Result<Stream, ConnectionLost> {
         let (sender, receiver) = self.quic.accept_bi().await?;
         Ok(Stream::new(sender, receiver, self.shared.opening_timeout))
     }
 
-    /// Closes the connection at once: streams fail on both sides, and the peer is told the code and the reason (its
-    /// first [`TEXT_BYTES_MAX`](wire::limits::TEXT_BYTES_MAX) bytes). Returns before the peer has been told; a
-    /// program that ends now uses [`Connection::close_and_tell`].
+    /// Closes the connection immediately. Streams fail on both sides, and the peer receives the code and the
+    /// first [`TEXT_BYTES_MAX`](wire::limits::TEXT_BYTES_MAX) bytes of the reason. This returns before the
+    /// close frame is sent, so a program that is about to exit should use [`Connection::close_and_tell`].
     pub fn close(&self, code: CloseCode, reason: &str) {
         self.quic.close(code.to_quinn(), shortened(reason).as_bytes());
     }
 
-    /// Closes as [`Connection::close`] does and returns when the farewell is on its way, after a second at most.
+    /// Like [`Connection::close`], but waits up to a second for the close frame to be sent.
     pub async fn close_and_tell(&self, code: CloseCode, reason: &str) {
         if self.quic.close_reason().is_some() {
             return;
         }
-        // quinn has no signal for this, and its `wait_idle` lasts three probe timeouts longer than the farewell. But a
-        // closed connection sends nothing except the farewell: the next datagram is it.
+        // quinn does not signal that the close frame was sent, and its `wait_idle` takes three more probe
+        // timeouts. But a closed connection sends only the close frame, so the next datagram must be that
+        // frame.
         let before = self.sent_datagrams();
         self.close(code, reason);
         let at_close = self.sent_datagrams();
         if at_close != before {
-            // The farewell, or a packet that was on its way; which of them cannot be known.
+            // A datagram left during the call, and it may be either the close frame or an earlier packet.
             tokio::time::sleep(FAREWELL_MARGIN).await;
             return;
         }
@@ -171,12 +170,12 @@ impl Connection {
                 }
                 tokio::task::yield_now().await;
             }
-            // Whoever is to send it may be waiting for this very processor.
+            // The thread that sends the frame may be waiting for this CPU, so sleep instead of spinning.
             while self.sent_datagrams() == at_close {
                 tokio::time::sleep(FAREWELL_PAUSE).await;
             }
         };
-        // The peer notices by its idle timeout if this runs out.
+        // If this times out, the peer notices the close through its idle timeout.
         let _ = tokio::time::timeout(FAREWELL_MAX, told).await;
     }
 
@@ -184,18 +183,18 @@ impl Connection {
         self.quic.stats().udp_tx.datagrams
     }
 
-    /// Waits for one of the [`FETCHES_MAX`] turns to fetch a blob.
+    /// Waits for one of the [`FETCHES_MAX`] permits to fetch a blob.
     pub(crate) async fn fetch_turn(&self) -> Option<SemaphorePermit<'_>> {
-        // The semaphore is never closed; without a turn, fetching would still be right, only less polite.
+        // The semaphore is never closed. A fetch without a permit would still be correct, only unthrottled.
         self.shared.fetches.acquire().await.ok()
     }
 
-    /// Waits until the connection is gone, and tells why. Cancel-safe.
+    /// Waits until the connection is closed, and returns the reason. Cancel-safe.
     pub async fn closed(&self) -> ConnectionLost {
         self.quic.closed().await.into()
     }
 
-    /// Why the connection is gone; `None` while it is there.
+    /// Returns `None` while the connection is open.
     #[must_use]
     pub fn close_reason(&self) -> Option<ConnectionLost> {
         self.quic.close_reason().map(ConnectionLost::from)

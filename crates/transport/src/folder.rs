@@ -1,14 +1,15 @@
-//! Names in a folder, made durable.
+//! Syncs directories, so that new and renamed files survive a power failure.
 
 use std::{io, path::Path};
 
-/// Makes the names in a folder durable, so that a file that was made or renamed there is found after a power cut.
+/// Makes a directory's entries durable.
 ///
-/// Some shared and FUSE file systems cannot sync folders. That costs a line in the log and nothing else: the files are synced all
-/// the same, and when such a system writes their names down is its own affair.
+/// Some network and FUSE file systems cannot sync directories. This function then logs one warning and
+/// succeeds. The files themselves are still synced, and the file system decides when their names become
+/// durable.
 ///
 /// # Errors
-/// When the disk refuses.
+/// Any other I/O error.
 #[cfg(unix)]
 pub fn sync_names(folder: &Path) -> io::Result<()> {
     use std::sync::Once;
@@ -20,7 +21,7 @@ pub fn sync_names(folder: &Path) -> io::Result<()> {
                 let path = folder.display();
                 tracing::warn!(
                     %path, %error,
-                    "this file system cannot sync folders: a power cut may take files that were made right before it"
+                    "this file system cannot sync directories: a power failure may lose files created just before it"
                 );
             });
             Ok(())
@@ -29,19 +30,20 @@ pub fn sync_names(folder: &Path) -> io::Result<()> {
     }
 }
 
-/// Windows makes names durable by itself, and opens no folders as files.
+/// Does nothing. Windows makes directory entries durable by itself and cannot open a directory as a file.
 ///
 /// # Errors
-/// None.
+/// Never fails.
 #[cfg(not(unix))]
 pub fn sync_names(_folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether the file system does not know how, rather than failing at it.
+/// Returns whether the error means that the file system does not support syncing directories.
 #[cfg(unix)]
 fn is_refusal(error: &io::Error) -> bool {
-    /// What some systems say of a folder that is open for reading only; the standard library has no kind for it.
+    /// Some systems return this for a directory that is open read-only. The standard library has no
+    /// `ErrorKind` for it.
     const EBADF: i32 = 9;
     let kinds = [io::ErrorKind::InvalidInput, io::ErrorKind::Unsupported, io::ErrorKind::PermissionDenied];
     kinds.contains(&error.kind()) || error.raw_os_error() == Some(EBADF)

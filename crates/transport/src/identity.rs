@@ -1,8 +1,8 @@
-//! A node's secret key and the file that keeps it.
+//! Creates and loads the file that holds a node's secret key.
 //!
-//! The key is made at the first start and never replaced by a program: losing it means being another node. The file
-//! holds the public key as well, so that damage shows. It comes into being whole or not at all, and when two programs
-//! start at once in one directory, both end with the key of whoever was first.
+//! The key is generated at the first start and never replaced, because a node with a new key is a different
+//! node. The file also holds the public key, so that corruption is detected. It is created atomically. If two
+//! processes start in one directory at the same time, both use the key of the first.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -16,58 +16,50 @@ use wire::identity::{NodeId, SecretKey};
 
 use crate::folder::sync_names;
 
-/// Name of the key's file in the state directory.
+/// The name of the key file in the state directory.
 pub const KEY_FILE: &str = "node.key";
 
-/// First line of the file.
+/// The first line of the key file.
 const HEADER: &str = "quorate node key 1: keep it secret, and never give one key to two machines";
-/// A longer file is none of ours.
 const FILE_BYTES_MAX: u64 = 1024;
 
-/// Why there is no key.
+/// Why a key could not be loaded or created.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    /// The state directory or the file cannot be used.
     #[error("cannot {action} {}: {source}; choose another place with --state-dir, or change its permissions", path.display())]
     Io {
-        /// What failed.
         action: &'static str,
-        /// On which file or directory.
         path: PathBuf,
-        /// What the system said.
         source: io::Error,
     },
-    /// The file is there and holds no key.
     #[error(
         "the key file {} is damaged ({reason}); restore it from a copy, or move it away to become a new node", path.display()
     )]
     Damaged {
         path: PathBuf,
-        /// What is wrong with it.
         reason: String,
     },
-    /// The system gives no random bytes.
     #[error("the operating system gives no random bytes for a new key: {0}")]
     Random(String),
 }
 
-/// The key in `state_dir`, made now if there is none. The directory is created where it is missing, for the owner
-/// only. Blocks for a few disk accesses.
+/// Loads the key in `state_dir`, or generates one if there is none. A missing directory is created with
+/// access for the owner only. Blocks on disk I/O.
 ///
 /// # Errors
-/// [`IdentityError`]; a damaged file is left as it is.
+/// [`IdentityError`]. A damaged file is left unchanged.
 pub fn load_or_create(state_dir: &Path) -> Result<SecretKey, IdentityError> {
     if let Some(key) = load(state_dir)? {
         return Ok(key);
     }
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).map_err(|error| IdentityError::Random(error.to_string()))?;
-    // Another program may be first.
+    // Another process may have created a key in the meantime.
     load_or_store(state_dir, &SecretKey::from_seed(&seed))
 }
 
-/// Makes this the key in `state_dir`, which is created where it is missing; returns the key that is there, which is another one where
-/// there was one. Blocks for a few disk accesses.
+/// Stores `key` in `state_dir` unless a key is already there, and returns the key that the directory then
+/// holds. A missing directory is created. Blocks on disk I/O.
 ///
 /// # Errors
 /// As [`load_or_create`].
@@ -84,7 +76,7 @@ fn failed(action: &'static str, path: &Path, source: io::Error) -> IdentityError
     IdentityError::Io { action, path: path.to_owned(), source }
 }
 
-/// The key in `state_dir`, or `None` where there is none.
+/// Loads the key in `state_dir`. Returns `None` if there is no key file.
 ///
 /// # Errors
 /// As [`load_or_create`].
@@ -126,18 +118,19 @@ fn parse(text: &str) -> Result<SecretKey, &'static str> {
     Ok(key)
 }
 
-/// Writes the file unless it exists by now; `false` in that case.
+/// Writes the key file. Returns `false` if it already exists.
 fn create(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<bool, IdentityError> {
     let text = format!("{HEADER}\nsecret {}\npublic {}\n", HEXLOWER.encode(&key.seed()), key.node_id());
     let unique = getrandom::u64().map_err(|error| IdentityError::Random(error.to_string()))?;
     let temporary = state_dir.join(format!(".{KEY_FILE}.{unique:016x}"));
     write_new(&temporary, text.as_bytes()).map_err(|error| failed("write", &temporary, error))?;
-    // A link, unlike a rename, fails where the name exists: nobody's key is ever replaced.
+    // Unlike a rename, a hard link fails if the name exists, so an existing key is never replaced.
     let linked = fs::hard_link(&temporary, path);
     let created = match linked {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
-        // A file system without links: the name is claimed first. A crash in between leaves a file that is refused.
+        // The file system has no hard links, so write the file in place. A crash during the write leaves a
+        // file that `load` rejects.
         Err(_) => match write_new(path, text.as_bytes()) {
             Ok(()) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
@@ -163,10 +156,10 @@ fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Makes a state directory where it is missing, for its owner only.
+/// Creates a state directory, if it is missing, with access for its owner only.
 ///
 /// # Errors
-/// When the system refuses.
+/// Any I/O error.
 pub fn create_directory(path: &Path) -> io::Result<()> {
     let mut builder = fs::DirBuilder::new();
     builder.recursive(true);

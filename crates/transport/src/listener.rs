@@ -1,10 +1,11 @@
-//! The side that waits for connections, and stays reachable while others try to keep it busy.
+//! Accepts connections, and stays reachable when other peers flood it with handshakes.
 //!
-//! Handshakes run in tasks of their own, so a stalled one holds up nobody. Their number is bounded: each takes as much memory
-//! as a connection that lasts, and a thousand at once would take that twice. Whoever comes while all places are taken waits
-//! in a row. Each has its turn: an honest handshake is over in a few round trips, a stalled one gives way when its turn is
-//! over and somebody waits. From half of the bound on a peer must first prove that it receives at its address (QUIC's
-//! retry, which costs this side no memory), so forged addresses can fill neither the places nor the row.
+//! Each handshake runs in its own task, so a stalled one blocks no other. The number of concurrent handshakes
+//! is limited, because each needs as much memory as an established connection and a burst of a thousand would
+//! double the usage. Peers that arrive while all slots are taken wait in a queue. An honest handshake
+//! finishes in a few round trips. A stalled one is evicted when its time slice has expired and another peer
+//! is waiting. Once half of the slots are taken, a peer must first validate its address with a QUIC retry,
+//! which is stateless, so spoofed addresses can fill neither the slots nor the queue.
 
 use std::{
     collections::VecDeque,
@@ -35,58 +36,57 @@ use crate::{
     vouching,
 };
 
-/// Connection attempts that wait inside QUIC for [`Listener::accept`]; further ones are refused.
+/// The maximum number of connection attempts that QUIC buffers for [`Listener::accept`]. Further ones are
+/// refused.
 const INCOMING_MAX: usize = 1024;
-/// Bytes that QUIC keeps for all of them.
+/// The maximum number of bytes that QUIC buffers for all of these attempts.
 const INCOMING_BYTES_MAX: u64 = 4 * 1024 * 1024;
-/// Of them, so many peers with a proven address may wait for a handshake's place; further ones are told to come again.
+/// The maximum number of these attempts that may wait for a handshake slot. Further ones are refused and may
+/// retry.
 const WAITING_MAX: usize = INCOMING_MAX / 2;
-/// Bytes that the system may hold for the listener's socket, each way.
+/// The size of the socket's send buffer and of its receive buffer.
 const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
-/// How long [`Listener::close`] waits for the peers to have been told.
+/// The longest time that [`Listener::close`] waits for the close frames to be delivered.
 const FAREWELL_MAX: Duration = Duration::from_secs(1);
 
-/// Why a listener did not come into being.
+/// Why a listener could not be created.
 #[derive(Debug, thiserror::Error)]
 pub enum ListenError {
-    /// The address cannot be bound.
     #[error(
         "cannot listen on UDP address {address}: {source}; choose another address or port, or stop what uses it"
     )]
     Bind {
         address: SocketAddr,
-        /// What the system said.
         source: io::Error,
     },
-    /// Its certificates cannot be used.
     #[error(transparent)]
     Certificates(#[from] CertificateError),
-    /// TLS cannot be set up.
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
 
-/// All connections of a listener share one socket: a thousand peers that answer at once fill the system's default many times
-/// over, and what does not fit is lost and sent again only when somebody misses it.
+/// Enlarges the socket's buffers. All connections share this socket, and a thousand peers that respond at
+/// once would overflow the default size many times. The dropped packets would be resent only after their loss
+/// is detected.
 fn widen(socket: &UdpSocket) {
     let socket = SockRef::from(socket);
-    // The system gives less where it must, which costs speed and nothing else.
+    // The operating system may grant less, which only reduces throughput.
     let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
 }
 
-/// What a listener has seen, since it was bound.
+/// A listener's counters since it was bound.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ListenerStatistics {
-    /// Connections given out by [`Listener::accept`].
+    /// Connections returned by [`Listener::accept`].
     pub accepted: u64,
-    /// Handshakes that failed: no key, another protocol version, too slow.
+    /// Handshakes that failed, for example through a missing key, a different protocol version or a timeout.
     pub handshakes_failed: u64,
-    /// Handshakes whose turn was over while others waited.
+    /// Handshakes that were aborted because their time slice expired while other peers waited.
     pub handshakes_evicted: u64,
-    /// Attempts that had to show first that they receive at their address.
+    /// Attempts that had to validate their address first.
     pub retried: u64,
-    /// Attempts that were told that the listener is full.
+    /// Attempts that were refused because the listener was full.
     pub refused_full: u64,
 }
 
@@ -94,28 +94,28 @@ pub struct ListenerStatistics {
 #[derive(Debug)]
 pub struct Listener {
     endpoint: Endpoint,
-    /// How handshakes go that begin now.
+    /// The configuration for new handshakes.
     server: Arc<ServerConfig>,
     key: SecretKey,
     config: ListenerConfig,
-    /// When the certificates were written that are shown.
+    /// The modification times of the certificate files in use.
     certificates_written: Option<[Option<SystemTime>; 3]>,
-    /// When those were written that could not be read.
+    /// The modification times of the last certificate files that failed to load.
     certificates_refused: Option<[Option<SystemTime>; 3]>,
     local_address: SocketAddr,
-    /// One permit for each connection that may exist.
+    /// One permit for each allowed connection.
     places: Arc<Semaphore>,
     handshakes: JoinSet<Result<Established, HandshakeFailed>>,
-    /// The handshakes in the order in which they began, and when that was; may hold some that are over.
+    /// The handshakes with their start times, oldest first. May include finished ones.
     by_age: VecDeque<(Instant, AbortHandle)>,
-    /// Who waits for a handshake's place, in the order in which they came. Each has shown that it receives at its address.
+    /// The peers that wait for a handshake slot, in order of arrival.
     waiting: VecDeque<Incoming>,
     statistics: ListenerStatistics,
 }
 
 struct Established {
     connection: quinn::Connection,
-    /// Who it is.
+    /// `None` if the peer presented no Ed25519 key.
     peer: Option<NodeId>,
     remote_address: SocketAddr,
 }
@@ -126,10 +126,11 @@ struct HandshakeFailed {
 }
 
 impl Listener {
-    /// Listens on `address` (port 0: any free one) as the node with `key`. Must be called within a tokio runtime.
+    /// Listens on `address` and authenticates with `key`. Port 0 selects a free port. Must be called within a
+    /// tokio runtime.
     ///
     /// # Errors
-    /// [`ListenError::Bind`] when the address is taken or not this machine's.
+    /// [`ListenError::Bind`] if the address is in use or is not local.
     pub fn bind(key: &SecretKey, address: SocketAddr, config: ListenerConfig) -> Result<Self, ListenError> {
         let certificates_written = config.connection.certificates.as_ref().map(CertificateFiles::written);
         let server = Arc::new(server_config(key, &config)?);
@@ -158,22 +159,21 @@ impl Listener {
         })
     }
 
-    /// Where it listens, with the port that it got.
+    /// Returns the bound address, including the assigned port.
     #[must_use]
     pub fn local_address(&self) -> SocketAddr {
         self.local_address
     }
 
-    /// What it has seen.
     #[must_use]
     pub fn statistics(&self) -> ListenerStatistics {
         self.statistics
     }
 
-    /// The next peer that has proven its key; whether it may stay is for the caller to decide, from its hello. `None`
-    /// when the listener is closed. Cancel-safe.
+    /// Returns the next authenticated connection, or `None` if the listener is closed. The caller decides
+    /// from the peer's hello whether to admit it. Cancel-safe.
     ///
-    /// New handshakes begin only while this is awaited: the caller gives each connection a task of its own.
+    /// New handshakes start only while this future is polled, so handle each connection in its own task.
     pub async fn accept(&mut self) -> Option<Connection> {
         loop {
             self.begin_waiting();
@@ -186,7 +186,7 @@ impl Listener {
                         }
                     }
                     Ok(Err(failed)) => self.note_failure(&failed),
-                    // Aborted: it gave way, and was counted when it did.
+                    // The handshake was evicted and has already been counted.
                     Err(_) => {}
                 },
                 incoming = self.endpoint.accept() => self.meet(incoming?),
@@ -195,15 +195,16 @@ impl Listener {
         }
     }
 
-    /// Stops: no further connection is accepted, and those that exist are closed with `code` and `reason`. Returns
-    /// when the peers have been told, after a second at most.
+    /// Stops accepting, and closes all connections with `code` and `reason`. Waits up to a second for the
+    /// peers to be notified.
     pub async fn close(self, code: CloseCode, reason: &str) {
         self.endpoint.close(code.to_quinn(), shortened(reason).as_bytes());
-        // A peer that cannot be told notices by its idle timeout.
+        // An unreachable peer notices through its idle timeout.
         let _ = tokio::time::timeout(FAREWELL_MAX, self.endpoint.wait_idle()).await;
     }
 
-    /// Lets a peer wait for its handshake, has it prove its address first, or answers that there is no room.
+    /// Queues an incoming attempt, requests address validation, or refuses the attempt if the listener is
+    /// full.
     fn meet(&mut self, incoming: Incoming) {
         self.renew_certificates();
         if self.places.available_permits() == 0 {
@@ -223,7 +224,7 @@ impl Listener {
         self.waiting.push_back(incoming);
     }
 
-    /// Certificates that were renewed are shown from now on.
+    /// Reloads the certificates if their files have changed.
     fn renew_certificates(&mut self) {
         if let Some(files) = &self.config.connection.certificates {
             warn_of_expired_lists(&files.authority);
@@ -234,9 +235,9 @@ impl Listener {
         }
         match server_config(&self.key, &self.config) {
             Ok(server) => (self.server, self.certificates_written) = (Arc::new(server), written),
-            // They are looked at again with the next connection, and complained of once.
+            // Loading is retried with the next connection, but the warning is logged only once.
             Err(error) if written != self.certificates_refused => {
-                warn!(%error, "the certificates have changed and cannot be used; the ones before are shown");
+                warn!(%error, "the certificates have changed and cannot be used; the previous ones remain in use");
                 self.certificates_refused = written;
             }
             Err(_) => {}
@@ -249,7 +250,7 @@ impl Listener {
         incoming.refuse();
     }
 
-    /// Starts the handshakes of those who wait, as far as there are places.
+    /// Starts the handshakes of waiting peers while slots are free.
     fn begin_waiting(&mut self) {
         self.by_age.retain(|(_, handshake)| !handshake.is_finished());
         while self.by_age.len() < self.handshakes_max()
@@ -262,7 +263,7 @@ impl Listener {
         }
     }
 
-    /// When the oldest handshake has had its turn; `None` while nobody waits for its place.
+    /// Returns when the oldest handshake's time slice expires, or `None` if no peer is waiting.
     fn turn_ends(&self) -> Option<Instant> {
         let (began, _) = self.by_age.front().filter(|_| !self.waiting.is_empty())?;
         Some(*began + self.config.handshake_turn)
@@ -279,7 +280,7 @@ impl Listener {
         self.config.handshakes_max.max(1)
     }
 
-    /// Gives an established connection its place, or closes it where the last place has gone meanwhile.
+    /// Assigns a slot to an established connection, or closes it if the last slot was taken in the meantime.
     fn admit(&mut self, established: Established) -> Option<Connection> {
         let Established { connection, peer, remote_address } = established;
         let Some(peer) = peer else {
@@ -323,7 +324,8 @@ fn server_config(key: &SecretKey, config: &ListenerConfig) -> Result<ServerConfi
     Ok(server)
 }
 
-/// With `key` the peer shows a certificate, and proves its key after that.
+/// Runs one handshake. `key` is set if certificates are in use, and both sides then exchange key proofs after
+/// the TLS handshake.
 async fn shake_hands(
     incoming: Incoming,
     server: Arc<ServerConfig>,

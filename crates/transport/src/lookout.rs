@@ -1,7 +1,7 @@
-//! Looking out for the coordinator that leads its group.
+//! Tracks which coordinator is the leader of a group.
 //!
-//! A connection to every one of them stands ready, so that a new leader speaks first and nobody waits until the old one has been
-//! silent for too long.
+//! The watch stays connected to every coordinator. A new leader can therefore announce itself at once,
+//! without the node waiting for the old leader's connection to time out.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,48 +22,46 @@ use wire::{
 
 use crate::{Backoff, ConnectError, ConnectionConfig, Opening, Origin, connect_from};
 
-/// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// An attempt that lasted this long resets the backoff.
 const LASTING: Duration = Duration::from_secs(1);
-/// So many addresses are heard at most, while none of them leads.
+/// The maximum number of addresses that are watched while no leader is known.
 const ADDRESSES_MAX: usize = 4 * GROUP_MEMBERS_MAX;
-/// So long it is waited for others to speak once one says that it leads: it may have been away, and not know of a newer election.
+/// How long to wait for other coordinators after one claims to be the leader. That coordinator may have been
+/// partitioned and missed a newer election.
 const SECOND_OPINION: Duration = Duration::from_millis(250);
 
-/// The addresses in one text, with commas between them.
+/// Splits a comma-separated list of addresses.
 pub fn addresses(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|address| !address.is_empty())
 }
 
-/// A coordinator that leads.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leader {
-    /// The number of its election.
     pub term: u64,
-    /// Where it is.
     pub address: String,
 }
 
-/// What the coordinators of a group say of themselves.
+/// The latest status reported by each coordinator of a group.
 #[derive(Debug, Default)]
 struct Heard {
-    /// By their addresses; none of those that do not answer.
+    /// By address. `None` for a coordinator that does not respond.
     standings: BTreeMap<String, Option<Standing>>,
-    /// Why one does not, where that says most.
+    /// The most informative connection error so far.
     trouble: Option<ConnectError>,
 }
 
 impl Heard {
-    /// The one that leads by the newest election. What others say of elections does not count: one that is cut off calls for new ones
-    /// that nobody hears.
+    /// Returns the coordinator that claims the leadership with the highest term. The terms of non-leaders are
+    /// ignored, because a partitioned member raises its term in elections that reach no peer.
     fn leader(&self) -> Option<(&String, &Standing)> {
         let told =
             self.standings.iter().filter_map(|(address, standing)| Some((address, standing.as_ref()?)));
         told.filter(|(_, standing)| standing.leads).max_by_key(|(_, standing)| standing.term)
     }
 
-    /// Where the coordinators are, as the one that leads tells it; while none is heard, as any of them does.
+    /// Returns the coordinators' addresses as the leader reports them or, without a leader, all addresses
+    /// that any member reports.
     fn named(&self) -> BTreeSet<String> {
         let named = |standing: &Standing| {
             standing.coordinators.iter().take(GROUP_MEMBERS_MAX).cloned().collect::<BTreeSet<String>>()
@@ -79,7 +77,7 @@ impl Heard {
     }
 }
 
-/// Stays connected with the coordinators of a group.
+/// Stays connected to all coordinators of a group to learn of leader changes.
 #[derive(Debug)]
 pub struct Lookout {
     heard: watch::Receiver<Heard>,
@@ -93,7 +91,8 @@ impl Drop for Lookout {
 }
 
 impl Lookout {
-    /// Looks out from these addresses, and from whatever others the one that leads names. Must be called within a tokio runtime.
+    /// Watches the comma-separated addresses in `at`, and any others that the group reports. Must be called
+    /// within a tokio runtime.
     #[must_use]
     pub fn new(key: &SecretKey, expected: NodeId, at: &str, config: &ConnectionConfig) -> Self {
         let (told, heard) = watch::channel(Heard::default());
@@ -102,11 +101,11 @@ impl Lookout {
         Self { heard, task: tokio::spawn(watchman.look_out(at, told)).abort_handle() }
     }
 
-    /// The coordinator that leads, as soon as there is one. Cancel-safe.
+    /// Waits until a leader is known, and returns it. Cancel-safe.
     pub async fn leader(&mut self) -> Leader {
         let is_led = |heard: &Heard| heard.leader().is_some();
         if self.heard.wait_for(is_led).await.is_ok() {
-            // Where most are away nobody could lead.
+            // Wait briefly for a majority to respond. Without a reachable majority there can be no leader.
             let asked = self.heard.wait_for(Heard::is_majority);
             let _ = timeout(SECOND_OPINION, asked).await;
         }
@@ -116,20 +115,21 @@ impl Lookout {
         });
         match leader {
             Some(leader) => leader,
-            // It looks out as long as this is there.
+            // Unreachable, because the background task lives as long as `self`.
             None => std::future::pending().await,
         }
     }
 
-    /// The same, where there is one within this time; else why none is found, where one of them has answered so.
+    /// Like [`Lookout::leader`], with a timeout.
     ///
     /// # Errors
-    /// That reason.
+    /// After the timeout, the most informative error from a server that responded, if there is one.
     pub async fn leader_within(&mut self, patience: Duration) -> Result<Leader, Option<ConnectError>> {
         timeout(patience, self.leader()).await.map_err(|_| self.heard.borrow().trouble.clone())
     }
 
-    /// Waits until one leads by a newer election than this, or than that of whoever leads now. Cancel-safe.
+    /// Waits for a leader with a term above `term`, or above the current leader's if `term` is `None`.
+    /// Cancel-safe.
     pub async fn newer_than(&mut self, term: Option<u64>) {
         let term = match term {
             Some(term) => term,
@@ -141,19 +141,20 @@ impl Lookout {
         }
     }
 
-    /// Where the coordinators are, as it changes.
+    /// Returns a live view of the coordinators' addresses.
     #[must_use]
     pub fn coordinators(&self) -> Coordinators {
         Coordinators(self.heard.clone())
     }
 }
 
-/// Where the coordinators of a group are.
+/// A live view of the addresses of a group's coordinators.
 #[derive(Debug, Clone)]
 pub struct Coordinators(watch::Receiver<Heard>);
 
 impl Coordinators {
-    /// In one text, as the one that leads tells it; none while there is none.
+    /// Returns the comma-separated addresses that the leader reports, or `None` if there is no leader or no
+    /// group.
     #[must_use]
     pub fn now(&self) -> Option<String> {
         let heard = self.0.borrow();
@@ -162,7 +163,7 @@ impl Coordinators {
     }
 }
 
-/// Who looks out.
+/// The background task's connection parameters.
 #[derive(Clone)]
 struct Watchman {
     key: SecretKey,
@@ -170,12 +171,12 @@ struct Watchman {
     config: ConnectionConfig,
 }
 
-/// What one coordinator says: its standing, or why there is none.
+/// A coordinator's address with its status, or with the reason why it has none.
 type Word = (String, Result<Standing, Option<ConnectError>>);
 
 impl Watchman {
-    /// Hears those at the first addresses, and those that they name. Once one leads, only those that it names count, and the first ones:
-    /// they may be the only ones that are reached from here.
+    /// Watches the initial addresses and all reported ones. Once a leader is known, it watches only the
+    /// leader's list and the initial addresses, which may be the only ones reachable from this node.
     async fn look_out(self, first: Vec<String>, told: watch::Sender<Heard>) {
         let (speak, mut words) = mpsc::channel(GROUP_MEMBERS_MAX);
         let mut listening: BTreeMap<String, Listening> = BTreeMap::new();
@@ -216,7 +217,7 @@ impl Watchman {
         }
     }
 
-    /// Hears one of them, again and again.
+    /// Forwards one coordinator's status updates, reconnecting with backoff.
     async fn listen(self, address: String, speak: mpsc::Sender<Word>) {
         let (mut origin, mut backoff) = (Origin::default(), Backoff::between_ms(50, 1000));
         loop {
@@ -254,7 +255,7 @@ impl Watchman {
     }
 }
 
-/// Hears one coordinator as long as it is there.
+/// The task that watches one coordinator. It is aborted on drop.
 struct Listening(AbortHandle);
 
 impl Drop for Listening {
@@ -279,7 +280,7 @@ mod tests {
             (&[("a", None), ("b", None)][..], None),
             (&[("a", Some((true, 1))), ("b", None)], Some("a")),
             (&[("a", Some((true, 1))), ("b", Some((true, 2)))], Some("b")),
-            // It was cut off, and calls for elections that nobody hears.
+            // `b` is partitioned and has raised its term in elections that reach no peer.
             (&[("a", Some((true, 1))), ("b", Some((false, 9)))], Some("a")),
         ] {
             assert_eq!(heard(told).leader().map(|(address, _)| address.as_str()), leader, "{told:?}");

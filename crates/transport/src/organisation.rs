@@ -1,8 +1,10 @@
-//! Certificates of an organisation's own authority, for networks where every TLS connection must show one.
+//! Configures TLS with certificates from an organisation's own CA, for networks that require them on every
+//! connection.
 //!
-//! Both sides then present a certificate of that authority in the handshake, and take none that is foreign, expired or revoked.
-//! It proves that a node belongs to the organisation, and not which node it is: that is proven right after ([`crate::vouching`]).
-//! The files are read for each connection, so that one that was renewed counts from then on.
+//! Both sides present a certificate of that CA in the handshake, and reject foreign, expired and revoked
+//! ones. A certificate proves only that a node belongs to the organisation. The node proves its identity
+//! directly afterwards ([`crate::vouching`]). The files are checked for each connection, so a renewed
+//! certificate takes effect without a restart.
 
 use std::{
     fs,
@@ -28,14 +30,14 @@ use crate::{
     tls::{TlsError, protocols},
 };
 
-/// Where a node has its certificate, in PEM.
+/// The paths of a node's PEM files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateFiles {
-    /// Its certificate, and after it those between it and the authority.
+    /// The node's certificate, followed by any intermediate certificates.
     pub certificate: PathBuf,
-    /// The certificate's key.
+    /// The certificate's private key.
     pub key: PathBuf,
-    /// The authority's certificates, and the lists of what it has revoked.
+    /// The CA's certificates and revocation lists.
     pub authority: PathBuf,
 }
 
@@ -45,31 +47,27 @@ impl From<[PathBuf; 3]> for CertificateFiles {
     }
 }
 
-/// Why certificates cannot be used.
+/// Why the certificate files cannot be used.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum CertificateError {
-    /// A file has not what it should have.
+    /// A file is unreadable or lacks the expected item.
     #[error("{} has no {what} in PEM: {reason}", path.display())]
     File {
         path: PathBuf,
-        /// A certificate or a key.
         what: &'static str,
-        /// What was wrong.
         reason: String,
     },
-    /// They do not fit together.
+    /// The TLS library rejected the content.
     #[error("the certificate in {} cannot be used: {reason}", path.display())]
     Unfit {
         path: PathBuf,
-        /// What the TLS library said.
         reason: String,
     },
-    /// TLS cannot be set up.
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
 
-/// What the files hold.
+/// The parsed content of the [`CertificateFiles`].
 struct Certificates {
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
@@ -77,13 +75,13 @@ struct Certificates {
     revoked: Vec<CertificateRevocationListDer<'static>>,
 }
 
-/// The parts of one kind in a file that was read.
+/// Parses all PEM items of type `T`.
 fn parts<T: PemObject>(path: &Path, bytes: &[u8], what: &'static str) -> Result<Vec<T>, CertificateError> {
     let found = T::pem_slice_iter(bytes).collect::<Result<Vec<T>, _>>();
     found.map_err(|error| missing(path, what, &error))
 }
 
-/// The same, where there must be one at least.
+/// Like `parts`, but requires at least one item.
 fn needed<T: PemObject>(path: &Path, bytes: &[u8], what: &'static str) -> Result<Vec<T>, CertificateError> {
     let found = parts(path, bytes, what)?;
     if found.is_empty() { Err(missing(path, what, &"there is none")) } else { Ok(found) }
@@ -107,7 +105,7 @@ impl CertificateFiles {
         for root in needed::<CertificateDer<'static>>(authority, &trusted, "certificate")? {
             roots.add(root).map_err(|error| unfit(authority, &error))?;
         }
-        // The TLS library heeds the first list of each authority, and people put the newest last.
+        // The TLS library uses the first list of each CA, but users append the newest list last.
         let mut revoked: Vec<CertificateRevocationListDer<'static>> = parts(authority, &trusted, "list")?;
         revoked.reverse();
         let mut keys: Vec<PrivateKeyDer<'static>> = needed(key, &read(key)?, "key")?;
@@ -119,7 +117,7 @@ impl CertificateFiles {
         })
     }
 
-    /// The server's side: who comes must show a certificate of the authority.
+    /// Returns a server configuration that requires a client certificate from the CA.
     pub(crate) fn server_config(&self) -> Result<QuicServerConfig, CertificateError> {
         let provider = Arc::new(ring::default_provider());
         let Certificates { chain, key, roots, revoked } = self.read()?;
@@ -136,10 +134,10 @@ impl CertificateFiles {
         Ok(QuicServerConfig::try_from(config).map_err(TlsError::from)?)
     }
 
-    /// For browsers: they need no certificate, and see this one.
+    /// Returns a server configuration for browsers, which requires no client certificate.
     ///
     /// # Errors
-    /// [`CertificateError`].
+    /// [`CertificateError`] if the files cannot be used.
     pub fn web_config(&self) -> Result<rustls::ServerConfig, CertificateError> {
         let Certificates { chain, key, .. } = self.read()?;
         let mut config = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -152,7 +150,7 @@ impl CertificateFiles {
         Ok(config)
     }
 
-    /// The client's side: the server must show a certificate of the authority for the name that is asked for.
+    /// Returns a client configuration that requires a server certificate from the CA for the requested name.
     pub(crate) fn client_config(&self) -> Result<QuicClientConfig, CertificateError> {
         let provider = Arc::new(ring::default_provider());
         let Certificates { chain, key, roots, revoked } = self.read()?;
@@ -169,17 +167,18 @@ impl CertificateFiles {
         Ok(QuicClientConfig::try_from(config).map_err(TlsError::from)?)
     }
 
-    /// When they were written last: other times are other files.
+    /// Returns the files' modification times, to detect a renewal.
     pub(crate) fn written(&self) -> [Option<SystemTime>; 3] {
         [&self.certificate, &self.key, &self.authority]
             .map(|path| fs::metadata(path).and_then(|found| found.modified()).ok())
     }
 }
 
-/// The alert where one side shows certificates and the other keys: they have no kind in common.
+/// The TLS alert that results if one side uses certificates and the other raw keys.
 pub(crate) const ALERT_OTHER_KIND: u8 = 40;
 
-/// Why one side refused the other's certificate, as the alert says (RFC 8446, section 6.2); `is_ours` where it is this node's.
+/// Explains a TLS alert about a rejected certificate (RFC 8446, section 6.2). `is_ours` is whether the
+/// rejected certificate is this node's.
 pub(crate) fn refusal(code: TransportErrorCode, is_ours: bool) -> Option<&'static str> {
     let foreign = if is_ours {
         "it is not of the authority that the coordinator trusts, or signed in a way that is not supported"

@@ -1,8 +1,9 @@
-//! How a peer learns at once that a node was restarted: QUIC's stateless reset (RFC 9000, section 10.3).
+//! Lets peers detect a node's restart immediately, through QUIC's stateless reset (RFC 9000, section 10.3).
 //!
-//! With each connection a peer is told a token, and whoever answers with that token does not know the connection any more. So
-//! the tokens, and the connection ids that they belong to, follow from the node's key, which outlives the process: the
-//! next packet that a peer sends tells it, where only the idle timeout would.
+//! Each peer receives a reset token for its connection. A packet with that token means that the sender has
+//! lost the connection's state. The tokens and the connection ids are derived from the node's key, which
+//! survives a restart. The peer's next packet therefore triggers a reset, and the peer need not wait for its
+//! idle timeout.
 
 use std::{sync::Arc, time::Duration};
 
@@ -14,10 +15,10 @@ use wire::{
     identity::SecretKey,
 };
 
-/// Lets an endpoint recognise the connections of earlier processes with the same key, and tell their peers.
+/// Configures an endpoint to recognise and reset the connections of earlier processes with the same key.
 ///
-/// Nodes that share a key need different salts. Otherwise one would hand out the tokens that end another's connections (RFC 9000,
-/// section 21.11).
+/// Nodes that share a key need different salts. Otherwise one node would reveal the tokens that end another's
+/// connections (RFC 9000, section 21.11).
 pub(crate) fn recognise_connections(config: &mut EndpointConfig, key: &SecretKey, salt: &[u8]) {
     let derived = |purpose: &[u8]| Digest::of(Domain::Connection, &[purpose, &key.seed(), salt].concat()).0;
     let reset_key = hmac::Key::new(hmac::HMAC_SHA256, &derived(b"reset"));
@@ -26,8 +27,8 @@ pub(crate) fn recognise_connections(config: &mut EndpointConfig, key: &SecretKey
     config
         .reset_key(Arc::new(reset_key))
         .cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(id_key)))
-        // A thousand workers speak up within a second of a restart, many of them in one turn of the endpoint, and each is to
-        // be answered. Nobody gains by asking for more: an answer is shorter than its question, and only ids of this key
-        // get one.
+        // Do not rate-limit resets: a thousand workers send packets within a second of a restart, many in one
+        // poll of the endpoint, and each needs its reset. This allows no amplification, because a reset is
+        // shorter than the packet that triggers it and only this key's connection ids get one.
         .min_reset_interval(Duration::ZERO);
 }

@@ -1,4 +1,5 @@
-//! Warns of revocation lists that have expired. They still count: to refuse every peer would stop the cluster.
+//! Warns about expired revocation lists. They remain in force, because rejecting every peer would stop the
+//! cluster.
 
 use std::{
     collections::BTreeMap,
@@ -14,7 +15,7 @@ use yasna::{
     tags::{TAG_GENERALIZEDTIME, TAG_SEQUENCE, TAG_UTCTIME},
 };
 
-/// How often a file is checked at most.
+/// The minimum interval between two checks of one file.
 const CHECK_EVERY: Duration = Duration::from_hours(1);
 static CHECKED: Mutex<BTreeMap<PathBuf, Instant>> = Mutex::new(BTreeMap::new());
 
@@ -38,13 +39,13 @@ pub(crate) fn warn_of_expired_lists(authority: &Path) {
     }
 }
 
-/// The issuer of a list, and its `nextUpdate` in the form of RFC 3339 (RFC 5280, section 5.1).
+/// Returns a list's issuer and its `nextUpdate` (RFC 5280, section 5.1), formatted as in RFC 3339.
 fn issuer_and_expiry(list: &[u8]) -> Option<(Vec<u8>, String)> {
     let fields = yasna::parse_der(list, |reader| {
         reader.read_sequence(|list| {
             let mut fields: Vec<TaggedDerValue> = Vec::new();
             list.next().read_sequence_of(|field| field.read_tagged_der().map(|field| fields.push(field)))?;
-            // The algorithm and the signature.
+            // Skip the algorithm and the signature.
             list.next().read_der()?;
             list.next().read_der()?;
             Ok(fields)

@@ -1,7 +1,7 @@
-//! Streams: one conversation each, and the opening frame that says which.
+//! Defines bidirectional streams and the opening frame that states each stream's purpose.
 //!
-//! Small things go ahead of bulk: the control stream has the highest priority, then the requests of clients, then
-//! blobs.
+//! Small messages take priority over bulk data: Raft messages first, then the control stream, then other
+//! requests, then blobs.
 
 use std::time::Duration;
 
@@ -14,16 +14,17 @@ use wire::{
 
 use crate::frame::{FrameError, FrameReader, FrameWriter};
 
-/// The first frame of every stream: what it is for.
+/// The first frame of every stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Opening {
-    /// The connection's first stream. A `Welcome` answers; then the messages of a worker and of the coordinator.
+    /// The connection's first stream. The response is a `Welcome`, after which a worker and the coordinator
+    /// exchange messages.
     Control(Hello),
     /// One request of a client and its `Response`s.
     Request(Request),
-    /// One blob, from either side; see [`crate::blob`].
+    /// One blob, requested by either side. See [`crate::blob`].
     Blob(BlobRequest),
-    /// One question between coordinators that share a ledger.
+    /// One request between the coordinators of a group.
     Group(GroupRequest),
 }
 
@@ -41,9 +42,7 @@ impl Opening {
 /// A bidirectional stream. Its halves may be moved to different tasks.
 #[derive(Debug)]
 pub struct Stream {
-    /// What this side sends.
     pub writer: FrameWriter,
-    /// What the peer sends.
     pub reader: FrameReader,
     opening_timeout: Duration,
 }
@@ -53,11 +52,11 @@ impl Stream {
         Self { writer: FrameWriter::new(sender), reader: FrameReader::new(receiver), opening_timeout }
     }
 
-    /// Reads, on a stream that the peer opened, what it is for; to be called once and first. The answers get the
-    /// priority that belongs to it.
+    /// Reads the opening frame of a stream that the peer opened, and sets the matching priority for the
+    /// response. Call this once, before any other read.
     ///
     /// # Errors
-    /// [`FrameError`]; also when the peer takes longer than the connection's
+    /// [`FrameError`], including when the peer exceeds the connection's
     /// [`opening_timeout`](crate::ConnectionConfig::opening_timeout).
     pub async fn opening(&mut self) -> Result<Opening, FrameError> {
         let opening = self.reader.require_within(self.opening_timeout).await?;

@@ -33,7 +33,7 @@ fn spawn_erased(future: BoxFuture<'static, ()>) -> JoinHandle<()> {
 /// As [`tokio::task::spawn_blocking`]: the work starts at once, and runs to its end even if the future is dropped.
 ///
 /// # Errors
-/// When the work panics, or the runtime shuts down before it starts.
+/// If the work panics, or the runtime shuts down before the work starts.
 pub fn spawn_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, JoinError>> {

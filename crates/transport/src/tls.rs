@@ -1,8 +1,9 @@
-//! TLS 1.3 with raw public keys (RFC 7250): a node's Ed25519 key is its certificate, there is no chain and no name.
+//! Configures TLS 1.3 with raw public keys (RFC 7250). A node's Ed25519 key serves as its certificate,
+//! without a chain or a name.
 //!
-//! The client knows the key that the coordinator must show and refuses every other inside the handshake. The server
-//! asks every client for a key, takes any sound one, and learns from it who the peer is. Sessions are never resumed,
-//! so that each connection proves both keys anew.
+//! The client knows the coordinator's key and rejects any other during the handshake. The server requires a
+//! key from every client, accepts any valid one and uses it as the peer's identity. Sessions are never
+//! resumed, so every connection proves both keys.
 
 use std::sync::{Arc, OnceLock};
 
@@ -26,19 +27,19 @@ use wire::{
     v1,
 };
 
-/// What precedes the seed in the PKCS#8 form of an Ed25519 key (RFC 8410, section 7).
+/// The bytes before the seed in the PKCS#8 encoding of an Ed25519 key (RFC 8410, section 7).
 const PKCS8_PREFIX: [u8; 16] =
     [0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
-/// What precedes the key in the `SubjectPublicKeyInfo` of an Ed25519 key (RFC 8410, section 4).
+/// The bytes before the key in the `SubjectPublicKeyInfo` of an Ed25519 key (RFC 8410, section 4).
 const SPKI_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 
-/// The name that clients ask for. Keys identify nodes, so it says nothing and is not sent.
+/// A placeholder server name. Keys identify nodes, so it has no meaning and is not sent.
 pub(crate) const SERVER_NAME: &str = "coordinator.quorate";
 
 /// TLS alert: the two sides share no application protocol (RFC 7301).
 pub(crate) const ALERT_NO_APPLICATION_PROTOCOL: u8 = 120;
 
-/// The TLS library refused the configuration; a defect of this build, not of the user's input.
+/// The TLS library rejected the configuration. This indicates a defect of the build, not bad user input.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("TLS cannot be set up in this build: {0}")]
 pub struct TlsError(String);
@@ -55,10 +56,10 @@ impl From<quinn::crypto::rustls::NoInitialCipherSuite> for TlsError {
     }
 }
 
-/// Where the client's verifier leaves the key that the server showed, for the error message.
+/// Receives the key that the server presented, for the error message.
 pub(crate) type ShownKey = Arc<OnceLock<NodeId>>;
 
-/// The server's side: any node may come, and must prove its key.
+/// Returns a server configuration that accepts any client that proves its key.
 pub(crate) fn server_config(key: &SecretKey) -> Result<quinn::crypto::rustls::QuicServerConfig, TlsError> {
     let provider = Arc::new(ring::default_provider());
     let resolver = AlwaysResolvesServerRawPublicKeys::new(certified_key(key)?);
@@ -71,7 +72,7 @@ pub(crate) fn server_config(key: &SecretKey) -> Result<quinn::crypto::rustls::Qu
     Ok(config.try_into()?)
 }
 
-/// The client's side: only `expected` will do.
+/// Returns a client configuration that accepts only the server `expected`.
 pub(crate) fn client_config(
     key: &SecretKey,
     expected: NodeId,
@@ -90,12 +91,13 @@ pub(crate) fn client_config(
     Ok((config.try_into()?, shown))
 }
 
-/// This program's protocol, and the one before: whoever speaks another than its peer hears in words what to install.
+/// Returns the ALPNs of the current and the previous protocol. The previous one is accepted so that an old
+/// peer gets a message that names the version to install.
 pub(crate) fn protocols() -> Vec<Vec<u8>> {
     vec![ALPN.to_vec(), v1::ALPN.to_vec()]
 }
 
-/// The node that a finished handshake proved.
+/// Returns the peer's key after a completed handshake.
 pub(crate) fn peer_of(connection: &quinn::Connection) -> Option<NodeId> {
     let identity = connection.peer_identity()?;
     let keys = identity.downcast_ref::<Vec<CertificateDer<'static>>>()?;
@@ -116,7 +118,7 @@ fn node_of(certificate: &CertificateDer<'_>) -> Option<NodeId> {
     Some(NodeId(key.try_into().ok()?))
 }
 
-/// The node behind a shown key. A key of small order is refused: everybody can sign for it.
+/// Parses a presented key. Keys of small order are rejected, because anyone can sign for them.
 fn sound_node_of(certificate: &CertificateDer<'_>) -> Result<NodeId, rustls::Error> {
     node_of(certificate).filter(NodeId::is_sound).ok_or_else(|| CertificateError::BadEncoding.into())
 }
@@ -135,7 +137,7 @@ fn tls12_refused() -> rustls::Error {
     PeerIncompatible::Tls12NotOffered.into()
 }
 
-/// Accepts one server only.
+/// Accepts only the server with the expected key.
 #[derive(Debug)]
 struct ThisNode {
     expected: NodeId,
@@ -188,7 +190,7 @@ impl ServerCertVerifier for ThisNode {
     }
 }
 
-/// Accepts every client that proves a sound key.
+/// Accepts every client that proves a valid key.
 #[derive(Debug)]
 struct AnyNode {
     provider: Arc<CryptoProvider>,

@@ -1,8 +1,8 @@
-//! Who is who where certificates only prove that both sides belong to one organisation: each signs something that follows from the
-//! secrets of this very connection, with its own key.
+//! Proves node identities on connections that use an organisation's certificates, which prove only
+//! membership. Each side signs a secret exported from the TLS session with its node key.
 //!
-//! The first stream carries it, before anything else: the client's key and signature, then the server's. Neither can be used on
-//! another connection, or sent back.
+//! The proofs are exchanged on the first stream, before any other data: the client's key and signature, then
+//! the server's. A proof cannot be replayed on another connection or reflected to its sender.
 
 use quinn::{Connection, RecvStream, SendStream};
 use wire::{
@@ -10,22 +10,21 @@ use wire::{
     identity::{NodeId, SecretKey, Signature},
 };
 
-/// What the signed bytes are derived for (RFC 5705).
+/// The label for the TLS exporter (RFC 5705).
 const LABEL: &[u8] = b"EXPORTER-quorate-node";
-/// A key and a signature.
+/// The size of a key and a signature.
 const WORD_BYTES: usize = 32 + 64;
 
-/// Who speaks.
 #[derive(Debug, Clone, Copy)]
 enum Side {
     Client,
     Server,
 }
 
-/// Proves the server's side to a client, and learns who that is.
+/// Runs the server's side of the exchange and returns the client's key.
 ///
 /// # Errors
-/// Why the client is nobody, in words.
+/// A message that explains why the client could not be authenticated.
 pub(crate) async fn meet_client(connection: &Connection, key: &SecretKey) -> Result<NodeId, String> {
     let (mut sender, mut receiver) = connection.accept_bi().await.map_err(|error| error.to_string())?;
     let client = hear(connection, Side::Client, &mut receiver).await?;
@@ -33,10 +32,10 @@ pub(crate) async fn meet_client(connection: &Connection, key: &SecretKey) -> Res
     Ok(client)
 }
 
-/// Proves the client's side to a server, and learns who that is.
+/// Runs the client's side of the exchange and returns the server's key.
 ///
 /// # Errors
-/// Why the server is nobody, in words.
+/// A message that explains why the server could not be authenticated.
 pub(crate) async fn meet_server(connection: &Connection, key: &SecretKey) -> Result<NodeId, String> {
     let (mut sender, mut receiver) = connection.open_bi().await.map_err(|error| error.to_string())?;
     say(connection, Side::Client, key, &mut sender).await?;

@@ -22,7 +22,7 @@ pub const SIGNATURE_BYTES: u64 = 64;
 pub enum CompletionError {
     #[error(transparent)]
     Build(#[from] BuildError),
-    /// The expression file or the outcomes differ from those that the coordinator signed.
+    /// The expression file or the outcomes are not the ones the coordinator signed.
     #[error("the completed certificate is not what its coordinator signed; request the full one")]
     Unsigned,
 }

@@ -1,4 +1,4 @@
-//! Asking for a blob, and going on where a broken connection stopped.
+//! Fetches a blob, verifies it, and resumes the transfer after a broken connection.
 
 use std::{mem, time::Duration};
 
@@ -15,98 +15,79 @@ use crate::{
     stream::{Opening, Stream},
 };
 
-/// Why a blob did not come.
+/// Why a blob could not be fetched.
 #[derive(Debug, thiserror::Error)]
 pub enum BlobError {
-    /// The peer does not have it.
     #[error("the peer does not have the {}; ask another one", describe(name))]
     Absent {
-        /// What was asked for.
         name: BlobName,
     },
-    /// It is longer than allowed; none of it was read.
     #[error(
         "the {} would be {claimed_bytes} bytes long, over the limit of {limit_bytes} bytes for it; nothing was read",
         describe(name)
     )]
     OverLimit {
-        /// What was asked for.
         name: BlobName,
-        /// What the peer claimed.
         claimed_bytes: u64,
-        /// What the caller allows.
         limit_bytes: u64,
     },
-    /// The peer sent fewer bytes than it claimed, and called that the end.
+    /// The peer finished the stream before it had sent the claimed length.
     #[error("the peer claimed {claimed_bytes} bytes for the {} and sent {received_bytes}", describe(name))]
     Short {
-        /// What was asked for.
         name: BlobName,
-        /// What the peer claimed.
         claimed_bytes: u64,
-        /// What it sent, with what was held before.
+        /// Includes the bytes from earlier attempts.
         received_bytes: u64,
     },
-    /// The peer sent more bytes than it claimed.
     #[error("the peer claimed {claimed_bytes} bytes for the {} and sent more", describe(name))]
     Long {
-        /// What was asked for.
         name: BlobName,
-        /// What the peer claimed.
         claimed_bytes: u64,
     },
-    /// The peer's claim contradicts what an earlier one said or sent.
+    /// The claimed length differs from the one claimed in an earlier attempt.
     #[error(
         "the peer claims {claimed_bytes} bytes for the {}, of which {held_bytes} of {known_bytes} bytes are already here; \
          all of it was dropped, ask again",
         describe(name)
     )]
     Contradiction {
-        /// What was asked for.
         name: BlobName,
-        /// What the peer claims now.
         claimed_bytes: u64,
-        /// What was held.
+        /// The number of bytes received in earlier attempts.
         held_bytes: u64,
-        /// Of how many.
+        /// The length claimed earlier.
         known_bytes: u64,
     },
-    /// The bytes do not have the digest that names them.
+    /// The bytes do not match the digest in the blob's name.
     #[error("the bytes sent as the {} have the digest {}; they were dropped", describe(name), found.short())]
     WrongBytes {
-        /// What was asked for.
         name: BlobName,
-        /// The digest of what was sent.
         found: Digest,
     },
-    /// The answer was no answer.
+    /// The response was malformed.
     #[error("the answer to a request for the {} was not understood: {reason}", describe(name))]
     BadReply {
-        /// What was asked for.
         name: BlobName,
-        /// What was wrong.
         reason: FrameError,
     },
-    /// The stream or the connection broke, or the peer stalled. What arrived is kept: resume on another connection.
+    /// The stream or the connection broke, or the peer stalled. The received bytes are retained, so the
+    /// transfer can resume on another connection.
     #[error("the {} was interrupted after {held_bytes} bytes: {reason}", describe(name))]
     Interrupted {
-        /// What was asked for.
         name: BlobName,
-        /// How much is held.
         held_bytes: u64,
-        /// What happened.
         reason: FrameError,
     },
 }
 
 impl BlobError {
-    /// Whether [`PartialBlob::resume`] on a new connection can go on from what is held.
+    /// Returns whether [`PartialBlob::resume`] can continue the transfer on a new connection.
     #[must_use]
     pub fn is_resumable(&self) -> bool {
         matches!(self, Self::Interrupted { .. })
     }
 
-    /// Whether the peer did what no correct peer does.
+    /// Returns whether the peer violated the protocol.
     #[must_use]
     pub fn is_bad_input(&self) -> bool {
         match self {
@@ -120,8 +101,9 @@ impl BlobError {
     }
 }
 
-/// Fetches a blob of at most `length_max_bytes` over one connection. A task or an outcome is verified against its digest;
-/// a certificate is for the caller to verify. To survive a broken connection, use [`PartialBlob`].
+/// Fetches a blob of at most `length_max_bytes` over one connection. A task, an outcome or an expression file
+/// is verified against its digest. The caller must verify other blobs. Use [`PartialBlob`] to resume after a
+/// broken connection.
 ///
 /// # Errors
 /// [`BlobError`].
@@ -133,26 +115,26 @@ pub async fn fetch(
     Ok(PartialBlob::new(name, length_max_bytes).resume(connection).await?.into())
 }
 
-/// Bytes that are hashed at a time: of fewer, BLAKE3 computes one block after the other, at a fifth of the speed.
+/// The minimum number of bytes that are hashed at once. On shorter input BLAKE3 processes blocks serially, at
+/// a fifth of the speed.
 const HASH_TOGETHER_BYTES: usize = 64 * 1024;
 
-/// A blob on its way: the bytes that arrived, and the digest of them so far.
+/// A blob in transfer, with the bytes received so far and their hash state.
 #[derive(Debug)]
 pub struct PartialBlob {
     name: BlobName,
     length_max_bytes: u64,
     stall_timeout: Duration,
-    /// What the peers say, once one has.
+    /// The total length, once a peer has stated it.
     length_bytes: Option<u64>,
     bytes: Vec<u8>,
-    /// For names that are digests.
+    /// `None` if the blob's name is not its digest.
     hasher: Option<Hasher>,
-    /// How many of the bytes the hasher has taken in.
+    /// The number of bytes that have been hashed.
     hashed: usize,
 }
 
 impl PartialBlob {
-    /// Nothing of it yet.
     #[must_use]
     pub fn new(name: BlobName, length_max_bytes: u64) -> Self {
         Self {
@@ -166,32 +148,32 @@ impl PartialBlob {
         }
     }
 
-    /// With another bound for the wait for each next piece than [`STALL_TIMEOUT`].
+    /// Replaces [`STALL_TIMEOUT`] as the timeout for each chunk.
     #[must_use]
     pub fn with_stall_timeout(mut self, stall_timeout: Duration) -> Self {
         self.stall_timeout = stall_timeout;
         self
     }
 
-    /// What it is.
     #[must_use]
     pub fn name(&self) -> BlobName {
         self.name
     }
 
-    /// How much of it is here.
+    /// Returns the number of bytes received so far.
     #[must_use]
     pub fn held_bytes(&self) -> u64 {
         self.bytes.len() as u64
     }
 
-    /// Fetches what is missing over `connection`, and gives the whole blob. The call may be dropped and made again,
-    /// on this connection or another one: what arrived is kept. At most
-    /// [`FETCHES_MAX`](crate::connection::FETCHES_MAX) are under way on a connection, further ones wait. A certificate always starts anew, because its name
-    /// does not fix its bytes.
+    /// Fetches the missing bytes and returns the whole blob. The future may be dropped and the call repeated,
+    /// on any connection, without losing received bytes. At most
+    /// [`FETCHES_MAX`](crate::connection::FETCHES_MAX) fetches run on a connection at once, and further ones
+    /// wait. A blob whose name does not determine its bytes, such as a certificate, always restarts from the
+    /// beginning.
     ///
     /// # Errors
-    /// [`BlobError`]; after one that [is not resumable](BlobError::is_resumable) nothing is held any more.
+    /// [`BlobError`]. An error that [is not resumable](BlobError::is_resumable) discards the received bytes.
     pub async fn resume(&mut self, connection: &Connection) -> Result<Vec<u8>, BlobError> {
         if self.hasher.is_none() {
             self.forget();
@@ -223,7 +205,7 @@ impl PartialBlob {
             }
         }
         let after = tokio::time::timeout(self.stall_timeout, stream.reader.next_bytes(1)).await;
-        // All bytes are here; whether the stream also ends in good order matters only if it says more.
+        // All bytes have arrived, so an unclean end of the stream is harmless. Only extra bytes are an error.
         if let Ok(Ok(Some(_))) = after {
             return Err(BlobError::Long { name: self.name, claimed_bytes: length_bytes });
         }
@@ -249,7 +231,7 @@ impl PartialBlob {
         }
     }
 
-    /// Takes in the next piece; `false` when the peer has ended the stream.
+    /// Receives the next chunk. Returns `false` if the peer has finished the stream.
     async fn receive_piece(
         &mut self,
         reader: &mut FrameReader,
@@ -301,7 +283,7 @@ impl PartialBlob {
     }
 }
 
-/// The digest of what was hashed, where the name says another one.
+/// Returns the computed digest if it differs from the one in the name.
 fn differing(hasher: &Hasher, name: &BlobName) -> Option<Digest> {
     let (BlobName::Task(digest) | BlobName::Outcome(digest) | BlobName::ExpressionFile(digest)) = name else {
         return None;

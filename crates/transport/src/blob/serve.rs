@@ -1,4 +1,4 @@
-//! Answering a request for a blob, from memory or from a file.
+//! Responds to a request for a blob, from memory or from a file.
 
 use std::{future::Future, io, path::Path, time::Duration};
 
@@ -12,39 +12,37 @@ use wire::message::{BlobName, BlobReply, BlobRequest};
 use super::{STALL_TIMEOUT, describe};
 use crate::{close::StreamError, stream::Stream};
 
-/// Bytes that are read and written at a time.
+/// The chunk size for reading and sending.
 const PIECE_BYTES: usize = 256 * 1024;
 
-/// Where blobs come from.
+/// Looks up blobs by name.
 pub trait BlobSource: Send + Sync {
-    /// The blob with this name, or `None` where there is none.
+    /// Returns `None` if there is no such blob.
     ///
     /// # Errors
-    /// What the storage said; the peer sees a broken stream and may ask again.
+    /// A storage error. The peer sees a reset stream and may retry.
     fn open(&self, name: BlobName) -> impl Future<Output = io::Result<Option<Blob>>> + Send;
 }
 
 /// A blob that is ready to be sent.
 #[derive(Debug)]
 pub enum Blob {
-    /// In memory.
     Memory(Bytes),
-    /// In memory, in pieces one after the other.
+    /// In memory, as the concatenation of several pieces.
     Pieces(Vec<Bytes>),
-    /// In a file, from its start; never held in memory as a whole.
+    /// The start of a file, which is streamed and never loaded as a whole.
     File {
-        /// Open for reading.
         file: File,
-        /// How long the blob is; the file may not be shorter.
+        /// The blob's length. The file must be at least this long.
         length_bytes: u64,
     },
 }
 
 impl Blob {
-    /// The file at `path` as a blob, or `None` where there is none.
+    /// Opens the file at `path` as a blob. Returns `None` if it does not exist.
     ///
     /// # Errors
-    /// What the file system said.
+    /// Any other I/O error.
     pub async fn from_file(path: &Path) -> io::Result<Option<Self>> {
         let file = match File::open(path).await {
             Ok(file) => file,
@@ -55,7 +53,6 @@ impl Blob {
         Ok(Some(Self::File { file, length_bytes }))
     }
 
-    /// How long it is.
     #[must_use]
     pub fn length_bytes(&self) -> u64 {
         match self {
@@ -66,35 +63,28 @@ impl Blob {
     }
 }
 
-/// Why a blob was not sent to its end.
+/// Why a blob could not be sent completely.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// The storage failed.
     #[error("the {} cannot be read: {source}", describe(name))]
     Source {
-        /// What was asked for.
         name: BlobName,
-        /// What the storage said.
         source: io::Error,
     },
-    /// The peer does not read.
-    #[error("the peer has not read a piece of the {} for {waited_ms} ms; it was broken off", describe(name))]
+    #[error("the peer has not read a piece of the {} for {waited_ms} ms; the transfer was aborted", describe(name))]
     Stalled {
-        /// What was asked for.
         name: BlobName,
-        /// How long it was waited.
         waited_ms: u64,
     },
-    /// The stream or its connection is gone.
     #[error(transparent)]
     Stream(#[from] StreamError),
 }
 
-/// Answers `request`, which was read from `stream`, and returns how many bytes of the blob were sent. Gives up when
-/// the peer does not read for [`STALL_TIMEOUT`].
+/// Responds to `request`, which was read from `stream`, and returns the number of blob bytes sent. Fails if
+/// the peer reads nothing for [`STALL_TIMEOUT`].
 ///
 /// # Errors
-/// [`ServeError`]; the peer then sees a broken stream, never a short blob.
+/// [`ServeError`]. The stream is then reset, so the peer cannot mistake it for a short blob.
 pub async fn serve(
     mut stream: Stream,
     request: BlobRequest,
@@ -121,7 +111,7 @@ async fn answer(
     };
     let length_bytes = blob.length_bytes();
     stream.writer.feed(&BlobReply::Found { length_bytes }).await?;
-    // Past the end there is nothing to send; the asker sees from the length that it is wrong.
+    // An offset past the end gets no bytes. The requester can detect its mistake from the length.
     let offset = request.offset.min(length_bytes);
     let in_memory = match blob {
         Blob::Memory(bytes) => vec![bytes],
@@ -154,7 +144,7 @@ async fn answer(
     Ok(length_bytes - offset)
 }
 
-/// What there is from `offset` on.
+/// Skips the first `offset` bytes of the pieces.
 fn from(offset: u64, pieces: Vec<Bytes>) -> impl Iterator<Item = Bytes> + Send {
     let mut before = usize::try_from(offset).unwrap_or(usize::MAX);
     pieces.into_iter().map(move |bytes| {

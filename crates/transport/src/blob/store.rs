@@ -1,8 +1,9 @@
-//! Stores bytes by digest, in memory up to a budget and in files beyond it. Coordinators and workers keep their long outcomes,
-//! long tasks, witnesses and the files of jobs here.
+//! Stores bytes by digest, in memory up to a budget and in files beyond it. Coordinators and workers use it
+//! for long outcomes, long tasks, witnesses and the files of jobs.
 //!
-//! A file gets its name only when it is complete. A blob has a count of holders, and goes with the last of them. The counts are
-//! not stored: after a start the owner holds what it still needs. The store does not check bytes against their digest.
+//! A file gets its final name only when it is complete. Blobs are reference-counted and deleted when their
+//! last holder releases them. The counts are not persisted, so after a restart the owner must hold again the
+//! blobs that it still needs. The store does not check bytes against their digest.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +23,7 @@ use crate::folder::sync_names;
 /// Blobs by digest. Methods that touch a file block on the disk.
 #[derive(Debug)]
 pub struct BlobStore {
-    /// None if everything stays in memory.
+    /// `None` if all blobs stay in memory.
     folder: Option<PathBuf>,
     memory_bytes_max: u64,
     is_synced: bool,
@@ -40,7 +41,7 @@ struct Index {
 struct Held {
     holders: u64,
     length_bytes: u64,
-    /// None for a file.
+    /// `None` if the blob is in a file.
     pieces: Option<Vec<Bytes>>,
 }
 
@@ -62,13 +63,13 @@ impl BlobStore {
         Self { folder: None, memory_bytes_max: u64::MAX, is_synced: false, index: Mutex::default() }
     }
 
-    /// A store of files that survive a power cut.
+    /// Returns a store that syncs every blob to a file, so that it survives a power failure.
     #[must_use]
     pub fn durable(folder: PathBuf) -> Self {
         Self { is_synced: true, ..Self::spilling(folder, 0) }
     }
 
-    /// A store that writes files only when its memory is full, and does not sync them.
+    /// Returns a store that writes files only when its memory budget is used up, and does not sync them.
     #[must_use]
     pub fn spilling(folder: PathBuf, memory_bytes_max: usize) -> Self {
         Self { folder: Some(folder), memory_bytes_max: memory_bytes_max as u64, ..Self::in_memory() }
@@ -83,16 +84,17 @@ impl BlobStore {
         self.folder.as_deref()
     }
 
-    /// Where the file of a blob would be.
+    /// Returns the path that a blob's file has or would have, or `None` for an in-memory store.
     #[must_use]
     pub fn path(&self, digest: &Digest) -> Option<PathBuf> {
         Some(self.folder()?.join(digest.to_string()))
     }
 
-    /// Stores the concatenation of `pieces` for one more holder. An existing file is replaced, which repairs a damaged one.
+    /// Stores the concatenation of `pieces` and adds one holder. An existing file is replaced, which repairs
+    /// a damaged one.
     ///
     /// # Errors
-    /// If the disk refuses; no holder is added then.
+    /// On an I/O error. No holder is added then.
     pub fn put(&self, digest: Digest, pieces: Vec<Bytes>) -> io::Result<()> {
         let length_bytes = pieces.iter().map(|piece| piece.len() as u64).sum();
         let mut index = self.index();
@@ -109,36 +111,36 @@ impl BlobStore {
         if self.is_synced {
             file.as_file().sync_all()?;
         }
-        // The lock keeps an earlier holder from removing the file before it is counted.
+        // The lock prevents an earlier holder from deleting the file before the new holder is counted.
         let mut index = self.index();
         file.persist(folder.join(digest.to_string()))?;
         index.hold(digest, Held { holders: 1, length_bytes, pieces: None });
         drop(index);
         if self.is_synced {
-            // The folder may be new as well.
+            // Sync the parent too, because the directory itself may be new.
             folder.ancestors().take(2).try_for_each(sync_names).inspect_err(|_| self.release(&digest))?;
         }
         Ok(())
     }
 
-    /// Adds holders to a blob, such as a file of an earlier run. It need not be here yet.
+    /// Adds holders to a blob, such as a file from an earlier run. The blob need not exist yet.
     pub fn hold(&self, digest: Digest, holders: u64) {
         let length_bytes =
             self.path(&digest).and_then(|path| fs::metadata(path).ok()).map_or(0, |file| file.len());
         self.index().hold(digest, Held { holders, length_bytes, pieces: None });
     }
 
-    /// The number of holders of each blob.
+    /// Returns the number of holders of each blob.
     pub fn holders(&self) -> BTreeMap<Digest, u64> {
         self.index().held.iter().map(|(digest, held)| (*digest, held.holders)).collect()
     }
 
-    /// Forgets all holders and what is in memory, as a restart would. The files stay.
+    /// Drops all holders and in-memory blobs, as a restart would. The files remain.
     pub fn reset(&self) {
         *self.index() = Index::default();
     }
 
-    /// Takes one holder away, and removes the blob with the last one.
+    /// Removes one holder, and deletes the blob if that was the last.
     pub fn release(&self, digest: &Digest) {
         let mut index = self.index();
         match index.held.get_mut(digest) {
@@ -180,7 +182,7 @@ impl BlobStore {
         }
     }
 
-    /// The digests of all files, held or not.
+    /// Returns the digests of all files, whether or not they are held.
     pub fn on_disk(&self) -> BTreeSet<Digest> {
         self.files().filter_map(|(_, digest)| digest).collect()
     }
@@ -189,7 +191,7 @@ impl BlobStore {
         self.index().held.contains_key(digest)
     }
 
-    /// The total length of the blobs that have a holder.
+    /// Returns the total length of the blobs that have a holder.
     pub fn held_bytes(&self) -> u64 {
         self.index().held_bytes
     }
@@ -201,7 +203,7 @@ impl BlobStore {
         })
     }
 
-    /// Reads a blob whole.
+    /// Reads a whole blob.
     ///
     /// # Errors
     /// If its file cannot be read, or is longer than `limit_bytes`.

@@ -1,54 +1,54 @@
-//! The pure half of reading frames: bytes in, values out, no I/O.
+//! Decodes frames from buffered bytes, without I/O.
 
 use serde::de::DeserializeOwned;
 use wire::{codec, limits::FRAME_BYTES_MAX};
 
 use super::{FrameError, LENGTH_BYTES, name_of};
 
-/// Room at the start; most streams carry a few small frames.
+/// The initial capacity. Most streams carry only a few small frames.
 const CAPACITY_BYTES_MIN: usize = 1024;
-/// Room for the longest frame, and for thousands of small ones at a time.
+/// Enough for the longest frame, or for thousands of small ones at once.
 const CAPACITY_BYTES_MAX: usize = 2 * FRAME_BYTES_MAX;
 
-/// Bytes that arrived and were not yet taken out. Holds at most twice [`FRAME_BYTES_MAX`] whatever the bytes claim.
+/// Buffers received bytes until they are consumed. It never grows beyond twice [`FRAME_BYTES_MAX`], whatever
+/// length a frame declares.
 #[derive(Debug, Default)]
 pub struct FrameBuffer {
-    /// Initialised memory; `start..end` are the bytes that wait.
+    /// Initialised memory, of which `start..end` is unconsumed.
     bytes: Vec<u8>,
     start: usize,
     end: usize,
-    /// Bytes that came since [`FrameBuffer::rest`].
+    /// The number of bytes received since the last [`FrameBuffer::rest`].
     came_bytes: usize,
 }
 
 impl FrameBuffer {
-    /// Without any byte.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// How many bytes wait to be taken out.
+    /// Returns the number of unconsumed bytes.
     #[must_use]
     pub fn waiting_bytes(&self) -> usize {
         self.end - self.start
     }
 
-    /// How much memory it holds.
     #[must_use]
     pub fn capacity_bytes(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Room for more bytes, to be filled from its start; then call [`FrameBuffer::filled`]. Never empty as long as
-    /// whatever can be taken out was taken out. It doubles when bytes have filled it, up to the bound.
+    /// Returns free space to read into. Fill it from the start and then call [`FrameBuffer::filled`]. The
+    /// slice is never empty if all complete frames have been consumed. A full buffer doubles in size, up to
+    /// the limit.
     pub fn room(&mut self) -> &mut [u8] {
         if self.start == self.end {
             self.start = 0;
             self.end = 0;
         }
         if self.end == self.bytes.len() {
-            // Moving is cheap where little waits; where much waits, more room is due.
+            // Compact first, and grow only if the buffer is still more than half full.
             if self.start > 0 {
                 self.bytes.copy_within(self.start..self.end, 0);
                 self.end -= self.start;
@@ -62,14 +62,15 @@ impl FrameBuffer {
         &mut self.bytes[self.end..]
     }
 
-    /// The first `count` bytes of [`FrameBuffer::room`] are now filled.
+    /// Marks the first `count` bytes of [`FrameBuffer::room`] as received.
     pub fn filled(&mut self, count: usize) {
         self.end = (self.end + count).min(self.bytes.len());
         self.came_bytes = self.came_bytes.saturating_add(count);
     }
 
-    /// Nothing more comes for now: gives its memory back, if nothing waits in it and less came since the last rest than
-    /// half of what it can hold. So a stream that is idle holds none, and one that is busy keeps what it needs.
+    /// Frees the memory if the buffer is empty and has received less than half its capacity since the last
+    /// call. Call this when the stream has no more data for now. An idle stream then holds no memory, and a
+    /// busy one retains its buffer.
     pub fn rest(&mut self) {
         let came_bytes = std::mem::take(&mut self.came_bytes);
         if self.start == self.end && came_bytes < self.bytes.len() / 2 {
@@ -77,7 +78,7 @@ impl FrameBuffer {
         }
     }
 
-    /// Takes as many of `bytes` as there is room for, and returns how many those are.
+    /// Appends as much of `bytes` as fits, and returns the number of bytes appended.
     pub fn push(&mut self, bytes: &[u8]) -> usize {
         let room = self.room();
         let count = room.len().min(bytes.len());
@@ -86,11 +87,11 @@ impl FrameBuffer {
         count
     }
 
-    /// Takes out the next value, or says with `None` that bytes are missing.
+    /// Consumes and decodes the next frame. Returns `None` if it is incomplete.
     ///
     /// # Errors
-    /// [`FrameError::TooLong`] as soon as the length is known; nothing more can be read then, and the error repeats.
-    /// [`FrameError::Undecodable`] when the body is no `T`; the frame is taken out.
+    /// [`FrameError::TooLong`] as soon as the length is known. Every later call fails in the same way.
+    /// [`FrameError::Undecodable`] if the body is not a `T`, in which case the frame is consumed.
     pub fn next_frame<T: DeserializeOwned>(&mut self) -> Result<Option<T>, FrameError> {
         let waiting = &self.bytes[self.start..self.end];
         let Some((length, rest)) = waiting.split_first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
@@ -102,7 +103,7 @@ impl FrameBuffer {
         Ok(Some(value?))
     }
 
-    /// Takes out at most `count_max` plain bytes, those that arrived first; empty when none wait.
+    /// Consumes up to `count_max` raw bytes. The slice is empty if none are buffered.
     pub fn take(&mut self, count_max: usize) -> &[u8] {
         let count = count_max.min(self.waiting_bytes());
         let start = self.start;
@@ -110,7 +111,7 @@ impl FrameBuffer {
         &self.bytes[start..start + count]
     }
 
-    /// What a stream that ends now has cut off; `None` when it ends between frames.
+    /// Returns the error for a stream that ends now, or `None` if the buffer is at a frame boundary.
     #[must_use]
     pub fn truncation(&self) -> Option<FrameError> {
         let waiting = &self.bytes[self.start..self.end];

@@ -1,4 +1,4 @@
-//! Frames and plain bytes from a QUIC stream.
+//! Reads frames and raw bytes from a QUIC stream.
 
 use std::{
     future::poll_fn,
@@ -15,12 +15,12 @@ use tokio::io::ReadBuf;
 use super::{FrameBuffer, FrameError, append_within, name_of};
 use crate::close::StreamError;
 
-/// Most bytes that [`FrameReader::next_bytes`] returns at a time.
+/// The maximum number of bytes that [`FrameReader::next_bytes`] returns at once.
 const CHUNK_BYTES_MAX: usize = 256 * 1024;
-/// Where there is no buffer, so many bytes are read at most before there is one.
+/// The size of the stack buffer that is read into while no heap buffer is allocated.
 const FIRST_BYTES_MAX: usize = 4 * 1024;
 
-/// The receiving half of a stream. When it is dropped before its end, the peer is told to stop sending.
+/// The receiving half of a stream. Dropping it before the end of the stream asks the peer to stop sending.
 #[derive(Debug)]
 pub struct FrameReader {
     stream: RecvStream,
@@ -31,7 +31,8 @@ pub struct FrameReader {
 impl Drop for FrameReader {
     fn drop(&mut self) {
         if !self.ended {
-            // An end that has come with the last frame is taken note of. Else the peer would be told to stop what it has finished.
+            // Consume an end-of-stream that arrived with the last frame. Otherwise the peer would be asked to
+            // stop a stream that it has already finished.
             let _ = self.stream.poll_read(&mut Context::from_waker(Waker::noop()), &mut [0]);
         }
     }
@@ -42,11 +43,10 @@ impl FrameReader {
         Self { stream, buffer: FrameBuffer::new(), ended: false }
     }
 
-    /// The next value, or `None` when the peer finished the stream between two frames. Cancel-safe: a dropped call
-    /// loses no byte.
+    /// Returns the next value, or `None` if the peer finished the stream at a frame boundary. Cancel-safe.
     ///
     /// # Errors
-    /// [`FrameError`]; after one that [is bad input](FrameError::is_bad_input) the stream is of no more use.
+    /// [`FrameError`]. The stream is unusable after an error that [is bad input](FrameError::is_bad_input).
     pub async fn next<T: DeserializeOwned>(&mut self) -> Result<Option<T>, FrameError> {
         loop {
             if let Some(value) = self.buffer.next_frame()? {
@@ -58,7 +58,7 @@ impl FrameReader {
         }
     }
 
-    /// The next value, where the stream must not end yet. Cancel-safe.
+    /// Returns the next value, and treats the end of the stream as an error. Cancel-safe.
     ///
     /// # Errors
     /// As [`FrameReader::next`], and [`FrameError::Ended`].
@@ -66,7 +66,7 @@ impl FrameReader {
         self.next().await?.ok_or(FrameError::Ended { what: name_of::<T>() })
     }
 
-    /// As [`FrameReader::require`], for a peer that must speak within `limit`. Cancel-safe.
+    /// Like [`FrameReader::require`], with a timeout. Cancel-safe.
     ///
     /// # Errors
     /// As [`FrameReader::require`], and [`FrameError::Silent`].
@@ -76,8 +76,8 @@ impl FrameReader {
             .map_err(|_| FrameError::silent(name_of::<T>(), limit))?
     }
 
-    /// The next value if it has already been read from the stream; never waits. With it, whoever was woken by
-    /// [`FrameReader::next`] can take the whole batch that came along.
+    /// Returns the next value if it is already buffered, without waiting. Use this after
+    /// [`FrameReader::next`] to drain a batch.
     ///
     /// # Errors
     /// [`FrameError::TooLong`] or [`FrameError::Undecodable`].
@@ -85,7 +85,7 @@ impl FrameReader {
         self.buffer.next_frame()
     }
 
-    /// Some plain bytes, at most `count_max` and at least one, or `None` at the stream's end. Cancel-safe.
+    /// Returns from 1 to `count_max` raw bytes, or `None` at the end of the stream. Cancel-safe.
     ///
     /// # Errors
     /// [`FrameError::Stream`].
@@ -102,8 +102,8 @@ impl FrameReader {
         Ok(chunk.map(|chunk| chunk.bytes))
     }
 
-    /// Exactly `count` plain bytes, which the peer announced and the caller limits to `count_max`. Memory is taken
-    /// as they arrive; `stall` bounds the wait for each next piece.
+    /// Reads exactly the `count` raw bytes that the peer announced, if `count` is at most `count_max`. Memory
+    /// is allocated as the bytes arrive. `stall` is the timeout for each chunk.
     ///
     /// # Errors
     /// [`FrameError::OverLimit`] before anything is read, [`FrameError::Truncated`], [`FrameError::Silent`] or
@@ -133,7 +133,7 @@ impl FrameReader {
         }
     }
 
-    /// Reads more bytes into the buffer; `false` at the stream's end.
+    /// Reads more bytes into the buffer. Returns `false` at the end of the stream.
     async fn fill(&mut self) -> Result<bool, FrameError> {
         if self.ended {
             return Ok(false);
@@ -143,8 +143,9 @@ impl FrameReader {
         Ok(!self.ended)
     }
 
-    /// Reads what is there, and tells how many bytes it was; none at the stream's end. Most streams wait most of the time, and
-    /// without a buffer: what comes next is read over the stack.
+    /// Reads the available bytes and returns their number, which is 0 at the end of the stream. Most streams
+    /// are idle most of the time and have no heap buffer, so their next bytes are read through a stack
+    /// buffer.
     fn poll_fill(&mut self, context: &mut Context<'_>) -> Poll<Result<usize, ReadError>> {
         if self.buffer.capacity_bytes() > 0 {
             let read = self.stream.poll_read(context, self.buffer.room());

@@ -1,4 +1,4 @@
-//! Frames and plain bytes into a QUIC stream.
+//! Writes frames and raw bytes to a QUIC stream.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use quinn::{SendStream, VarInt};
@@ -8,17 +8,17 @@ use wire::{codec, limits::FRAME_BYTES_MAX};
 use super::LENGTH_BYTES;
 use crate::close::{ConnectionLost, StreamError};
 
-/// Gathered frames are written when they are this long together.
+/// The batch is flushed once it reaches this size.
 const BATCH_BYTES: usize = 64 * 1024;
 
-/// The sending half of a stream. Dropping it ends the stream in good order, without the frames that were fed and not
-/// flushed; [`FrameWriter::abandon`] ends it so that the peer takes it for broken.
+/// The sending half of a stream. Dropping it finishes the stream cleanly but discards unflushed frames.
+/// [`FrameWriter::abandon`] resets the stream instead.
 #[derive(Debug)]
 pub struct FrameWriter {
     stream: SendStream,
-    /// Gathered, and not yet on its way.
+    /// The bytes that were fed but not flushed.
     batch: BytesMut,
-    /// On its way: what is left of the batch that is being written.
+    /// The unwritten remainder of the batch that is being flushed.
     writing: Bytes,
 }
 
@@ -27,22 +27,22 @@ impl FrameWriter {
         Self { stream, batch: BytesMut::new(), writing: Bytes::new() }
     }
 
-    /// Completes when the peer stops reading, or the connection is gone.
+    /// Completes when the peer stops reading or the connection is closed.
     pub fn unwanted(&self) -> impl Future<Output = ()> + Send + use<> {
         let stopped = self.stream.stopped();
         async move {
             if stopped.await == Ok(None) {
-                // The peer has read all of it.
+                // The peer has received the whole stream.
                 std::future::pending::<()>().await;
             }
         }
     }
 
-    /// Adds a frame to the batch, after writing a batch that is full. Cancel-safe: a call that was dropped has added
+    /// Adds a frame to the batch, flushing first if the batch is full. Cancel-safe: a dropped call adds
     /// nothing.
     ///
     /// # Errors
-    /// [`StreamError::OwnFrameTooLong`], and then nothing was added; or the stream is gone.
+    /// [`StreamError::OwnFrameTooLong`], in which case nothing is added, or an error of the stream.
     pub async fn feed<T: Serialize>(&mut self, value: &T) -> Result<(), StreamError> {
         if self.batch.len() >= BATCH_BYTES {
             self.flush().await?;
@@ -50,15 +50,15 @@ impl FrameWriter {
         self.append(value)
     }
 
-    /// Writes everything that was fed. Cancel-safe: the next flush goes on where this one stopped. Returns when QUIC
-    /// has taken the bytes; that the peer has read them, only its answer tells.
+    /// Writes the batch. Returns once QUIC has accepted the bytes, which does not mean that the peer has read
+    /// them. Cancel-safe: the next flush continues where this one stopped.
     ///
     /// # Errors
-    /// The stream is gone.
+    /// If the stream is closed.
     pub async fn flush(&mut self) -> Result<(), StreamError> {
         loop {
             while !self.writing.is_empty() {
-                // `write_chunks` shortens `writing` by what it took, and only when it returns.
+                // `write_chunks` advances `writing` by the accepted bytes, and only when it completes.
                 self.stream.write_chunks(std::slice::from_mut(&mut self.writing)).await?;
             }
             if self.batch.is_empty() {
@@ -68,7 +68,7 @@ impl FrameWriter {
         }
     }
 
-    /// Feeds and flushes one value. A call that was dropped may have added it.
+    /// Feeds and flushes one value. A dropped call may already have added the value.
     ///
     /// # Errors
     /// As [`FrameWriter::feed`].
@@ -80,7 +80,7 @@ impl FrameWriter {
     /// Feeds and flushes many values, in as few writes as possible.
     ///
     /// # Errors
-    /// As [`FrameWriter::feed`]; the values before a failure may have been sent.
+    /// As [`FrameWriter::feed`]. The values before a failure may have been sent.
     pub async fn send_many<'a, T: Serialize + 'a>(
         &mut self,
         values: impl IntoIterator<Item = &'a T>,
@@ -91,10 +91,11 @@ impl FrameWriter {
         self.flush().await
     }
 
-    /// Adds plain bytes to the batch, where they are few, or writes them. Their count must have been told.
+    /// Adds raw bytes to the batch, or writes them directly if they are long. A frame must have announced
+    /// their number.
     ///
     /// # Errors
-    /// The stream is gone.
+    /// If the stream is closed.
     pub async fn feed_bytes(&mut self, bytes: &[u8]) -> Result<(), StreamError> {
         if bytes.len() >= BATCH_BYTES {
             return self.send_bytes(Bytes::copy_from_slice(bytes)).await;
@@ -106,38 +107,38 @@ impl FrameWriter {
         Ok(())
     }
 
-    /// As [`FrameWriter::feed_bytes`], without copying many.
+    /// Like [`FrameWriter::feed_bytes`], but does not copy long input.
     ///
     /// # Errors
-    /// The stream is gone.
+    /// If the stream is closed.
     pub async fn feed_owned(&mut self, bytes: Bytes) -> Result<(), StreamError> {
         if bytes.len() < BATCH_BYTES { self.feed_bytes(&bytes).await } else { self.send_bytes(bytes).await }
     }
 
-    /// Writes plain bytes, after everything that was fed, without copying them. Their count must have been told.
+    /// Flushes, and then writes raw bytes without copying them. A frame must have announced their number.
     ///
     /// # Errors
-    /// The stream is gone.
+    /// If the stream is closed.
     pub async fn send_bytes(&mut self, bytes: Bytes) -> Result<(), StreamError> {
         self.flush().await?;
         self.writing = bytes;
         self.flush().await
     }
 
-    /// Flushes, and tells the peer that nothing more will come.
+    /// Flushes and finishes the stream.
     ///
     /// # Errors
-    /// The stream is gone.
+    /// If the stream is closed.
     pub async fn finish(&mut self) -> Result<(), StreamError> {
         self.flush().await?;
         self.stream.finish().map_err(|_| StreamError::Finished)
     }
 
-    /// After [`FrameWriter::finish`]: waits until the peer's transport holds everything that was sent. Without this,
-    /// a connection that is closed right after loses what is still under way.
+    /// Waits, after [`FrameWriter::finish`], until the peer has acknowledged all data. Closing the connection
+    /// earlier loses the data that is still in flight.
     ///
     /// # Errors
-    /// The stream was stopped by the peer or is gone.
+    /// If the peer stopped the stream or the connection is closed.
     pub async fn delivered(&mut self) -> Result<(), StreamError> {
         match self.stream.stopped().await {
             Ok(None) => Ok(()),
@@ -147,17 +148,17 @@ impl FrameWriter {
         }
     }
 
-    /// Ends the stream so that the peer sees it as broken, and drops what was not sent yet.
+    /// Resets the stream and discards unsent data.
     pub fn abandon(&mut self) {
         self.batch.clear();
         self.writing.clear();
-        // The stream may be at its end already; then there is nothing to abandon.
+        // This fails only if the stream is already closed.
         let _ = self.stream.reset(VarInt::from_u32(1));
     }
 
-    /// Streams with a higher priority are sent first; 0 is the default.
+    /// Streams with a higher priority are sent first. The default is 0.
     pub(crate) fn set_priority(&mut self, priority: i32) {
-        // A stream that is already closed needs none.
+        // This fails only if the stream is already closed.
         let _ = self.stream.set_priority(priority);
     }
 

@@ -1,4 +1,4 @@
-//! The waits between attempts to reconnect.
+//! Tests the delays between reconnection attempts.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Blobs: what arrives is what was named, however badly the peer or the network behaves.
+//! Tests that a fetched blob matches its name, however the peer or the network misbehaves.
 
 use std::{collections::BTreeMap, io, time::Duration};
 
@@ -30,7 +30,6 @@ fn certificate() -> BlobName {
     BlobName::Certificate(JobId([5; 16]), 7)
 }
 
-/// Blobs in memory.
 #[derive(Default)]
 struct Shelf(BTreeMap<BlobName, Bytes>);
 
@@ -40,7 +39,7 @@ impl BlobSource for Shelf {
     }
 }
 
-/// One file, under every name, said to be so many bytes longer than it is.
+/// Serves one file under every name, and overstates its length by `missing_bytes`.
 struct Folder {
     path: std::path::PathBuf,
     missing_bytes: u64,
@@ -57,7 +56,7 @@ impl BlobSource for Folder {
     }
 }
 
-/// A storage that is out of order.
+/// A source that always fails.
 struct Broken;
 
 impl BlobSource for Broken {
@@ -79,19 +78,19 @@ async fn serve_one(connection: &Connection, source: &impl BlobSource) -> Result<
     Box::pin(blob::serve(stream, request, source)).await
 }
 
-/// Answers one request as told, and returns the offset that was asked for.
+/// Responds to one request with the given length and bytes, and returns the requested offset.
 async fn answer_one(connection: &Connection, claimed_bytes: u64, bytes: &[u8]) -> u64 {
     let (mut stream, request) = asked(connection).await;
     let reply = BlobReply::Found { length_bytes: claimed_bytes };
     stream.writer.feed(&reply).await.expect("it is fed");
-    // The peer may stop reading once it has seen enough.
+    // The peer may stop reading early.
     let _ = stream.writer.send_bytes(Bytes::copy_from_slice(bytes)).await;
     let _ = stream.writer.finish().await;
     let _ = stream.writer.delivered().await;
     request.offset
 }
 
-/// What the fetcher says to a peer that claims `claimed_bytes` and sends `bytes`.
+/// Fetches from a peer that claims `claimed_bytes` and sends `bytes`.
 async fn verdict_on(name: BlobName, claimed_bytes: u64, bytes: &[u8]) -> Result<Bytes, BlobError> {
     let pair = pair().await;
     let fetching = blob::fetch(&pair.client, name, LENGTH_MAX);
@@ -131,7 +130,7 @@ async fn datagrams_grow_to_what_the_path_lets_through_and_the_sides_allow() {
         (&pair.client, &pair.server, many.connection.datagram_bytes_max),
         (&pair.server, &pair.client, few.datagram_bytes_max),
     ] {
-        // Lengths are tried one after the other, and the last few bytes are not worth a try.
+        // MTU discovery probes one size at a time and stops slightly short of the maximum.
         while giver.datagram_bytes() < most - 100 {
             let fetching = blob::fetch(asker, outcome_of(&bytes), LENGTH_MAX);
             let (fetched, _) = soon(async { tokio::join!(fetching, serve_one(giver, &shelf)) }).await;
@@ -166,10 +165,10 @@ async fn a_blob_that_nobody_has_is_absent() {
         tokio::join!(blob::fetch(&pair.client, name, LENGTH_MAX), serve_one(&pair.server, &empty))
     })
     .await;
-    let error = fetched.expect_err("nobody has it");
+    let error = fetched.expect_err("the blob is missing");
     assert!(matches!(error, BlobError::Absent { .. }) && !error.is_bad_input(), "{error:?}");
     assert!(error.to_string().contains("the peer does not have the outcome"), "{error}");
-    assert_eq!(served.expect("that is an answer"), 0);
+    assert_eq!(served.expect("absence is a valid reply"), 0);
     let missing = Folder { path: "/nowhere/at/all".into(), missing_bytes: 0 };
     assert!(missing.open(name).await.expect("a missing file is no failure").is_none());
 }
@@ -204,7 +203,7 @@ async fn a_single_wrong_bit_is_found() {
     let BlobError::WrongBytes { found, .. } = &error else { panic!("{error:?}") };
     assert_eq!(*found, Digest::of(Domain::Outcome, &bad));
     assert!(error.is_bad_input() && error.to_string().contains(&found.short()), "{error}");
-    // The right bytes of an outcome are not those of a task with the same digest.
+    // Domain separation: an outcome's bytes do not verify as a task with the same digest.
     let task = BlobName::Task(Digest::of(Domain::Outcome, &good));
     assert!(matches!(verdict_on(task, LENGTH as u64, &good).await, Err(BlobError::WrongBytes { .. })));
 }
@@ -229,7 +228,7 @@ async fn an_answer_that_is_none_is_told() {
     };
     let fetching = blob::fetch(&pair.client, outcome_of(b"x"), LENGTH_MAX);
     let (fetched, _stream) = soon(async { tokio::join!(fetching, answering) }).await;
-    let error = fetched.expect_err("that is no answer");
+    let error = fetched.expect_err("the reply is malformed");
     assert!(matches!(error, BlobError::BadReply { .. }) && error.is_bad_input(), "{error:?}");
 }
 
@@ -304,7 +303,7 @@ async fn a_peer_that_stalls_is_given_up_and_what_came_is_kept() {
     assert_eq!(partial.held_bytes(), 400);
     drop(stream);
 
-    // A peer that now claims another length contradicts the first: nothing of either is believed.
+    // A peer that claims a different length contradicts the first one, so all received bytes are discarded.
     let (contradicted, offset) = soon(async {
         tokio::join!(partial.resume(&pair.client), answer_one(&pair.server, 900, &bytes[400..900]))
     })

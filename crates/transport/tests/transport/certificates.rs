@@ -1,5 +1,5 @@
-//! Certificates of an organisation: both sides show one, each way in which one does not count has words of its own, and who a node
-//! is stays proven by its key.
+//! Tests connections with an organisation's certificates: both sides present one, each kind of rejection has
+//! its own message, and nodes still prove their keys.
 
 use std::{fs, path::Path};
 
@@ -15,14 +15,14 @@ use wire::identity::NodeId;
 
 use crate::support::{PATIENCE, key, listen, soon};
 
-/// An authority, and a folder for what it issues.
+/// A CA, with a directory for the certificates that it issues.
 struct Authority {
     issuer: Issuer<'static, KeyPair>,
     root: String,
     folder: TempDir,
 }
 
-/// What a certificate says.
+/// The parameters of a certificate to issue.
 struct Says<'s> {
     host: &'s str,
     serial: u8,
@@ -37,18 +37,18 @@ impl Authority {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate().expect("random bytes");
-        let root = params.self_signed(&key).expect("it is sound").pem();
+        let root = params.self_signed(&key).expect("valid parameters").pem();
         let folder = tempfile::tempdir().expect("a folder");
         Self { issuer: Issuer::new(params, key), root, folder }
     }
 
-    /// Issues a certificate to a node of this name, which trusts this authority.
+    /// Issues a certificate for the node `name`, which trusts this CA.
     fn issue(&self, name: &str, says: &Says<'_>) -> CertificateFiles {
         let mut params = CertificateParams::new([says.host.to_owned()]).expect("a host");
         params.serial_number = Some(SerialNumber::from_slice(&[says.serial]));
         params.not_after = date_time_ymd(says.until_year, 1, 1);
         let key = KeyPair::generate().expect("random bytes");
-        let certificate = params.signed_by(&key, &self.issuer).expect("it is sound").pem();
+        let certificate = params.signed_by(&key, &self.issuer).expect("valid parameters").pem();
         let write = |what: &str, text: &str| {
             let path = self.folder.path().join(format!("{name}.{what}"));
             fs::write(&path, text).expect("writable");
@@ -61,7 +61,7 @@ impl Authority {
         }
     }
 
-    /// Adds a list of what was revoked to what a node trusts.
+    /// Appends a revocation list for `serial` to a node's CA file.
     fn revoke(&self, serial: u8, authority: &Path) {
         let list = CertificateRevocationListParams {
             this_update: date_time_ymd(2020, 1, 1),
@@ -76,7 +76,7 @@ impl Authority {
             }],
             key_identifier_method: KeyIdMethod::Sha256,
         };
-        let list = list.signed_by(&self.issuer).expect("it is sound").pem().expect("PEM");
+        let list = list.signed_by(&self.issuer).expect("valid parameters").pem().expect("PEM");
         let before = fs::read_to_string(authority).expect("readable");
         fs::write(authority, before + &list).expect("writable");
     }
@@ -90,7 +90,7 @@ fn server(certificates: Option<CertificateFiles>) -> Listener {
     listen(ListenerConfig { connection: with(certificates), ..ListenerConfig::default() })
 }
 
-/// Lets a client try; what it found, and what the server did.
+/// Connects a client to the listener, and returns the client's and the server's connection.
 async fn attempt(
     listener: &mut Listener,
     certificates: Option<CertificateFiles>,
@@ -101,7 +101,7 @@ async fn attempt(
         let connecting = connect_with(&client, expected, &address, PATIENCE, &config);
         let mut connecting = std::pin::pin!(connecting);
         tokio::select! {
-            failed = &mut connecting => Err(failed.expect_err("the server has not accepted anybody")),
+            failed = &mut connecting => Err(failed.expect_err("the server has accepted no connection")),
             accepted = listener.accept() => Ok((connecting.await?, accepted.expect("it listens"))),
         }
     })

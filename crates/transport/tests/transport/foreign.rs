@@ -1,4 +1,5 @@
-//! Peers of another make: QUIC with raw public keys as ours, but another version, no key, or a key that is no key.
+//! Builds non-conforming QUIC peers. They use raw public keys, but have a different protocol version, no key
+//! or an invalid key.
 
 use std::sync::Arc;
 
@@ -38,7 +39,7 @@ fn certified(key: &SecretKey) -> Arc<CertifiedKey> {
     Arc::new(CertifiedKey::new(vec![spki(key.node_id())], signer))
 }
 
-/// A server that shows `key` and speaks `alpn` only.
+/// Returns a server that presents `key` and supports only `alpn`.
 pub(crate) fn server(key: &SecretKey, alpn: &[u8]) -> Endpoint {
     let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -50,15 +51,15 @@ pub(crate) fn server(key: &SecretKey, alpn: &[u8]) -> Endpoint {
     Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), loopback()).expect("loopback can be bound")
 }
 
-/// What a foreign client shows.
+/// The key that a foreign client presents.
 pub(crate) enum Shown<'a> {
     Nothing,
     Key(&'a SecretKey),
-    /// The neutral point of the curve, for which everybody can sign.
+    /// The curve's neutral point, for which anyone can sign.
     NeutralPoint,
 }
 
-/// An endpoint whose connections speak `alpn` and show `shown`; it believes every server.
+/// Returns a client endpoint that uses `alpn`, presents `shown` and accepts every server.
 pub(crate) fn client(alpn: &[u8], shown: &Shown<'_>) -> Endpoint {
     let builder = rustls::ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -81,7 +82,7 @@ pub(crate) fn client(alpn: &[u8], shown: &Shown<'_>) -> Endpoint {
     endpoint
 }
 
-/// Our own protocol, with a good key: what a stalled or hostile peer would use.
+/// Returns a client endpoint with the current protocol and a valid key, for stalled or hostile peers.
 pub(crate) fn same_protocol(key: &SecretKey) -> Endpoint {
     client(ALPN, &Shown::Key(key))
 }

@@ -1,4 +1,4 @@
-//! Frames: whole values out of any pieces, and a bound on whatever a peer claims.
+//! Tests that frames decode correctly however their bytes are split, and that declared lengths are bounded.
 
 use std::time::Duration;
 
@@ -17,9 +17,9 @@ use crate::support::{PATIENCE, noise, pair, pair_with, soon};
 
 const ANY: Opening = Opening::Request(Request::Status);
 
-/// A text whose frame's body has so many bytes.
+/// Returns a string whose encoding has `body_bytes` bytes.
 fn text_of_body(body_bytes: usize) -> String {
-    // MessagePack puts three bytes in front of a text of 256 to 65,535 bytes, and five in front of a longer one.
+    // MessagePack's header has three bytes for a string of 256 to 65,535 bytes, and five for a longer one.
     let text = "x".repeat(body_bytes - if body_bytes > 0xffff { 5 } else { 3 });
     assert_eq!(codec::encode(&text).len(), body_bytes);
     text
@@ -49,7 +49,7 @@ async fn values_arrive_whole_in_order_and_the_end_is_clean() {
     let mut received = Vec::new();
     while let Some(value) = soon(theirs.reader.next::<(usize, String)>()).await.expect("a value") {
         received.push(value);
-        // Whatever came along is taken without waiting.
+        // Drain the values that are already buffered.
         while let Some(value) = theirs.reader.next_ready().expect("a value") {
             received.push(value);
         }
@@ -72,7 +72,7 @@ async fn the_longest_frame_passes_and_a_longer_one_is_not_even_sent() {
         error.to_string().contains("98305 bytes") && error.to_string().contains("98304 bytes"),
         "{error}"
     );
-    // Nothing of it was sent: the stream goes on.
+    // No part of that frame was sent, so the stream is still usable.
     let (sent, received) =
         soon(async { tokio::join!(ours.writer.send(&longest), theirs.reader.next::<String>()) }).await;
     sent.expect("the longest is sent");
@@ -166,7 +166,7 @@ async fn an_abandoned_stream_is_not_taken_for_a_finished_one() {
     let error = soon(theirs.reader.next::<Welcome>()).await.expect_err("it is broken");
     assert!(matches!(error, FrameError::Stream(StreamError::AbandonedByPeer(_))), "{error:?}");
     assert_eq!(soon(ours.writer.send(&1)).await, Err(StreamError::Finished));
-    // And the other way round: who drops its reader stops the writer.
+    // In the other direction, dropping the reader stops the writer.
     let (ours, mut theirs) = pair.stream(&ANY).await;
     drop(ours);
     soon(theirs.writer.finish()).await.ok();
@@ -180,7 +180,7 @@ async fn a_stream_without_an_opening_is_given_up() {
         ConnectionConfig { opening_timeout: Duration::from_millis(50), ..ConnectionConfig::default() };
     let pair = pair_with(config).await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
-    // Half a length, where an opening is read: the peer says nothing whole any more.
+    // Send only half of a length prefix where an opening is expected.
     soon(ours.writer.send_bytes(Bytes::from_static(&[0, 0]))).await.expect("it is sent");
     let error = soon(theirs.opening()).await.expect_err("there is none");
     assert!(matches!(error, FrameError::Silent { what: "Opening", waited_ms: 50 }), "{error:?}");
@@ -224,7 +224,7 @@ async fn a_reader_whose_wait_was_dropped_loses_nothing() {
     for (position, byte) in frame.iter().enumerate() {
         soon(ours.writer.send_bytes(Bytes::copy_from_slice(&[*byte]))).await.expect("it is sent");
         if position + 1 < frame.len() {
-            // Polled, and dropped while it waits.
+            // Poll the read, and drop it while it is pending.
             let waited = tokio::time::timeout(Duration::from_millis(1), theirs.reader.next::<String>()).await;
             assert!(waited.is_err(), "it cannot be whole yet");
         }
@@ -241,7 +241,7 @@ fn a_buffer_with_nothing_in_it_gives_its_memory_back_unless_it_was_just_filled()
         let (first, mut rest) = frame.split_at(7);
         assert_eq!(buffer.push(first), 7);
         buffer.rest();
-        assert_eq!(buffer.waiting_bytes(), 7, "what waits stays");
+        assert_eq!(buffer.waiting_bytes(), 7, "unconsumed bytes are retained");
         while !rest.is_empty() {
             rest = &rest[buffer.push(rest)..];
         }
@@ -249,13 +249,14 @@ fn a_buffer_with_nothing_in_it_gives_its_memory_back_unless_it_was_just_filled()
         buffer.rest();
     };
     receive(&long, &mut buffer);
-    assert!(buffer.capacity_bytes() >= 9_000, "as much may come again");
+    assert!(buffer.capacity_bytes() >= 9_000, "a busy buffer retains its capacity");
     receive(&short, &mut buffer);
     assert_eq!(buffer.capacity_bytes(), 0);
     receive(&long, &mut buffer);
 }
 
-/// Feeds `bytes` in pieces of the given sizes, with a rest after some, and collects what comes out, up to the first error.
+/// Feeds `bytes` in chunks of the given sizes, letting the buffer shrink after some. Returns the decoded
+/// values, the first error and the peak capacity.
 fn decode_in_pieces(bytes: &[u8], sizes: &[usize]) -> (Vec<String>, Option<String>, usize) {
     let mut buffer = FrameBuffer::new();
     let (mut values, mut rest, mut capacity_max) = (Vec::new(), bytes, 0);
@@ -316,7 +317,7 @@ proptest! {
         let mut buffer = FrameBuffer::new();
         let frame = frame_of(&bytes);
         prop_assert_eq!(buffer.push(&frame), frame.len());
-        // Whichever it is, the frame is taken out and the next one is reached.
+        // The frame is consumed whether or not it decodes.
         let _ = buffer.next_frame::<Opening>();
         prop_assert_eq!(buffer.waiting_bytes(), 0);
     }

@@ -1,4 +1,4 @@
-//! Who speaks: keys are proven on both sides, and every way to fail has words of its own.
+//! Tests that both sides of a handshake prove their keys, and that each kind of failure has its own message.
 
 use std::time::Duration;
 
@@ -54,7 +54,7 @@ async fn a_coordinator_of_another_protocol_version_is_named_as_such() {
     let address = server.local_addr().expect("an address").to_string();
     let accepting = tokio::spawn(async move {
         while let Some(incoming) = server.accept().await {
-            // It fails on this side too; only the client's words matter here.
+            // The handshake fails on the server too, but only the client's error matters here.
             let _ = incoming.await;
         }
     });
@@ -67,14 +67,14 @@ async fn a_coordinator_of_another_protocol_version_is_named_as_such() {
     assert!(text.contains("quorate/2") && text.contains("the same version on both sides"), "{text}");
 }
 
-/// Lets a foreign client try, and returns what it was told and what the listener counted.
+/// Connects a foreign client that must be rejected. Returns its error and the listener's statistics.
 async fn turned_away(alpn: &[u8], shown: &Shown<'_>) -> (ConnectionError, ListenerStatistics) {
     let mut listener = listen(ListenerConfig::default());
     let address = listener.local_address();
     let endpoint = foreign::client(alpn, shown);
     let attempt = async {
         match foreign::begin(&endpoint, address).await {
-            // In TLS 1.3 a client may be done before the server has judged its key.
+            // In TLS 1.3 a client may finish the handshake before the server has checked its key.
             Ok(connection) => connection.closed().await,
             Err(error) => error,
         }
@@ -86,7 +86,7 @@ async fn turned_away(alpn: &[u8], shown: &Shown<'_>) -> (ConnectionError, Listen
         }
     })
     .await;
-    // The listener goes on: an honest node comes in after it.
+    // The listener must still accept an honest node afterwards.
     let (client_key, text) = (key(2), address.to_string());
     let honest = connect(&client_key, key(1).node_id(), &text, PATIENCE);
     let (honest, accepted) = soon(async { tokio::join!(honest, listener.accept()) }).await;
@@ -127,7 +127,7 @@ async fn a_silent_address_is_named_with_what_to_check() {
     let silent = UdpSocket::bind(loopback()).await.expect("loopback can be bound");
     let address = silent.local_addr().expect("an address").to_string();
     let result = soon(connect(&key(2), key(1).node_id(), &address, Duration::from_millis(100))).await;
-    let error = result.expect_err("nobody answers");
+    let error = result.expect_err("no server responds");
     assert!(matches!(error, ConnectError::NoAnswer { .. }), "{error:?}");
     assert!(error.is_temporary());
     assert!(error.to_string().contains(&address) && error.to_string().contains("UDP"), "{error}");
@@ -149,7 +149,7 @@ async fn a_text_that_is_no_address_is_refused_before_anything_is_sent() {
 
 #[tokio::test]
 async fn a_name_with_a_dead_address_is_reached_over_its_other_one() {
-    // `localhost` often means ::1 first, where nobody listens.
+    // `localhost` often resolves to ::1 first, where no server listens.
     let mut listener = listen(ListenerConfig::default());
     let address = format!("localhost:{}", listener.local_address().port());
     let client_key = key(2);

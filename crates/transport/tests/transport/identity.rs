@@ -1,4 +1,4 @@
-//! The file that keeps a node's key.
+//! Tests the creation and loading of a node's key file.
 
 use std::{fs, thread};
 

@@ -1,7 +1,7 @@
-//! The transport as its users see it: real QUIC on loopback, and peers that behave badly in every way we know.
+//! Tests the transport over real QUIC on loopback, including peers that misbehave.
 //!
-//! One test binary, so that the tests share what they need to stand in for a network ([`relay`]), for a peer of
-//! another make ([`foreign`]) and for a pair of nodes ([`support`]).
+//! The tests form one binary so that they can share a faulty network ([`relay`]), non-conforming peers
+//! ([`foreign`]) and a connected pair of nodes ([`support`]).
 
 mod backoff;
 mod blobs;

@@ -1,4 +1,4 @@
-//! Packets longer than a way takes are lost on it, and found out: everything arrives in short ones.
+//! Tests that MTU discovery adapts to a path that drops long packets, so that all data arrives in short ones.
 
 use std::{collections::HashMap, io};
 
@@ -17,9 +17,9 @@ use crate::{
     support::{listen, noise, pair_through, soon},
 };
 
-/// Long enough for QUIC to have tried its lengths several times over.
+/// Long enough for several rounds of MTU probes.
 const LENGTH: usize = 12_000_000;
-/// What UDP takes on the internet's usual 1,500 bytes.
+/// The UDP payload that fits the internet's usual MTU of 1,500 bytes.
 const INTERNET_BYTES: usize = 1_472;
 
 struct Shelf(HashMap<BlobName, Bytes>);
@@ -30,7 +30,8 @@ impl BlobSource for Shelf {
     }
 }
 
-/// The longest datagram in which a blob came over such a line.
+/// Transfers a blob through a relay in this mode, and returns the size of the longest datagram that reached
+/// the client.
 async fn longest_bytes_over(line: Line) -> usize {
     let config = ConnectionConfig::default();
     let listener = listen(ListenerConfig::default());

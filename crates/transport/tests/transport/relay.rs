@@ -1,4 +1,4 @@
-//! A piece of network that can be cut: a UDP relay between one client and one server.
+//! Relays UDP between one client and one server, and drops datagrams to simulate network faults.
 
 use std::net::SocketAddr;
 
@@ -6,18 +6,19 @@ use tokio::{net::UdpSocket, sync::watch, task::JoinHandle};
 
 use crate::support::{loopback, soon};
 
-/// What the relay lets through.
+/// Which datagrams the relay forwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Line {
-    /// Everything.
+    /// All datagrams.
     Open,
-    /// Nothing, in either direction.
+    /// None, in either direction.
     Cut,
-    /// Everything to the server; back only QUIC's request to retry, so that handshakes begin and never end.
+    /// All datagrams to the server, but only QUIC retries to the client, so handshakes start and never
+    /// finish.
     StallHandshakes,
-    /// Everything, until so many bytes went back to the client; from then on nothing.
+    /// All datagrams until this many bytes have gone to the client, and none afterwards.
     CutAfter(u64),
-    /// Datagrams of at most so many bytes, in either direction.
+    /// Datagrams of at most this many bytes, in either direction.
     Narrow(usize),
 }
 
@@ -54,7 +55,7 @@ impl Relay {
 }
 
 impl Relay {
-    /// The longest datagram that went back to the client so far.
+    /// Returns the size of the longest datagram forwarded to the client so far.
     pub(crate) fn longest_bytes(&self) -> usize {
         *self.longest.borrow()
     }
@@ -107,7 +108,7 @@ async fn carry(
                 });
                 returned += length as u64;
                 if let (true, Some(client)) = (passes, client) {
-                    // A lost datagram is what QUIC is made for.
+                    // QUIC recovers from a lost datagram.
                     let _ = front.send_to(datagram, client).await;
                 }
             }

@@ -1,4 +1,4 @@
-//! Peers that stall, vanish or do not read, and a listener that stays reachable.
+//! Tests that listeners and connections survive peers that stall, vanish or do not read.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ fn impatient() -> ConnectionConfig {
 
 #[tokio::test]
 async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
-    // Stalled handshakes would hold their places for a minute; there are eight, and forty stall.
+    // Forty stalled handshakes compete for eight slots, which each would hold for a minute without eviction.
     let mut listener = listen(ListenerConfig {
         handshakes_max: 8,
         handshake_turn: Duration::from_millis(20),
@@ -38,7 +38,7 @@ async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
     soon(async {
         tokio::select! {
             connection = listener.accept() => panic!("a stalled handshake was accepted: {connection:?}"),
-            // Two datagrams each: the attempt, and the attempt with its address proven.
+            // Each sends two datagrams: the first attempt and the one after address validation.
             () = relay.carried(80) => {}
         }
     })
@@ -46,7 +46,7 @@ async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
 
     let address = listener.local_address().to_string();
     let client_key = key(2);
-    // As workers and clients do: where a burst of the stalled ones has pushed it out too, it tries again.
+    // Retry as workers and clients do, because a burst of stalled handshakes may evict the honest one too.
     let honest = async {
         loop {
             match connect(&client_key, key(1).node_id(), &address, Duration::from_secs(3)).await {
@@ -61,7 +61,7 @@ async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
     let statistics = listener.statistics();
     assert_eq!(statistics.accepted, 1);
     assert!(statistics.retried > 0, "no address had to be proven: {statistics:?}");
-    assert!(statistics.handshakes_evicted > 0, "nothing gave way: {statistics:?}");
+    assert!(statistics.handshakes_evicted > 0, "no handshake was evicted: {statistics:?}");
     drop(stalled);
 }
 
@@ -77,7 +77,7 @@ async fn more_nodes_at_once_than_there_are_places_for_handshakes_wait_and_all_ge
     let mut connecting = JoinSet::new();
     for number in 0..nodes {
         let address = address.clone();
-        // One attempt each: whoever is turned away fails the test.
+        // Each node tries only once, so any refusal fails the test.
         connecting
             .spawn(async move { connect(&key(100 + number), key(1).node_id(), &address, PATIENCE).await });
     }
@@ -106,7 +106,7 @@ async fn a_handshake_that_takes_too_long_is_given_up() {
     let address = listener.local_address().to_string();
     let client_key = key(2);
     soon(async {
-        // Honest nodes come and go until the stalled one has been given up.
+        // Honest nodes connect repeatedly until the stalled handshake has timed out.
         while listener.statistics().handshakes_failed == 0 {
             let honest = connect(&client_key, key(1).node_id(), &address, PATIENCE);
             let (honest, accepted) = tokio::join!(honest, listener.accept());
@@ -138,7 +138,7 @@ async fn a_quiet_connection_stays_because_both_sides_ask_after_each_other() {
     let listener = listen(ListenerConfig { connection: config.clone(), ..ListenerConfig::default() });
     let mut relay = Relay::to(listener.local_address(), Line::Open).await;
     let pair = pair_through(listener, relay.address, &config).await;
-    // Nobody says anything; so many datagrams are several idle timeouts' worth of asking.
+    // No data is sent, so 60 keep-alive datagrams span several idle timeouts.
     relay.carried(60).await;
     assert_eq!((pair.client.close_reason(), pair.server.close_reason()), (None, None));
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
@@ -158,7 +158,7 @@ async fn a_peer_that_does_not_read_takes_bounded_memory_and_does_not_block_other
     let (mut unread, _held) = pair.stream(&ANY).await;
     let piece = Bytes::from(vec![0; 16 * 1024]);
     let mut taken_bytes = 0;
-    // Written until nothing more is taken for a while; a slow machine only stops earlier.
+    // Write until flow control blocks for a while. A slow machine only stops earlier.
     while let Ok(sent) =
         tokio::time::timeout(Duration::from_millis(200), unread.writer.send_bytes(piece.clone())).await
     {
@@ -186,7 +186,7 @@ async fn a_peer_may_open_so_many_streams_and_no_more() {
         tokio::time::timeout(Duration::from_millis(50), &mut fourth).await.is_err(),
         "a fourth one opened"
     );
-    // The peer ends one, and the fourth gets its place.
+    // Closing one stream frees a slot for the fourth.
     drop((stream, held));
     soon(fourth).await.expect("now it opens");
 }

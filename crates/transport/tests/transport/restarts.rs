@@ -1,4 +1,4 @@
-//! A node that crashed and is there again: whoever was connected to it is told, and need not wait for a timeout.
+//! Tests that a restarted node resets its old connections, so that peers need not wait for a timeout.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -7,7 +7,7 @@ use transport::{Connection, ConnectionConfig, ConnectionLost, Listener, Listener
 
 use crate::support::{PATIENCE, key, loopback, soon};
 
-/// So long that silence explains nothing in these tests.
+/// Returns a configuration whose idle timeout is too long to end a connection in these tests.
 fn patient() -> ConnectionConfig {
     ConnectionConfig {
         keep_alive: Duration::from_millis(40),
@@ -21,7 +21,8 @@ fn listen_at(address: SocketAddr, key_number: u8) -> Listener {
     Listener::bind(&key(key_number), address, config).expect("loopback can be bound")
 }
 
-/// Connects to a node that crashes without a word; returns the connection, and where the node was.
+/// Connects to a node that then crashes without closing the connection. Returns the connection and the node's
+/// address.
 fn connection_to_one_that_crashes(here: &Runtime) -> (Connection, SocketAddr) {
     let there = Runtime::new().expect("a runtime");
     let mut listener = there.block_on(async { listen_at(loopback(), 1) });
@@ -31,7 +32,7 @@ fn connection_to_one_that_crashes(here: &Runtime) -> (Connection, SocketAddr) {
     });
     let accepted = there.block_on(soon(listener.accept())).expect("the node listens");
     let connection = here.block_on(soon(connecting)).expect("it ran").expect("it connects");
-    // First whatever could still send something, then the rest.
+    // Drop the runtime first, so that no close frame can be sent.
     drop(there);
     drop((accepted, listener));
     (connection, address)
@@ -64,7 +65,7 @@ fn ends_no_connection(listen: impl FnOnce(SocketAddr) -> Listener) {
     let (here, there) = (Runtime::new().expect("a runtime"), Runtime::new().expect("a runtime"));
     let (connection, address) = connection_to_one_that_crashes(&here);
     let stranger = there.block_on(async { listen(address) });
-    // Several keep-alives' worth of packets that the stranger cannot answer.
+    // Wait for several keep-alive packets, which the other node must not answer with a valid reset.
     let told =
         here.block_on(async { tokio::time::timeout(Duration::from_millis(500), connection.closed()).await });
     assert!(told.is_err(), "{told:?}");

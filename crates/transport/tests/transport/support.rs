@@ -1,16 +1,16 @@
-//! Two nodes on loopback, and a bound on every wait.
+//! Provides a connected pair of nodes on loopback, and a timeout for every wait.
 
 use std::{future::Future, net::SocketAddr, time::Duration};
 
 use transport::{Connection, ConnectionConfig, Listener, ListenerConfig, Opening, Stream, connect_with};
 use wire::identity::SecretKey;
 
-/// No wait in these tests is longer; one that is means a hang.
+/// Any longer wait in these tests is a hang.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Waits for `future`, at most [`PATIENCE`].
+/// Awaits `future`, and panics after [`PATIENCE`].
 pub(crate) async fn soon<F: Future>(future: F) -> F::Output {
-    tokio::time::timeout(PATIENCE, future).await.expect("the wait ends within the patience of these tests")
+    tokio::time::timeout(PATIENCE, future).await.expect("the wait ends within the test timeout")
 }
 
 pub(crate) fn key(number: u8) -> SecretKey {
@@ -25,7 +25,7 @@ pub(crate) fn listen(config: ListenerConfig) -> Listener {
     Listener::bind(&key(1), loopback(), config).expect("loopback can be bound")
 }
 
-/// A client (key 2) and a server (key 1) that are connected.
+/// A connected client (key 2) and server (key 1).
 pub(crate) struct Pair {
     pub(crate) client: Connection,
     pub(crate) server: Connection,
@@ -42,7 +42,7 @@ pub(crate) async fn pair_with(config: ConnectionConfig) -> Pair {
     pair_through(listener, address, &config).await
 }
 
-/// Connects over `address`, which leads to `listener`.
+/// Connects to `listener` through `address`, which may be a relay's.
 pub(crate) async fn pair_through(
     mut listener: Listener,
     address: SocketAddr,
@@ -59,7 +59,7 @@ pub(crate) async fn pair_through(
 }
 
 impl Pair {
-    /// A stream, from both ends; the opening was read.
+    /// Opens a stream and reads its opening. Returns the client's and the server's end.
     pub(crate) async fn stream(&self, opening: &Opening) -> (Stream, Stream) {
         soon(async {
             let ours = self.client.open_stream(opening).await.expect("a stream opens");
@@ -71,7 +71,7 @@ impl Pair {
     }
 }
 
-/// Bytes that no compression or accident makes equal: the low bytes of a linear congruential generator.
+/// Returns deterministic pseudo-random bytes: the high byte of each state of a linear congruential generator.
 pub(crate) fn noise(length: usize) -> Vec<u8> {
     let mut state = 0x2545_f491_4f6c_dd1d_u64;
     let mut bytes = Vec::with_capacity(length);
