@@ -56,7 +56,8 @@ pub enum ConnectError {
     },
     #[error(
         "the coordinator at {address} shows the key {shown}, the token names {expected}; it may run with another state \
-         directory than before: start it with its own, or ask its operator for a new token, and do not continue if the change is unexplained"
+         directory than before: start it with its own, or ask its operator for a new token, and do not \
+         continue if the change is unexplained"
     )]
     WrongKey {
         address: String,
