@@ -38,8 +38,8 @@ impl Site {
     /// The name used in messages.
     pub fn name(self) -> &'static str {
         match self {
-            Self::Leaf => "first terms of a stretch",
-            Self::Merge => "merge of two stretches",
+            Self::Leaf => "leaf of a product tree",
+            Self::Merge => "merge of two subtrees",
             Self::Division => "division",
             Self::Root => "root",
             Self::Arithmetic => "arithmetic",
@@ -55,7 +55,7 @@ impl Site {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this machine computes wrongly: the result of a {} failed its check modulo the prime {prime}, and so did its \
-     repetition; take the machine out of service and test its memory and processor",
+     retry; take the machine out of service and test its memory and CPU",
     site.name()
 )]
 pub struct HardwareFault {

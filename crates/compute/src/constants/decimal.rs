@@ -535,7 +535,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(200))]
 
         #[test]
-        fn both_ways_read_back_the_decimals_that_made_the_number(places in runs(), whole in 0_u32..70_000) {
+        fn both_conversions_recover_the_original_decimals(places in runs(), whole in 0_u32..70_000) {
             let text = format!("{whole}.{places}");
             let decimals = u32::try_from(places.len()).unwrap();
             // Append half a unit, so that both ends of the enclosure have the same digits.

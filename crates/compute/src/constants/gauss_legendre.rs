@@ -28,7 +28,8 @@ use crate::{
 ///
 /// *Convergence.* `d_{j+1} (a_{j+1} + b_{j+1}) * 2 = a_{j+1}^2 - b_{j+1}^2 = d_j^2`, and `a, b > 0.84` after the first
 /// step, so `d_{j+1} < d_j^2 / 3.3`. With `L_j = -log2(d_j)`: `L_0 > 2.77` and `L_{j+1} > 2 L_j + 1.7`, so by induction
-/// `L_j > 2^(j+2) - 1.7`. After `n` steps the missing part of the sum in `t` is `sum over j >= n of 2^j d_j^2 < 2^(n+1) d_n^2`, and `M` lies between
+/// `L_j > 2^(j+2) - 1.7`. After `n` steps, the terms still missing from `t` are
+/// `sum over j >= n of 2^j d_j^2 < 2^(n+1) d_n^2`, and `M` lies between
 /// `b_{n+1}` and `a_{n+1}`, which are `2 d_{n+1} < d_n^2` apart. As `M < 0.8473` and `t > 0.228`, `a_{n+1}^2 / t_n`
 /// differs from pi by less than `2 * 0.86 * d_n^2 / 0.228 + 3.2 * 2^(n+1) d_n^2 / 0.228 < 2^(n+6) d_n^2
 /// < 2^(n + 10 - 2^(n+3))`. With `2^(n+3) >= bits + n + 14` that is below `2^(-bits - 4)`.

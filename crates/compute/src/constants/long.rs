@@ -431,7 +431,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn residues_are_those_of_the_plain_way(words in prop::collection::vec(any::<u64>(), 0..200), negative: bool) {
+        fn residues_match_the_reference(words in prop::collection::vec(any::<u64>(), 0..200), negative: bool) {
             let control = Control::default();
             let checks = Checks::new(&control);
             let mut value = Integer::from_digits(&words, rug::integer::Order::Lsf);

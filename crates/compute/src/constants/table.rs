@@ -60,8 +60,9 @@ pub(super) fn factorials() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(Ratio::ONE, series((1, 1), ("1", "k"), ("1", "1"))?))
 }
 
-/// ln 2: 11.92 bits per term (Zuniga, "Log(2) (2024-ii)", published as a formula of y-cruncher and on mathoverflow.net,
-/// question 463436, where a beta integral proves it; also "Fast Ramanujan-type series for logarithms. Part I", 2025).
+/// ln 2: 11.92 bits per term (Zuniga, "Log(2) (2024-ii)", published as a formula of y-cruncher and on
+/// mathoverflow.net, question 463436, where a beta integral proves it; also "Fast Ramanujan-type series for
+/// logarithms. Part I", 2025).
 ///
 /// `720 ln 2 = sum of (598 k + 499) product over j = 1..k of j (2j - 1) / (216 (6j + 1) (6j + 5))`.
 ///
@@ -76,8 +77,8 @@ pub(super) fn zuniga() -> Result<SeriesFormula, SeriesFault> {
     Ok(single(ratio(1, 720), series))
 }
 
-/// zeta(3): 39.4 bits per term (Zuniga, "Zeta(3) (2023-vi)", published as a formula of y-cruncher and on mathoverflow.net, question
-/// 454929, where it follows from Dougall's sum by the WZ method).
+/// zeta(3): 39.4 bits per term (Zuniga, "Zeta(3) (2023-vi)", published as a formula of y-cruncher and on
+/// mathoverflow.net, question 454929, where it follows from Dougall's sum by the WZ method).
 ///
 /// `48 zeta(3) = sum over k >= 1 of (-1)^(k-1) P(k) / (k^5 (2k-1)^3 (3k-1) (3k-2) (4k-1) (4k-3) (6k-1) (6k-5) B(k))` with `B(k) =
 /// C(5k,k) C(5k,2k) C(9k,4k) C(10k,5k) C(12k,6k)`, reindexed from 0 here.
@@ -121,7 +122,8 @@ pub(super) fn amdeberhan_zeilberger() -> Result<SeriesFormula, SeriesFault> {
 
 /// Catalan's constant: 7.5 bits per term (Pilehrood and Pilehrood, "Series acceleration formulas for beta values", 2010).
 ///
-/// `64 G = sum over k >= 1 of 256^k (580k^2 - 184k + 15) / (k^3 (2k-1) C(6k,3k) C(6k,4k) C(4k,2k))`, reindexed from 0 here.
+/// `64 G = sum over k >= 1 of 256^k (580k^2 - 184k + 15) / (k^3 (2k-1) C(6k,3k) C(6k,4k) C(4k,2k))`,
+/// reindexed from 0 here.
 pub(super) fn pilehrood() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 411), ("32*k^3*(2*k-1)", "9*(6*k+1)^2*(6*k+5)^2"), ("580*k^2+976*k+411", "1"))?;
     Ok(single(ratio(1, 450), series))

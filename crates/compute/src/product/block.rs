@@ -1,13 +1,13 @@
-//! Complex numbers, eight at a time.
+//! Defines the FFT's data layout, blocks of eight complex numbers, and complex arithmetic on SIMD vectors.
 
 #![expect(clippy::inline_always, reason = "see `lanes.rs`")]
 
 use super::lanes::Lanes;
 
-/// Coefficients that lie side by side.
+/// The number of coefficients in a block.
 pub(super) const WIDTH: usize = 8;
 
-/// Eight complex numbers.
+/// Eight complex numbers, with real and imaginary parts in separate arrays.
 #[derive(Debug, Clone, Copy)]
 #[repr(C, align(64))]
 pub(super) struct Block {
@@ -19,10 +19,10 @@ impl Block {
     pub(super) const ZERO: Self = Self { re: [0.0; WIDTH], im: [0.0; WIDTH] };
 }
 
-/// A complex number that many are multiplied by.
+/// A twiddle factor, as real and imaginary part.
 pub(super) type Factor = [f64; 2];
 
-/// As many numbers of a block as registers hold.
+/// The complex numbers of a block that fit in one pair of SIMD registers.
 #[derive(Clone, Copy)]
 pub(super) struct Part<L> {
     pub(super) re: L,
@@ -82,7 +82,7 @@ impl<L: Lanes> Part<L> {
         }
     }
 
-    /// The numbers from place `from` on, where others follow.
+    /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.
     #[inline(always)]
     pub(super) fn across(self, above: Self, from: usize) -> Self {
         Self { re: self.re.across(above.re, from), im: self.im.across(above.im, from) }

@@ -1,7 +1,7 @@
-//! Memory for transforms.
+//! Allocates and caches the buffers for transforms.
 //!
-//! Fresh memory costs as much as a transform where the system clears it page by page. So the last buffers are kept for the next
-//! products, and long ones lie in huge pages, where the system has some.
+//! Fresh memory costs as much as a transform if the system zeroes it page by page. So recent buffers are
+//! cached for later products, and large buffers use huge pages if available.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -9,14 +9,14 @@ use memmap2::MmapMut;
 
 use super::block::Block;
 
-/// So many buffers are kept: as many as a long product takes.
+/// The number of cached buffers, which is what one large product needs.
 const KEPT: usize = 2;
-/// Shorter ones gain nothing from huge pages, which have so many bytes on most processors.
+/// The huge page size on most CPUs. Smaller buffers gain nothing from huge pages.
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
 
 static IDLE: Mutex<Vec<Memory>> = Mutex::new(Vec::new());
 
-/// Gives the memory that is kept for further products back to the system.
+/// Frees the cached buffers.
 pub(super) fn release() {
     idle().clear();
 }
@@ -35,10 +35,10 @@ impl Memory {
         let length_bytes = blocks * size_of::<Block>();
         let mapped = (length_bytes >= HUGE_PAGE_BYTES).then(|| MmapMut::map_anon(length_bytes));
         let Some(Ok(mapped)) = mapped else {
-            // Where there is no memory, the allocator says so.
+            // Fall back to the allocator, which reports the error if memory is exhausted.
             return Self::Short(vec![Block::ZERO; blocks]);
         };
-        // Where the system has none, ordinary pages do as well.
+        // Ignore failure, because ordinary pages work too.
         #[cfg(target_os = "linux")]
         let _ = mapped.advise(memmap2::Advice::HugePage);
         Self::Long(mapped)
@@ -47,7 +47,8 @@ impl Memory {
     fn blocks(&self) -> &[Block] {
         match self {
             Self::Short(blocks) => blocks,
-            // SAFETY: any bytes are numbers. A page begins where a block may.
+            // SAFETY: every bit pattern is a valid `f64`, and page alignment satisfies the alignment of a
+            // block.
             Self::Long(mapped) => unsafe { mapped.align_to().1 },
         }
     }
@@ -55,15 +56,16 @@ impl Memory {
     fn blocks_mut(&mut self) -> &mut [Block] {
         match self {
             Self::Short(blocks) => blocks,
-            // SAFETY: as above, and any numbers are bytes.
+            // SAFETY: every bit pattern is valid both as `f64` and as bytes, and page alignment satisfies the
+            // alignment of a block.
             Self::Long(mapped) => unsafe { mapped.align_to_mut().1 },
         }
     }
 }
 
-/// Blocks with anything in them.
+/// A buffer of blocks with unspecified contents. Dropping it returns its memory to the cache.
 pub(super) struct Buffer {
-    /// These or more; none once it is given back.
+    /// Holds at least `blocks` blocks. `None` only after `drop` has returned it to the cache.
     memory: Option<Memory>,
     blocks: usize,
 }
@@ -74,7 +76,7 @@ impl Buffer {
         let long_enough = (0..idle.len()).filter(|place| idle[*place].blocks().len() >= blocks);
         let place = long_enough.min_by_key(|place| idle[*place].blocks().len());
         let memory = place.map(|place| idle.swap_remove(place));
-        // Where none is long enough, numbers have grown beyond all of them.
+        // If no cached buffer is large enough, the operands have outgrown them all, so free them.
         let short = if memory.is_none() { std::mem::take(&mut *idle) } else { Vec::new() };
         drop(idle);
         drop(short);

@@ -1,4 +1,4 @@
-//! The product of two numbers by transforms of their digits.
+//! Multiplies two integers by FFT convolution of their digits.
 
 use rayon::join;
 use rug::Integer;
@@ -11,12 +11,12 @@ use super::{
     tree::{IN_PARTS_BLOCKS, Tree},
 };
 
-/// Blocks of a transform from which on its factors go to two threads.
+/// From this transform size on, the two factors are transformed in parallel.
 const PARALLEL_BLOCKS: usize = 512;
-/// And from which on two products are made one after the other.
+/// From this transform size on, two products are computed sequentially.
 const ALONE_BLOCKS: usize = 1 << 17;
 
-/// `a b`, or `a^2` without b. None where rounding may have changed it.
+/// Computes `a b`, or `a^2` if `b` is `None`. Returns `None` if rounding errors may have changed the result.
 pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     let words = a.len() + b.unwrap_or(a).len();
     let bits = bits(3 * words);
@@ -25,8 +25,8 @@ pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Opt
     Some(carried(registers, data.as_slice(), bits, words)?.0)
 }
 
-/// What `a b`, or `a^2` without b, is modulo `2^N + 1`, and N, which is at least so many. None where rounding may have changed it,
-/// or the whole product is made as fast.
+/// Computes `a b`, or `a^2` if `b` is `None`, modulo `2^N + 1` for some `N >= least`, and also returns N.
+/// Returns `None` if rounding errors may have changed the result, or if the full product would be as fast.
 pub(super) fn product_modulo(
     registers: Registers,
     (a, b): (&[u64], Option<&[u64]>),
@@ -39,14 +39,14 @@ pub(super) fn product_modulo(
     if blocks >= blocks_of(factors, bits) {
         return None;
     }
-    // With as many digits as the polynomials have coefficients, a number is one modulo `x^(2 length) + 1`.
+    // The convolution is negacyclic, so it yields the product modulo `2^length + 1`.
     let length = 2 * WIDTH * blocks * bits as usize;
     let data = convolved(registers, (a, b), bits, blocks);
     let (number, over) = carried(registers, data.as_slice(), bits, length / 64)?;
     Some((number - over, length))
 }
 
-/// The coefficients of a product, times the number of blocks.
+/// Returns the coefficients of the product, scaled by the number of blocks.
 fn convolved(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, blocks: usize) -> Buffer {
     let tree = Tree::of(blocks);
     if let Some(parts) = tree.parts(blocks) {
@@ -89,8 +89,9 @@ fn convolved(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, 
     data
 }
 
-/// `common a` and `common b`, for which the common factor is transformed once. None where rounding may have changed them, or they are too
-/// different in length for that to gain, or so long that it would take much memory.
+/// Computes the products of `common` with both `factors`, transforming `common` only once. Returns `None` if
+/// rounding errors may have changed them, if they need different transform sizes, or if they would need too
+/// much memory.
 pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     let words = factors.map(|factor| common.len() + factor.len());
     let bits = bits(3 * words[0].max(words[1]));
@@ -112,7 +113,7 @@ pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2
         tree.join(registers, data.blocks());
         carried(registers, data.as_slice(), bits, words)
     };
-    // Long ones use all threads each, and would take much memory together.
+    // Large products each use all threads, and would need too much memory together.
     let (first, second) = if (PARALLEL_BLOCKS..ALONE_BLOCKS).contains(&blocks) {
         join(|| product(factors[0], words[0]), || product(factors[1], words[1]))
     } else {
@@ -121,12 +122,13 @@ pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2
     Some([first?.0, second?.0])
 }
 
-/// How many blocks the product of two numbers takes.
+/// The transform size, in blocks, for the product of two integers.
 fn blocks_of(factors: [&[u64]; 2], bits: u32) -> usize {
     blocks(factors.map(|factor| digits(factor.len(), bits)).iter().sum::<usize>().div_ceil(2 * WIDTH))
 }
 
-/// The next number of blocks that transforms have: eight times a power of two, or that by 5 or 6 eighths of it.
+/// Rounds up to a supported transform size: a power of two of at least 8 blocks, or from 64 blocks on also
+/// 5/8 or 6/8 of one.
 fn blocks(least: usize) -> usize {
     let whole = least.next_power_of_two().max(8);
     let parts = if whole < 64 { 8..=8 } else { 5..=8 };

@@ -1,8 +1,9 @@
-//! Words as digits of a transform, and its coefficients as words.
+//! Splits limbs into the digits that the FFT transforms, and converts the resulting coefficients back to
+//! limbs by propagating carries.
 //!
-//! Digits have `BITS` bits and either sign, so that sums of their products stay short. Those of the lower half are the real parts of
-//! the coefficients, those of the upper half the imaginary ones: with `x^length = i` that is the same polynomial. Eight
-//! digits are `BITS` bytes.
+//! Digits have `BITS` bits and are signed (balanced), which keeps sums of their products small. The lower
+//! half of the digits forms the real parts of the coefficients and the upper half the imaginary parts, which
+//! is the same polynomial modulo `x^length - i`. Eight digits occupy `BITS` bytes.
 
 #![expect(clippy::inline_always, reason = "see `lanes.rs`")]
 
@@ -17,14 +18,15 @@ use super::{
     lanes::{Lanes, Registers, Task},
 };
 
-/// What is added and taken off again to round a number below `2^51`.
+/// Adding and then subtracting this rounds a value below `2^51` to the nearest integer.
 const ROUNDING: f64 = 6_755_399_441_055_744.0;
-/// So many stretches of the digits are carried side by side. Their number of blocks is a multiple of half of it.
+/// The number of segments in which carries propagate in parallel. The number of blocks is always a multiple
+/// of half this value.
 const STRETCHES: usize = 16;
-/// Numbers of fewer blocks stay on one thread.
+/// Numbers with fewer blocks are processed on one thread.
 const PARALLEL_BLOCKS: usize = 4_096;
 
-/// Calls a task for its number of bits.
+/// Runs a SIMD routine with the digit size as a const generic.
 macro_rules! with_bits {
     ($registers:expr, $bits:expr, $task:ident { $($field:ident),* }) => {
         match $bits {
@@ -38,19 +40,20 @@ macro_rules! with_bits {
     };
 }
 
-/// The most bits for which the coefficients of so many digits are found without doubt, from 17 to 22.
+/// The largest digit size, from 17 to 22 bits, for which a transform of `digits` digits rounds reliably.
 ///
-/// Their errors were measured to be below `2^(2 bits + log2(digits) / 2 - 53)` for digits at random; here that is at most `2^-3`.
+/// For random digits, the measured error is below `2^(2 bits + log2(digits) / 2 - 53)`. The chosen size keeps
+/// that at most `2^-3`.
 pub(super) fn bits(digits: usize) -> u32 {
     (25 - digits.ilog2().div_ceil(4)).clamp(17, 22)
 }
 
-/// How many digits a number of so many words may have.
+/// The maximum number of digits in an integer of `words` limbs.
 pub(super) fn digits(words: usize, bits: u32) -> usize {
     (64 * words).div_ceil(bits as usize) + 1
 }
 
-/// Fills the blocks with the digits of a number.
+/// Fills the blocks with the digits of an integer.
 pub(super) fn spread(registers: Registers, words: &[u64], bits: u32, blocks: &mut [Block]) {
     with_bits!(registers.short(), bits, Spread { words, blocks });
 }
@@ -65,10 +68,10 @@ impl<const BITS: u32> Task for Spread<'_, BITS> {
 
     #[inline(always)]
     fn call<L: Lanes>(self) {
-        // SAFETY: every byte of a word is a byte. Processors with `Registers` have the lowest first.
+        // SAFETY: any `u64` can be read as bytes. All CPUs that have `Registers` are little-endian.
         let (_, bytes, _) = unsafe { self.words.align_to::<u8>() };
         let (count, step) = (self.blocks.len(), BITS as usize);
-        // Chains of iterators are not always compiled into this function, here and below.
+        // Use index loops here and below, because iterator chains are not always inlined.
         for place in 0..count {
             let re = group_of::<BITS>(bytes, place * step);
             let im = group_of::<BITS>(bytes, (count + place) * step);
@@ -77,7 +80,8 @@ impl<const BITS: u32> Task for Spread<'_, BITS> {
     }
 }
 
-/// Fills the blocks with a sum of stretches of a number's polynomial that are as long as they, each with its factor.
+/// Cuts an integer's polynomial into segments as long as `blocks`, and fills `blocks` with their sum,
+/// weighted by `factors`.
 pub(super) fn spread_sum(
     registers: Registers,
     (words, bits): (&[u64], u32),
@@ -88,7 +92,7 @@ pub(super) fn spread_sum(
     fill(registers, (words, bits), (factors, length), 0, blocks);
 }
 
-/// Those of the blocks from `first` on.
+/// Fills the part of the output of [`spread_sum`] that starts at block `first`.
 fn fill(
     registers: Registers,
     (words, bits): (&[u64], u32),
@@ -121,7 +125,7 @@ impl<const BITS: u32> Task for SpreadSum<'_, BITS> {
     #[inline(always)]
     fn call<L: Lanes>(self) {
         let Self { words, factors, length, first, blocks } = self;
-        // SAFETY: as for `Spread`.
+        // SAFETY: any `u64` can be read as bytes.
         let (_, bytes, _) = unsafe { words.align_to::<u8>() };
         let (step, above) = (BITS as usize, factors.len() * length);
         for (place, block) in blocks.iter_mut().enumerate() {
@@ -148,7 +152,7 @@ impl<const BITS: u32> Task for SpreadSum<'_, BITS> {
     }
 }
 
-/// The eight digits from a byte on. The first of them looks at the last bit before it.
+/// Extracts the eight digits that start at byte `from`. The first digit also depends on the preceding bit.
 #[inline(always)]
 fn group_of<const BITS: u32>(bytes: &[u8], from: usize) -> [f64; WIDTH] {
     if from > 0
@@ -166,7 +170,8 @@ fn group_of<const BITS: u32>(bytes: &[u8], from: usize) -> [f64; WIDTH] {
     digits_of::<BITS>(&window)
 }
 
-/// The digits of some bits are these as a number with a sign, and one more where the highest bit of those below is set.
+/// Each digit is its bit field read as a signed number, plus one if the top bit of the preceding field is
+/// set.
 #[inline(always)]
 fn digits_of<const BITS: u32>(window: &[u8; 32]) -> [f64; WIDTH] {
     let mut digits = [0; WIDTH];
@@ -187,8 +192,9 @@ fn digits_of<const BITS: u32>(window: &[u8; 32]) -> [f64; WIDTH] {
     numbers
 }
 
-/// The number with these coefficients, times the number of blocks; as many words as it has, and what goes beyond the last digit.
-/// None where a coefficient may not be the nearest integer.
+/// Rounds the coefficients, which are scaled by the number of blocks, and propagates carries. Returns an
+/// integer of at most `words` limbs and the carry out of the last digit, or `None` if a coefficient may have
+/// rounded to the wrong integer.
 pub(super) fn carried(
     registers: Registers,
     data: &[Block],
@@ -197,17 +203,18 @@ pub(super) fn carried(
 ) -> Option<(Integer, i64)> {
     let stretch_bytes = 2 * data.len() / STRETCHES * bits as usize;
     written(words, (stretch_bytes * STRETCHES).div_ceil(8), |all| {
-        // SAFETY: every byte of a word is a byte, and any bytes are a word.
+        // SAFETY: any `u64` can be accessed as bytes, and every bit pattern is a valid `u64`.
         let (_, bytes, _) = unsafe { all.align_to_mut::<u8>() };
         let bytes = &mut bytes[..stretch_bytes * STRETCHES];
         let carries = stretches(registers, (data, bits), 0, bytes)?;
-        // Each stretch began without what the one below it had over.
+        // Each segment started without a carry in, so add the carry out of the segment below.
         let over = (1..).zip(carries);
         Some(over.map(|(stretch, carry)| add(&mut bytes[stretch * stretch_bytes..], carry)).sum())
     })
 }
 
-/// The number whose words are the first of those that `write` writes over as many zeros: a long one is not copied.
+/// Builds an integer in place, without a copy. `write` fills at least `room` zeroed limbs, of which the first
+/// `words` are retained.
 fn written<T>(
     words: usize,
     room: usize,
@@ -215,7 +222,8 @@ fn written<T>(
 ) -> Option<(Integer, T)> {
     let room = room.max(words);
     let mut number = Integer::from(1) << (64 * room - 1);
-    // SAFETY: it has as many words, which all have been written, and is a number again before anybody looks at it.
+    // SAFETY: the integer has `room` initialized limbs, and `mpz_limbs_finish` normalizes it before any other
+    // access.
     let told = unsafe {
         let first = gmp::mpz_limbs_modify(number.as_raw_mut(), room.try_into().ok()?);
         let all = slice::from_raw_parts_mut(first, room);
@@ -228,10 +236,10 @@ fn written<T>(
     Some((number, told?))
 }
 
-/// Adds an integer, which may be negative, and says what goes beyond the last byte.
+/// Adds a signed carry to a little-endian number, and returns the carry out.
 #[expect(
     clippy::cast_possible_truncation,
-    reason = "carries are integers below 2^40, and bytes the last eight bits"
+    reason = "carries are integers below 2^40, and each byte takes the low eight bits"
 )]
 fn add(bytes: &mut [u8], carry: f64) -> i64 {
     let mut carry = carry as i64;
@@ -246,7 +254,7 @@ fn add(bytes: &mut [u8], carry: f64) -> i64 {
     carry
 }
 
-/// The bytes of the stretches from `first` on, and what each has over.
+/// Writes the bytes of the segments from `first` on, and returns the carry out of each segment.
 fn stretches(
     registers: Registers,
     (data, bits): (&[Block], u32),
@@ -277,8 +285,9 @@ struct Carry<'d, const BITS: u32> {
 impl<const BITS: u32> Task for Carry<'_, BITS> {
     type Output = Option<[f64; STRETCHES]>;
 
-    /// A register has the next digits of as many stretches. A sum less its rounded quotient by the base is a digit; half the base is
-    /// taken off before and added behind, so that digits are not negative.
+    /// Each lane processes one segment. A digit is the running sum minus the base times the rounded quotient
+    /// of the sum by the base. Half the base is subtracted before and added afterwards, so that digits are
+    /// non-negative.
     #[inline(always)]
     fn call<L: Lanes>(self) -> Self::Output {
         let Self { data, first, bytes } = self;
@@ -338,12 +347,12 @@ impl<const BITS: u32> Task for Carry<'_, BITS> {
         }
         let mut errors = [0.0_f64; WIDTH];
         error.store(&mut errors);
-        // Where some are as far off as this, others may be nearer to the wrong integer.
+        // If some errors are this large, other coefficients may have rounded to the wrong integer.
         errors.iter().all(|error| *error < 0.3).then_some(carries)
     }
 }
 
-/// Writes the first bytes of every lane to its stretch.
+/// Writes the first `count` bytes of each lane to that lane's segment.
 #[inline(always)]
 fn put<L: Lanes>(word: L, bytes: &mut [u8], (at, stretch_bytes): (usize, usize), count: usize) {
     let mut lanes = [0.0; WIDTH];

@@ -1,4 +1,5 @@
-//! Products that another one than the processor makes, looked at through a prime before they are used.
+//! Offloads products to the computation's multiplier, such as a GPU, and checks each result modulo a prime
+//! before it is used.
 
 use std::sync::LazyLock;
 
@@ -8,14 +9,15 @@ use crate::{control::Control, residues::WordReducer};
 
 static REDUCER: LazyLock<WordReducer> = LazyLock::new(WordReducer::cheapest);
 
-/// `a b`, or `a^2` without b, by the multiplier that the computation was given, where it has one that is faster.
+/// Computes `a b`, or `a^2` if `b` is `None`. Returns `None` if there is no multiplier, if it declines, or if
+/// its result is wrong.
 pub(super) fn product(control: &Control, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     let words = control.multiplier()?.product(a, b)?;
     judged(control, [(&words, a, b.unwrap_or(a))])?;
     Some(Integer::from_digits(&words, Order::Lsf))
 }
 
-/// `common a` and `common b`, likewise.
+/// Like [`product`], for the products of `common` with both `factors`.
 pub(super) fn products(control: &Control, common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     let products = control.multiplier()?.products(common, factors)?;
     let [(first, a), (second, b)] = [(&products[0], factors[0]), (&products[1], factors[1])];
@@ -23,7 +25,8 @@ pub(super) fn products(control: &Control, common: &[u64], factors: [&[u64]; 2]) 
     Some(products.map(|words| Integer::from_digits(&words, Order::Lsf)))
 }
 
-/// None where a product is not that of its factors.
+/// Checks each product against the residues of its factors. On a mismatch, notifies the multiplier and
+/// returns `None`.
 fn judged<const COUNT: usize>(
     control: &Control,
     products: [(&Vec<u64>, &[u64], &[u64]); COUNT],

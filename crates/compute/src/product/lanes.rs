@@ -1,78 +1,80 @@
-//! Doubles side by side in one register, and the functions that are compiled for processors with such registers.
+//! Abstracts over SIMD vectors of doubles, and dispatches generic routines to the vector width that the CPU
+//! supports.
 
 #[cfg(any(test, not(target_arch = "x86_64")))]
 mod plain;
 #[cfg(target_arch = "x86_64")]
 mod x86;
 
-/// `2^52`: its last bits are those of an integer below it that is added.
+/// Adding `2^52` to an integer below it puts the integer in the low mantissa bits.
 const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
 
-/// Numbers of one register.
+/// A SIMD vector of doubles.
 pub(super) trait Lanes: Copy {
-    /// How many.
+    /// The number of lanes.
     const COUNT: usize;
 
-    /// The first numbers of a slice.
+    /// Loads the first `COUNT` elements of a slice.
     fn load(from: &[f64]) -> Self;
     fn store(self, to: &mut [f64]);
     fn all(value: f64) -> Self;
     fn plus(self, other: Self) -> Self;
     fn minus(self, other: Self) -> Self;
     fn times(self, other: Self) -> Self;
-    /// `self factor + more`.
+    /// `self * factor + more`, fused.
     fn times_plus(self, factor: Self, more: Self) -> Self;
-    /// `more - self factor`.
+    /// `more - self * factor`, fused.
     fn times_from(self, factor: Self, more: Self) -> Self;
-    /// The larger of itself and the magnitude of another one.
+    /// `max(self, abs(other))` in each lane.
     fn largest(self, other: Self) -> Self;
-    /// The numbers from place `from` on, where others follow.
+    /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.
     fn across(self, above: Self, from: usize) -> Self;
-    /// The bits of all lanes, and above `up` of them those of integers from 0 to below `2^52`.
+    /// Converts `integers`, which lie in `[0, 2^52)`, to raw bits, shifts them left by `up` and ORs them into
+    /// `self`.
     fn filled(self, integers: Self, up: u32) -> Self;
-    /// Integers from 0 to below `2^52` as bits, less the lowest ones.
+    /// Converts integers in `[0, 2^52)` to raw bits and shifts them right by `cut`.
     fn bits(self, cut: u32) -> Self;
-    /// Rows for columns, of as many registers as they have numbers.
+    /// Transposes a square matrix of `COUNT` vectors.
     fn transpose(rows: &mut [Self]);
 }
 
-/// What is done with registers, whatever their length.
+/// A routine that is generic over the vector width.
 pub(super) trait Task {
     type Output;
 
     fn call<L: Lanes>(self) -> Self::Output;
 }
 
-/// The registers of a processor.
+/// A SIMD instruction set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Registers {
-    /// Whatever the compiler finds.
+    /// Portable arrays, which the compiler may vectorize.
     #[cfg(any(test, not(target_arch = "x86_64")))]
     Plain,
-    /// Of four doubles.
+    /// Four doubles per vector.
     #[cfg(target_arch = "x86_64")]
     Avx2,
-    /// Of eight.
+    /// Eight doubles per vector.
     #[cfg(target_arch = "x86_64")]
     Avx512,
 }
 
 impl Registers {
-    /// Those of this processor with which transforms are fast, the longest first.
+    /// The instruction sets of this CPU that make the FFT fast, widest first.
     #[cfg(target_arch = "x86_64")]
     pub(super) fn found() -> impl Iterator<Item = Self> {
         x86::found()
     }
 
-    /// Those of this processor with which transforms are fast: it must multiply and add in one step, as every ARM processor of 64 bits
-    /// does.
+    /// The instruction sets of this CPU that make the FFT fast. That requires fused multiply-add, which every
+    /// 64-bit ARM CPU has.
     #[cfg(not(target_arch = "x86_64"))]
     pub(super) fn found() -> impl Iterator<Item = Self> {
         let is_there = cfg!(all(target_arch = "aarch64", target_endian = "little"));
         is_there.then_some(Self::Plain).into_iter()
     }
 
-    /// Those for what gains nothing from longer ones.
+    /// The instruction set for routines that gain nothing from wider vectors.
     pub(super) fn short(self) -> Self {
         match self {
             #[cfg(target_arch = "x86_64")]
@@ -81,15 +83,15 @@ impl Registers {
         }
     }
 
-    /// Does a task with them.
+    /// Runs a routine with this instruction set.
     pub(super) fn run<T: Task>(self, task: T) -> T::Output {
         match self {
             #[cfg(any(test, not(target_arch = "x86_64")))]
             Self::Plain => task.call::<[f64; 4]>(),
-            // SAFETY: `found` gives only what the processor has.
+            // SAFETY: `found` yields only instruction sets that the CPU supports.
             #[cfg(target_arch = "x86_64")]
             Self::Avx2 => unsafe { x86::by_fours(task) },
-            // SAFETY: as above.
+            // SAFETY: `found` yields only instruction sets that the CPU supports.
             #[cfg(target_arch = "x86_64")]
             Self::Avx512 => unsafe { x86::by_eights(task) },
         }

@@ -1,14 +1,15 @@
-//! Products of long integers by transforms, where the processor multiplies and adds doubles in one step (x86-64 with AVX2, ARM): three
-//! to five times as fast as GMP's from some hundred words on.
+//! Multiplies big integers with a floating-point FFT on CPUs with fused multiply-add (x86-64 with AVX2, and
+//! ARM). From a few hundred limbs on, it is three to five times as fast as GMP.
 //!
-//! A number is a polynomial of short digits (`digits.rs`). Polynomials are multiplied as their remainders by many short ones
-//! (`tree.rs`), in complex doubles as long as the registers are (`lanes.rs`, `block.rs`). The coefficients that come out are
-//! integers but for what was rounded, and so much is left free that this stays far below one half. Long quotients are made of products
-//! by Newton's reciprocal, and corrected by their rest (`quotient.rs`).
+//! An integer is treated as a polynomial with small digits as coefficients (`digits.rs`). Polynomials are
+//! multiplied through their remainders modulo many short polynomials (`tree.rs`), in SIMD vectors of complex
+//! doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding error, and the
+//! digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton reciprocal and
+//! corrects the quotient by its remainder (`quotient.rs`).
 //!
-//! Where rounding comes near one half, which takes digits that somebody chose, GMP multiplies. None of this has to be trusted:
-//! whoever computes at length compares each product and quotient with the residue that it must have modulo a prime
-//! (`constants/long.rs`), and has one that is wrong made once more by GMP.
+//! If the rounding error approaches 1/2, which takes specially chosen digits, GMP multiplies instead. The
+//! results need not be trusted: long computations check every product and quotient modulo a prime
+//! (`constants/long.rs`), and recompute a wrong one with GMP.
 
 mod block;
 mod buffer;
@@ -25,23 +26,23 @@ use crate::control::Control;
 
 pub(crate) use self::quotient::quotient_and_rest;
 
-/// Words of the shorter factor from which on transforms are faster than GMP. On ARM that is not measured, and they begin where they
-/// should have a lead.
+/// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is not measured; it
+/// is set where the FFT should be ahead.
 const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
-/// The same of a square.
+/// The same threshold for squaring.
 const ROOT_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 200 } else { 500 };
 
-/// How something is computed.
+/// Selects the multiplication backend.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Way<'c> {
-    /// In the shortest time, by whatever the computation was given.
+    /// The fastest backend available to the computation.
     Fast(&'c Control),
-    /// Again, after the result was wrong: by GMP alone.
+    /// GMP only, for the retry after a wrong result.
     Sure,
 }
 
-/// A number to try products with: words as good as drawn, by Steele, Lea and Flood's `SplitMix` from a seed. Numbers that are made of
-/// each other may have digits that add up, which takes longer.
+/// Generates a pseudorandom test operand of `words` limbs with `SplitMix` (Steele, Lea and Flood). Operands
+/// derived from each other may have correlated digits, which makes a product slower.
 #[must_use]
 pub fn sample(words: usize, seed: u64) -> Vec<u64> {
     let mixed = |place: u64| {
@@ -53,13 +54,12 @@ pub fn sample(words: usize, seed: u64) -> Vec<u64> {
     (1..=words as u64).map(mixed).collect()
 }
 
-/// `a b` by the processor, as fast as it can.
+/// Multiplies with the fastest CPU backend.
 pub fn on_processor(a: &[u64], b: &[u64]) -> Integer {
     let [a, b] = [a, b].map(|words| Integer::from_digits(words, Order::Lsf));
     product(&a, &b, Way::Fast(&Control::default()))
 }
 
-/// `a b`.
 pub(crate) fn product(a: &Integer, b: &Integer, way: Way<'_>) -> Integer {
     let (words, others) = (a.as_limbs(), b.as_limbs());
     match way {
@@ -74,7 +74,8 @@ pub(crate) fn product(a: &Integer, b: &Integer, way: Way<'_>) -> Integer {
     }
 }
 
-/// `common a` and `common b`, where it is faster to make both together.
+/// Computes the products of `common` with both `factors`. Returns `None` unless computing them together is
+/// faster.
 pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 2]) -> Option<[Integer; 2]> {
     let (words, others) = (common.as_limbs(), factors.map(Integer::as_limbs));
     if words.len().min(others[0].len()).min(others[1].len()) < FACTOR_WORDS_MIN {
@@ -85,7 +86,6 @@ pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 
     Some(found.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
 }
 
-/// `a^2`.
 pub(crate) fn square(a: &Integer, way: Way<'_>) -> Integer {
     let words = a.as_limbs();
     let magnitude = match way {
@@ -95,13 +95,14 @@ pub(crate) fn square(a: &Integer, way: Way<'_>) -> Integer {
     magnitude.unwrap_or_else(|| Integer::from(a.square_ref()))
 }
 
-/// `a b`, or `a^2` without b, in another way than GMP's.
+/// Computes `a b`, or `a^2` if `b` is `None`, on the offload device or by FFT. Returns `None` if GMP should
+/// be used.
 fn multiplied(control: &Control, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     elsewhere::product(control, a, b).or_else(|| by_transforms(a, b))
 }
 
-/// `a b - known`, or `a^2 - known` without b, where that has at most so many bits: the more of a product is known, the shorter are
-/// its transforms.
+/// Computes `a b - known`, or `a^2 - known` if `b` is `None`. The result must have at most `bits` bits, which
+/// permits a shorter, wraparound transform.
 pub(crate) fn product_less(
     (a, b): (&Integer, Option<&Integer>),
     known: &Integer,
@@ -117,8 +118,9 @@ pub(crate) fn product_less(
     };
     let is_negative = b.is_some_and(|b| (*a < 0) != (*b < 0));
     let mut difference = if is_negative { -product } else { product } - known;
-    // Of all numbers that are the same modulo `2^length + 1`, the difference is the one next to zero. What is known has at most twice
-    // the length, so that two turns lead there. One that is longer than was said comes out wrong, and is seen by its residue.
+    // The difference is the representative nearest to zero modulo `2^length + 1`. `known` has at most twice
+    // that length, so two reductions suffice. A difference longer than `bits` comes out wrong and fails its
+    // residue check.
     for _ in 0..2 {
         let turns = (Integer::from(&difference >> (length - 1)) + 1_u32) >> 1_u32;
         difference -= Integer::from(&turns << length);
@@ -127,7 +129,8 @@ pub(crate) fn product_less(
     difference
 }
 
-/// `a b`, or `a^2` without b, of the magnitudes, modulo `2^N + 1`, and N, which is at least so many.
+/// Multiplies the magnitudes modulo `2^N + 1` for some `N >= bits`, and returns the product and N. Squares
+/// `a` if `b` is `None`.
 fn modulo(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(Integer, usize)> {
     let (words, others) = (a.as_limbs(), b.map(Integer::as_limbs));
     if words.len().min(others.unwrap_or(words).len()) < ROOT_WORDS_MIN {
@@ -136,23 +139,23 @@ fn modulo(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(Integer, usize
     convolution::product_modulo(lanes::Registers::found().next()?, (words, others), bits.try_into().ok()?)
 }
 
-/// Gives the memory that is kept for further products back to the system.
+/// Frees the cached buffers and the large twiddle tables.
 pub(crate) fn release() {
     buffer::release();
     tree::release();
 }
 
-/// Whether this processor has what transforms take.
+/// Returns whether this CPU supports the FFT.
 fn is_available() -> bool {
     lanes::Registers::found().next().is_some()
 }
 
-/// `a b`, or `a^2` without b.
+/// Computes `a b`, or `a^2` if `b` is `None`.
 fn by_transforms(a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     convolution::product(lanes::Registers::found().next()?, a, b)
 }
 
-/// `common a` and `common b`.
+/// Computes the products of `common` with both `factors`.
 fn both_by_transforms(common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     convolution::products(lanes::Registers::found().next()?, common, factors)
 }
@@ -163,7 +166,7 @@ mod tests {
 
     use super::*;
 
-    /// A number of so many words that is mostly ones, mostly zeros or neither.
+    /// Generates an integer of `words` limbs from runs of all-ones, zero and random limbs.
     fn number(words: usize) -> impl Strategy<Value = Integer> {
         let word = prop_oneof![Just(u64::MAX), Just(0), any::<u64>()];
         (prop::collection::vec((word, 1_usize..400), 1..40), any::<bool>()).prop_map(
@@ -178,7 +181,7 @@ mod tests {
 
     #[test]
     fn the_largest_coefficients_are_told_at_every_shape() {
-        // Around all numbers of blocks, with both parities of the logarithm of their length.
+        // Sizes around every supported block count, with both odd and even powers of two.
         for count in [
             800, 1_024, 1_280, 1_400, 2_048, 2_560, 3_072, 3_584, 4_096, 5_120, 6_144, 7_168, 8_192, 40_960,
             65_536,
@@ -230,7 +233,7 @@ mod tests {
         }
     }
 
-    /// Half of a modulus is as near to zero as its opposite.
+    /// The difference is half the modulus, where both representatives are about equally close to zero.
     #[test]
     fn a_difference_that_is_longer_than_was_said_comes_to_an_end() {
         let [a, b] = [1 << 40, 1 << 41].map(|seed| Integer::from_digits(&sample(1_000, seed), Order::Lsf));
@@ -247,9 +250,9 @@ mod tests {
             for words in [150, 333, 1_000, 4_097, 20_000, 70_001] {
                 let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
                 let [first, second] = [&a, &b].map(|words| Integer::from_digits(words, Order::Lsf));
-                let product = convolution::product(registers, &a, Some(&b)).expect("no digits that add up");
+                let product = convolution::product(registers, &a, Some(&b)).expect("no rounding error");
                 assert!(product == Integer::from(&first * &second), "{registers:?}, {words} words");
-                let square = convolution::product(registers, &a, None).expect("no digits that add up");
+                let square = convolution::product(registers, &a, None).expect("no rounding error");
                 assert!(square == first.square(), "{registers:?}, {words} words");
             }
         }

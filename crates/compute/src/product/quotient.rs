@@ -1,26 +1,28 @@
-//! Quotients of long integers by Newton's reciprocal, which costs a few products.
+//! Divides big integers with a Newton reciprocal, at the cost of a few products.
 //!
-//! The quotient comes in two halves, so that the reciprocal needs only half of its digits (Karp and Markstein,
-//! "High-precision division and square root", 1997). What is rounded on the way leaves it a few units off; the rest says
-//! which way, and is put right.
+//! The quotient is computed in two halves, so the reciprocal needs only half the precision (Karp and
+//! Markstein, "High-precision division and square root", 1997). Rounding leaves the quotient off by a few
+//! units, which are then corrected using the remainder.
 
 use rug::Integer;
 
 use super::{Way, is_available, product, product_less};
 use crate::control::{Cancelled, Control};
 
-/// Bits of the quotient and of the divisor from which on this is faster than GMP.
+/// This method is faster than GMP once both the quotient and the divisor have this many bits.
 const BITS_MIN: u64 = 300_000;
-/// Reciprocals of so many bits are left to GMP.
+/// GMP computes reciprocals of up to this many bits.
 const RECIPROCAL_BITS: u64 = 20_000;
-/// Bits of the divisor beyond those of its reciprocal that are looked at.
+/// Guard bits of the divisor beyond the precision of its reciprocal.
 const MORE_BITS: u64 = 8;
-/// Bits that what is left of a dividend may have beyond those of the divisor, which no quotient here is as far off as to reach.
+/// The number of bits by which a partial remainder may exceed the divisor. No quotient estimate is inaccurate
+/// enough to reach this.
 const REST_BITS: u64 = 8;
-/// Units that the quotient may be off before it is left to GMP; only a machine that computes wrongly gets there.
+/// The limit on correction steps before falling back to GMP. Only a hardware fault can reach it.
 const UNITS_MAX: u32 = 8;
 
-/// `floor(a / b)` and the rest, for positive b; anything at all once `control` is cancelled.
+/// Returns `floor(a / b)` and the remainder, for positive b. The result is meaningless if the computation is
+/// cancelled.
 pub(crate) fn quotient_and_rest(a: &Integer, b: &Integer, way: Way<'_>) -> (Integer, Integer) {
     let found = match way {
         Way::Fast(control) => by_reciprocal(a, b, control),
@@ -33,10 +35,10 @@ pub(crate) fn quotient_and_rest(a: &Integer, b: &Integer, way: Way<'_>) -> (Inte
     }
 }
 
-/// None where GMP is faster.
+/// Returns `None` if GMP should divide instead.
 ///
-/// With the reciprocal within `2^(2 - w)` of its value, a half of the quotient that has `w - 31` bits at most is off by less
-/// than 2 when it is cut.
+/// The reciprocal of width w has a relative error below `2^(2 - w)`. Each half of the quotient has at most
+/// `w - 31` bits, so its error after truncation is below 2.
 fn by_reciprocal(
     a: &Integer,
     b: &Integer,
@@ -76,17 +78,18 @@ fn by_reciprocal(
     Ok(None)
 }
 
-/// About `a 2^-places` times a reciprocal of `width` bits behind the point.
+/// Approximates `a 2^-places` times a reciprocal with `width` fractional bits.
 fn quotient(a: &Integer, inverse: &Integer, (places, width): (u64, u64), control: &Control) -> Integer {
     let cut = bits(a).saturating_sub(width + MORE_BITS);
     let top = Integer::from(a >> shift(cut));
     product(&top, inverse, Way::Fast(control)) >> shift(width + places - cut)
 }
 
-/// `2^length / b` with `width` bits behind the point, for b of `length` bits: off by less than `2^(2 - width)`, relatively.
+/// Computes `2^length / b` with `width` fractional bits, for b of `length` bits. The relative error is below
+/// `2^(2 - width)`.
 ///
-/// A step takes an error e to `e^2`, at most `2^(-28 - width)`; of the divisor `2^(-7 - width)` is cut off, of the defect
-/// `2^(-8 - width)`, and of the result `2^-width`.
+/// A Newton step turns an error e into `e^2`, which is at most `2^(-28 - width)`. Truncation adds
+/// `2^(-7 - width)` from the divisor, `2^(-8 - width)` from the residual, and `2^-width` from the result.
 fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result<Integer, Cancelled> {
     let top_bits = width + MORE_BITS;
     let top = if length > top_bits {
@@ -130,7 +133,8 @@ mod tests {
 
     use super::*;
 
-    /// A number of so many words: ones, zeros or neither from some word on.
+    /// Generates an integer of `words` limbs: random on one side of a random limb, and all ones or all zeros
+    /// on the other.
     fn number(words: usize) -> impl Strategy<Value = Integer> {
         (prop::collection::vec(any::<u64>(), words), 0..=words, any::<bool>(), any::<bool>()).prop_map(
             |(mut words, place, ones, above)| {
@@ -159,7 +163,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(40))]
 
         #[test]
-        fn quotients_and_rests_are_those_of_gmp(
+        fn quotients_and_remainders_match_gmp(
             (a, b) in (5_000_usize..9_000, 4_700_usize..9_000)
                 .prop_flat_map(|(quotient, divisor)| (number(quotient + divisor), number(divisor))),
         ) {

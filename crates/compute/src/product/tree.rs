@@ -1,8 +1,10 @@
-//! Polynomials with complex coefficients, split into their remainders and put together again.
+//! Implements the FFT as a tree of polynomial remainders. The forward transform splits a complex polynomial
+//! into remainders, and the inverse transform recombines them.
 //!
-//! A node is a polynomial modulo `x^(4m) - v`. With `w^2 = v` and `e^2 = w` it is split into those modulo `x^m - e`, `x^m + e`,
-//! `x^m - ie` and `x^m + ie`, and so on, down to polynomials of a single block. All of a node is multiplied by the same few
-//! roots, so that nothing is permuted. Numbers of blocks that are no power of four begin with a step by two, three or five.
+//! A node is a polynomial modulo `x^(4m) - v`. With `w^2 = v` and `e^2 = w`, it splits into its remainders
+//! modulo `x^m - e`, `x^m + e`, `x^m - ie` and `x^m + ie`, recursively down to single blocks. All butterflies
+//! of a node use the same few twiddle factors, and no permutation is needed. If the number of blocks is not a
+//! power of four, the transform begins with radix-2, radix-3 or radix-5 steps.
 
 #![expect(clippy::inline_always, reason = "see `lanes.rs`")]
 
@@ -19,14 +21,15 @@ use super::{
     lanes::{Lanes, Registers, Task},
 };
 
-/// Nodes of so many blocks stay in the nearest cache.
+/// Nodes of up to this many blocks fit in the L1 cache.
 const NEAR_BLOCKS: usize = 64;
-/// Polynomials of so many blocks are never all in memory but for the product: each part of a factor is made from its digits.
+/// From this size on, the factors are transformed part by part, directly from their digits, so only the
+/// product is ever fully in memory.
 pub(super) const IN_PARTS_BLOCKS: usize = 1 << 20;
-/// Nodes of fewer blocks stay on one thread.
+/// Nodes with fewer blocks are processed on one thread.
 const PARALLEL_BLOCKS: usize = 2_048;
 
-/// An angle, as a part of a whole turn.
+/// An angle, as the fraction `part / of` of a full turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Turn {
     part: u64,
@@ -34,7 +37,7 @@ struct Turn {
 }
 
 impl Turn {
-    /// The angle and so many whole turns, divided.
+    /// Adds `turns` full turns and divides the angle by `by`.
     fn divided(self, turns: u64, by: u64) -> Self {
         Self { part: self.part + turns * self.of, of: self.of * by }
     }
@@ -43,8 +46,9 @@ impl Turn {
         Self { part: self.part * count % self.of, of: self.of }
     }
 
-    /// The number there on the unit circle. It is computed from the nearest quarter of a turn, where the angle is small.
-    #[expect(clippy::cast_precision_loss, reason = "it is rounded once")]
+    /// The point on the unit circle at this angle. For accuracy, it is computed from the offset to the
+    /// nearest quarter turn.
+    #[expect(clippy::cast_precision_loss, reason = "each integer is rounded only once")]
     fn root(self) -> Factor {
         let quarter = (8 * self.part + self.of) / (2 * self.of);
         let (ahead, behind) = (4 * self.part, quarter * self.of);
@@ -59,36 +63,37 @@ impl Turn {
     }
 }
 
-/// `w` and `e` of a node.
+/// The twiddle factors `w` (`own`) and `e` (`even`) of a node.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Roots {
     own: Factor,
     even: Factor,
 }
 
-/// How polynomials of a length are split.
+/// The plan for transforms of one size.
 pub(super) enum Tree {
-    /// By fours. The children of node i are `4i + 1` to `4i + 4`.
+    /// Radix-4 steps. The children of node i are `4i + 1` to `4i + 4`.
     Fours(Arc<[Roots]>),
-    /// First into a few.
+    /// One step of radix 2 to 5, given by its forward and inverse matrices, followed by the plans of the
+    /// children.
     Few { forward: Vec<Factor>, backward: Vec<Factor>, children: Vec<Tree> },
 }
 
-/// Those that were needed before, by their blocks.
+/// Cached plans, by number of blocks.
 static TREES: RwLock<BTreeMap<usize, Arc<Tree>>> = RwLock::new(BTreeMap::new());
-/// The roots of what is split by fours, by the angle of its v.
+/// Cached radix-4 twiddle tables, by the angle of the top node's v.
 static ROOTS: Mutex<BTreeMap<Turn, Arc<[Roots]>>> = Mutex::new(BTreeMap::new());
 
-/// Trees of more blocks are forgotten when a computation ends.
+/// Larger plans are evicted when a computation ends.
 const KEPT_BLOCKS: usize = 1 << 16;
 
-/// Forgets what is long.
+/// Evicts large plans and twiddle tables from the caches.
 pub(super) fn release() {
     TREES.write().unwrap_or_else(PoisonError::into_inner).retain(|blocks, _| *blocks <= KEPT_BLOCKS);
     ROOTS.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, roots| roots.len() <= KEPT_BLOCKS / 3);
 }
 
-/// The first `count` at least, below a node.
+/// Returns the twiddle factors of at least the first `count` nodes of the subtree with angle `turn`.
 fn roots(turn: Turn, count: usize) -> Arc<[Roots]> {
     let mut known = ROOTS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(roots) = known.get(&turn).filter(|roots| roots.len() >= count) {
@@ -111,7 +116,7 @@ fn roots(turn: Turn, count: usize) -> Arc<[Roots]> {
 }
 
 impl Tree {
-    /// For polynomials of so many blocks modulo `x^length - i`.
+    /// Returns the plan for polynomials of `blocks` blocks modulo `x^length - i`.
     pub(super) fn of(blocks: usize) -> Arc<Self> {
         if let Some(tree) = TREES.read().unwrap_or_else(PoisonError::into_inner).get(&blocks) {
             return Arc::clone(tree);
@@ -128,7 +133,7 @@ impl Tree {
         tree
     }
 
-    /// Modulo `x^length - v`, with the angle of v.
+    /// Builds the plan for polynomials modulo `x^length - v`, where `turn` is the angle of v.
     fn new(turn: Turn, blocks: usize) -> Self {
         match blocks {
             _ if blocks.is_multiple_of(5) => Self::few(turn, 5, blocks),
@@ -150,8 +155,8 @@ impl Tree {
         Self::Few { forward: rows.concat(), backward, children }
     }
 
-    /// Where polynomials are so long that they are better split part by part: for each the factors of the stretches that it is the sum
-    /// of, and how it is split itself.
+    /// If the transform is large enough to run part by part, returns each part's plan and the weights of the
+    /// input segments that sum to that part.
     pub(super) fn parts(&self, blocks: usize) -> Option<impl ExactSizeIterator<Item = (&[Factor], &Self)>> {
         match self {
             Self::Few { forward, children, .. } if blocks >= IN_PARTS_BLOCKS => {
@@ -161,14 +166,15 @@ impl Tree {
         }
     }
 
-    /// From the coefficients of the parts to those of the whole, times the number of blocks.
+    /// Recombines the coefficients of the parts into those of the whole polynomial, scaled by the number of
+    /// blocks.
     pub(super) fn join_parts(&self, registers: Registers, data: &mut [Block]) {
         if let Self::Few { backward, .. } = self {
             mix(registers, data, backward);
         }
     }
 
-    /// From coefficients to remainders.
+    /// The forward transform, from coefficients to remainders.
     pub(super) fn split(&self, registers: Registers, data: &mut [Block]) {
         match self {
             Self::Fours(roots) => split(registers, data, roots, 0),
@@ -179,7 +185,7 @@ impl Tree {
         }
     }
 
-    /// From remainders to coefficients, times the number of blocks.
+    /// The inverse transform, from remainders to coefficients scaled by the number of blocks.
     pub(super) fn join(&self, registers: Registers, data: &mut [Block]) {
         match self {
             Self::Fours(roots) => join_up(registers, data, roots, 0),
@@ -190,7 +196,7 @@ impl Tree {
         }
     }
 
-    /// `a <- a b`, of remainders; without b, `a^2`.
+    /// Multiplies transformed polynomials in place: `a <- a b`, or `a <- a^2` if `b` is `None`.
     pub(super) fn multiply(&self, registers: Registers, a: &mut [Block], b: Option<&[Block]>) {
         match self {
             Self::Fours(roots) => {
@@ -207,7 +213,7 @@ impl Tree {
     }
 }
 
-/// Goes to all children, on several threads where it is worth it.
+/// Applies `act` to each child, in parallel if the data is large.
 fn each(trees: &[Tree], data: &mut [Block], act: &(impl Fn(&Tree, &mut [Block]) + Sync)) {
     if let [tree] = trees {
         return act(tree, data);
@@ -223,7 +229,7 @@ fn each(trees: &[Tree], data: &mut [Block], act: &(impl Fn(&Tree, &mut [Block]) 
     }
 }
 
-/// The same for the children of a node that is split by fours.
+/// Applies `act` to the four children of a radix-4 node, in parallel if the data is large.
 fn each_quarter(data: &mut [Block], first: usize, act: &(impl Fn(&mut [Block], usize) + Sync)) {
     let is_long = data.len() >= PARALLEL_BLOCKS;
     let [a, b, c, d] = quarters(data);
@@ -247,7 +253,7 @@ fn quarters(data: &mut [Block]) -> [&mut [Block]; 4] {
     [a, b, c, d]
 }
 
-/// Does the same at all places of a few parts, on several threads where it is worth it.
+/// Applies `act` to corresponding ranges of several slices, in parallel if the data is large.
 fn at_each_place<const COUNT: usize>(
     parts: [&mut [Block]; COUNT],
     act: &(impl Fn([&mut [Block]; COUNT]) + Sync),
@@ -282,7 +288,7 @@ fn join_up(registers: Registers, data: &mut [Block], roots: &[Roots], node: usiz
     at_each_place(quarters(data), &|parts| registers.run(Join { parts, roots: roots[node] }));
 }
 
-/// Splits a node into its four children.
+/// The radix-4 butterflies that split a node into its children.
 struct Split<'d> {
     parts: [&'d mut [Block]; 4],
     roots: Roots,
@@ -296,7 +302,7 @@ impl Task for Split<'_> {
         let [own, even] = [Part::<L>::all(self.roots.own), Part::all(self.roots.even)];
         let odd = Part::all([-self.roots.even[1], self.roots.even[0]]);
         let [a, b, c, d] = self.parts;
-        // Chains of iterators are not always compiled into this function.
+        // Use an index loop, because iterator chains are not always inlined.
         for place in 0..a.len().min(b.len()).min(c.len()).min(d.len()) {
             let (a, b, c, d) = (&mut a[place], &mut b[place], &mut c[place], &mut d[place]);
             let mut from = 0;
@@ -316,7 +322,7 @@ impl Task for Split<'_> {
     }
 }
 
-/// Puts four children together, times four.
+/// The inverse radix-4 butterflies, which recombine four children and scale by four.
 struct Join<'d> {
     parts: [&'d mut [Block]; 4],
     roots: Roots,
@@ -331,7 +337,7 @@ impl Task for Join<'_> {
         let (odd, own) = (Part::<L>::all([-even[1], -even[0]]), Part::all([own[0], -own[1]]));
         let even = Part::all([even[0], -even[1]]);
         let [a, b, c, d] = self.parts;
-        // Chains of iterators are not always compiled into this function.
+        // Use an index loop, because iterator chains are not always inlined.
         for place in 0..a.len().min(b.len()).min(c.len()).min(d.len()) {
             let (a, b, c, d) = (&mut a[place], &mut b[place], &mut c[place], &mut d[place]);
             let mut from = 0;
@@ -350,7 +356,7 @@ impl Task for Join<'_> {
     }
 }
 
-/// Splits a node, and all below it.
+/// The forward transform of a whole subtree.
 struct SplitAll<'d> {
     data: &'d mut [Block],
     roots: &'d [Roots],
@@ -364,7 +370,7 @@ impl Task for SplitAll<'_> {
     fn call<L: Lanes>(self) {
         let (mut first, mut length) = (self.node, self.data.len());
         while length > 1 {
-            // Chains of iterators are not compiled into this function, and nodes are short here.
+            // Use a plain loop, because iterator chains are not inlined and the nodes are short.
             let (mut node, mut from) = (first, 0);
             while from < self.data.len() {
                 let parts = quarters(&mut self.data[from..from + length]);
@@ -376,7 +382,7 @@ impl Task for SplitAll<'_> {
     }
 }
 
-/// Puts a node together, from all below it.
+/// The inverse transform of a whole subtree.
 struct JoinAll<'d> {
     data: &'d mut [Block],
     roots: &'d [Roots],
@@ -404,7 +410,7 @@ impl Task for JoinAll<'_> {
     }
 }
 
-/// Each of a few parts becomes a sum of multiples of all of them, with the factors of its row.
+/// Cuts `data` into 2 to 5 parts and multiplies the vector of parts by a square matrix.
 fn mix(registers: Registers, data: &mut [Block], matrix: &[Factor]) {
     fn parts<const COUNT: usize>(registers: Registers, data: &mut [Block], matrix: &[Factor]) {
         let (rows, _) = matrix.as_chunks::<COUNT>();
@@ -435,7 +441,7 @@ impl<const COUNT: usize> Task for Mix<'_, COUNT> {
             let mut from = 0;
             while from < WIDTH {
                 let mut values = [Part::<L>::all([0.0, 0.0]); COUNT];
-                // Loops over constant bounds are written out by the compiler, chains of iterators are not.
+                // The compiler unrolls loops with constant bounds, but not iterator chains.
                 let mut other = 0;
                 while other < COUNT {
                     values[other] = Part::of(&parts[other][place], from);
@@ -472,7 +478,7 @@ fn multiply(registers: Registers, a: &mut [Block], b: Option<&[Block]>, roots: &
     );
 }
 
-/// Multiplies blocks, by fours with their parent's roots.
+/// Multiplies leaf blocks in groups of four, whose moduli come from their parent's twiddle factors.
 struct Multiply<'d> {
     a: &'d mut [Block],
     b: Option<&'d [Block]>,
@@ -497,13 +503,13 @@ impl Task for Multiply<'_> {
     }
 }
 
-/// `to <- a b` modulo `x^8 - value`: a sum of the coefficients of a, each times b that is moved up by its place.
+/// Computes `to <- a b` modulo `x^8 - value`, as the sum of `a_j x^j b` over the coefficients of a.
 #[inline(always)]
 fn remainder<L: Lanes>(a: &Block, b: &Block, value: Factor, to: &mut Block) {
     let zero = Part::<L>::all([0.0, 0.0]);
     let value = Part::all(value);
     let parts = WIDTH / L::COUNT;
-    // Below b is what comes in from above it.
+    // The lower half of `wide` holds b times `value`, which are the coefficients that wrap around.
     let mut wide = [zero; 4];
     for part in 0..parts {
         wide[parts + part] = Part::of(b, part * L::COUNT);
@@ -511,7 +517,7 @@ fn remainder<L: Lanes>(a: &Block, b: &Block, value: Factor, to: &mut Block) {
     }
     for part in 0..parts {
         let mut sum = wide[parts + part].times(Part::all([a.re[0], a.im[0]]));
-        // Written out, so that every place is known when this is compiled.
+        // Unrolled, so that every index is a compile-time constant.
         macro_rules! add {
             ($($up:literal)*) => { $({
                 let (at, from) = ((WIDTH - $up) / L::COUNT + part, (WIDTH - $up) % L::COUNT);

@@ -1,14 +1,15 @@
-//! A polynomial at one index after the other by differences: as many additions as its degree, and no product.
+//! Evaluates a polynomial at consecutive indices by finite differences. Each index costs as many additions as
+//! the degree, and no multiplication.
 //!
-//! With the values at k, k + 1, …, k + d one knows p(k), its first difference, up to the d-th, which is constant; each
-//! takes one step up the ladder by adding the one below it.
+//! The values at k, k + 1, …, k + d determine p(k) and its differences up to the d-th, which is constant. To
+//! advance to k + 1, each difference is increased by the next higher difference.
 
 use super::{
     modulus::{Modulus, sum},
     series::{COEFFICIENTS_MAX, Polynomial},
 };
 
-/// A polynomial modulo a modulus, its coefficients in Montgomery's form.
+/// A polynomial reduced modulo a modulus, with coefficients in Montgomery form.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Coefficients {
     forms: [u64; COEFFICIENTS_MAX],
@@ -16,7 +17,7 @@ pub(super) struct Coefficients {
 }
 
 impl Coefficients {
-    /// None for the polynomial that is 1 everywhere.
+    /// Returns `None` for the constant polynomial 1.
     pub(super) fn new(polynomial: &Polynomial, modulus: &Modulus) -> Option<Self> {
         if polynomial.is_one() {
             return None;
@@ -25,7 +26,7 @@ impl Coefficients {
         for (form, coefficient) in forms.iter_mut().zip(polynomial.coefficients()) {
             *form = modulus.form_of(coefficient);
         }
-        // Zero has no coefficient, and is as good as one that is zero.
+        // The zero polynomial has no coefficients, so give it a single zero.
         Some(Self { forms, count: polynomial.coefficients().len().max(1) })
     }
 
@@ -35,7 +36,7 @@ impl Coefficients {
         forms.fold(0, |value, form| modulus.add(modulus.product(value, k), *form))
     }
 
-    /// The value at k and its differences.
+    /// Returns the value at k and its forward differences.
     fn differences(&self, k: u64, modulus: &Modulus) -> [u64; COEFFICIENTS_MAX] {
         let mut values = [0; COEFFICIENTS_MAX];
         for (value, k) in values[..self.count].iter_mut().zip(k..) {
@@ -50,7 +51,7 @@ impl Coefficients {
     }
 }
 
-/// Values of one polynomial at several indices, and what leads to the next ones.
+/// The difference table of one polynomial at one index per lane.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ladder<const LANES: usize> {
     rungs: [[u64; LANES]; COEFFICIENTS_MAX],
@@ -58,7 +59,7 @@ pub(super) struct Ladder<const LANES: usize> {
 }
 
 impl<const LANES: usize> Ladder<LANES> {
-    /// The first lane stands at `first`, each other one `step` after the one before.
+    /// Starts lane i at index `first + i * step`.
     pub(super) fn new(coefficients: &Coefficients, first: u64, step: u64, modulus: &Modulus) -> Self {
         let mut rungs = [[0; LANES]; COEFFICIENTS_MAX];
         for (lane, k) in (0..LANES).zip((0..).map(|lane| first + lane * step)) {
@@ -69,20 +70,20 @@ impl<const LANES: usize> Ladder<LANES> {
         Self { rungs, count: coefficients.count }
     }
 
-    /// Of the polynomial that is 1 everywhere.
+    /// The table of the constant polynomial 1.
     pub(super) fn of_ones(modulus: &Modulus) -> Self {
         let mut rungs = [[0; LANES]; COEFFICIENTS_MAX];
         rungs[0] = [modulus.one(); LANES];
         Self { rungs, count: 1 }
     }
 
-    /// The values where the lanes stand, in Montgomery's form.
+    /// The current value in each lane, in Montgomery form.
     #[inline]
     pub(super) fn values(&self) -> &[u64; LANES] {
         &self.rungs[0]
     }
 
-    /// Every lane goes on to the next index.
+    /// Advances every lane to its next index.
     #[inline]
     pub(super) fn climb(&mut self, modulus: u64) {
         for level in 1..self.count {

@@ -1,37 +1,38 @@
-//! The residue of a long integer modulo the prime `2^61 - 1`: almost nothing but sums.
+//! Reduces a big integer modulo the Mersenne prime `2^61 - 1`, using almost only additions.
 //!
-//! `2^(64 * 61)` is 1 modulo this prime, so words that are 61 places apart count alike. They are added up first, column by column, and
-//! the 61 sums are reduced once.
+//! `2^(64 * 61)` is 1 modulo this prime, so limbs that are 61 positions apart have the same weight. The limbs
+//! are summed in 61 columns, and the column sums are reduced once.
 
 use super::word::Word;
 
-/// `2^61 - 1`.
 pub(super) const MERSENNE_PRIME: u64 = (1 << BITS) - 1;
-/// How many powers of two there are modulo the prime.
+/// The multiplicative order of 2 modulo the prime.
 pub(super) const BITS: u64 = 61;
-/// Shorter numbers are not worth the reduction of all columns.
+/// For shorter numbers, reducing all columns costs more than it saves.
 pub(super) const WORDS_MIN: usize = 200;
 
-/// Words that count alike are so far apart.
+/// The distance between limbs of equal weight.
 const COLUMNS: usize = 61;
-/// Rows that are summed before the columns are written.
+/// The number of rows summed per update of the columns.
 const ROWS: usize = 4;
-/// Columns that are joined before anything is reduced: a sum below 2^63, shifted by `3 * 20` bits, stays below 2^124.
+/// The number of columns combined before a reduction. A sum below 2^63, shifted by `3 * 20` bits, stays below
+/// 2^124.
 const JOINED: usize = 20;
 
-/// Sums of the words of each column: as they are, modulo 2^64, and of their upper halves. With fewer than 2^32 rows that tells the sum.
+/// For each column, the sum of its limbs modulo 2^64 and the sum of their upper halves. With fewer than 2^32
+/// rows, these determine the exact sum.
 struct Columns {
     words: [u64; COLUMNS],
     halves: [u64; COLUMNS],
 }
 
-/// The residue, below `2^61`, of the number with these words, the lowest first.
+/// Returns the residue of the number with these little-endian limbs.
 pub(super) fn residue<W: Word>(words: &[W]) -> u64 {
     let columns = added(words);
     let mut sums = [0; COLUMNS];
     for ((sum, words), halves) in sums.iter_mut().zip(columns.words).zip(columns.halves) {
         let low = words.wrapping_sub(halves << 32);
-        // `halves 2^32`, as `2^61` counts as 1.
+        // Reduce `halves 2^32`, using `2^61 = 1` modulo the prime.
         let high = ((halves << 32) & MERSENNE_PRIME) + (halves >> (BITS - 32));
         *sum = (low & MERSENNE_PRIME) + (low >> BITS) + high;
     }
@@ -39,13 +40,13 @@ pub(super) fn residue<W: Word>(words: &[W]) -> u64 {
         let sum = sums.iter().rev().fold(0, |sum, column| (sum << 3) + u128::from(*column));
         (sums.len(), folded(sum))
     });
-    // A word is `2^64`, which counts as 8.
+    // Adjacent columns differ by a factor of `2^64`, which is 8 modulo the prime.
     let sum =
         joined.fold(0, |above, (count, sum)| folded((u128::from(above) << (3 * count)) + u128::from(sum)));
     sum % MERSENNE_PRIME
 }
 
-/// A number below 2^125 with the same residue that is below 2^62.
+/// Partially reduces a number below 2^125 to a congruent one below 2^62.
 #[inline]
 fn folded(number: u128) -> u64 {
     let prime = u128::from(MERSENNE_PRIME);
@@ -61,14 +62,14 @@ fn added<W: Word>(words: &[W]) -> Columns {
             added_up(words)
         }
         if is_x86_feature_detected!("avx2") {
-            // SAFETY: the processor has it.
+            // SAFETY: AVX2 support was just detected.
             return unsafe { on_vectors(words) };
         }
     }
     added_up(words)
 }
 
-#[expect(clippy::inline_always, reason = "it is compiled for the processor's vectors where it is called")]
+#[expect(clippy::inline_always, reason = "must be inlined to use the caller's target features")]
 #[inline(always)]
 fn added_up<W: Word>(words: &[W]) -> Columns {
     let mut columns = Columns { words: [0; COLUMNS], halves: [0; COLUMNS] };

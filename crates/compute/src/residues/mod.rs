@@ -1,28 +1,28 @@
-//! Large numbers seen through small primes: residues of integer expressions and of hypergeometric series.
+//! Computes residues of integer expressions and of hypergeometric series modulo word-sized primes.
 //!
-//! A number of a billion digits has a residue of one word modulo each prime, and the residue of a sum or a product
-//! follows from those of the operands. So what binary splitting computes in hours can be looked at in seconds, term
-//! by term ([`series_residues()`]), and two towers of powers that fit no memory can be told apart ([`residues()`]).
-//! These two functions are the CPU twins of the GPU kernels of the same names: nothing is rounded, nothing depends on
-//! scheduling, and kernel, twin and GMP give the same words.
+//! A number of a billion digits has a one-word residue modulo each prime, and the residue of a sum or product
+//! follows from those of its operands. So a binary splitting that takes hours can be checked term by term in
+//! seconds ([`series_residues()`]), and two power towers too large for memory can be distinguished
+//! ([`residues()`]). These two functions are the CPU references for the GPU kernels of the same names.
+//! Nothing is rounded or depends on scheduling, so the kernel, the CPU and GMP return identical results.
 //!
 //! # What residues prove
 //!
-//! *Different* residues prove that two numbers differ, for every modulus. *Equal* ones prove nothing by themselves.
-//! They are evidence if the primes were drawn at random after the claim was made.
+//! *Different* residues prove that two numbers differ, whatever the modulus. *Equal* residues prove nothing
+//! by themselves, but are evidence if the primes were drawn at random after the claim was made.
 //!
-//! Let D be the difference of two numbers that are claimed to be equal, not 0 and below `2^L` in magnitude.
-//! [`random_primes`] draws from the primes between 2^60 and 2^61, of which at most `L / 60` divide D. There are more
-//! than 2^54 of them: `x / (ln x - 1) < pi(x) < x / (ln x - 1.1)` for x >= 60184 (Dusart, "Estimates of some
-//! functions over primes without R.H.", 2010) gives 2^54.60. So N different primes, drawn uniformly, fail to see the
-//! difference with a probability of at most
+//! Let D be the nonzero difference of two numbers that are claimed to be equal, with `|D| < 2^L`.
+//! [`random_primes`] draws from the primes between 2^60 and 2^61, of which at most `L / 60` divide D. That
+//! interval contains more than 2^54 primes: the bound `x / (ln x - 1) < pi(x) < x / (ln x - 1.1)` for x >=
+//! 60184 (Dusart, "Estimates of some functions over primes without R.H.", 2010) gives 2^54.60. So N distinct,
+//! uniformly drawn primes all miss the difference with a probability of at most
 //!
 //! ```text
 //! ((L / 60) / 2^54)^N        for L / 60 < 2^54
 //! ```
 //!
-//! For ten million digits of pi by Chudnovsky's series T is below `2^(2^27)`, and one prime misses a wrong T with a
-//! probability below 2^-32.
+//! For ten million digits of pi by the Chudnovsky series, T is below `2^(2^27)`, so one prime misses a wrong
+//! T with a probability below 2^-32.
 
 mod ladder;
 mod mersenne;

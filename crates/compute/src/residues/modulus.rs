@@ -1,35 +1,34 @@
-//! Arithmetic modulo an odd number in Montgomery's form: products without division.
+//! Implements Montgomery arithmetic modulo an odd word, which multiplies without division.
 //!
-//! With R = 2^64, the form of a residue x is `x R mod m`, and the product of two forms divided by R is the form of
-//! the product. With `i = 1/m mod R` and a number `t = h R + l < m R`,
+//! With R = 2^64, the Montgomery form of a residue x is `x R mod m`; names in this crate abbreviate it to
+//! *form*. The product of two forms, divided by R, is the form of the product. With `i = 1/m mod R` and
+//! `t = h R + l < m R`,
 //!
 //! ```text
-//! t / R mod m = h - floor((l i mod R) m / R), plus m where that is negative
+//! t / R mod m = h - floor((l i mod R) m / R), plus m if that is negative
 //! ```
 //!
-//! `(l i mod R) m` has the low word l, so its difference from t is a multiple of R, and the quotient lies in
-//! `(-m, m)`. As the reduction subtracts instead of adding, no intermediate leaves 128 bits for any odd m. The result
-//! is canonical. `shaders/shared/montgomery.wgsl` does the same, word for word.
+//! The low word of `(l i mod R) m` is l, so its difference from t is a multiple of R, and the quotient lies
+//! in `(-m, m)`. Because the reduction subtracts instead of adding, no intermediate value exceeds 128 bits
+//! for any odd m. The result is canonical. `shaders/shared/montgomery.wgsl` implements the same steps.
 
 use rug::{Integer, integer::Order};
 
-/// Largest modulus: sums of two residues stay within a word.
+/// The largest modulus for which the sum of two residues fits in a word.
 pub const MODULUS_MAX: u64 = (1 << 63) - 1;
 
-/// Why a number is no modulus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ModulusError {
-    /// Two divides it, or it is 1.
-    #[error("{0} is no modulus of residues; take an odd number from 3 to {MODULUS_MAX}, best a prime")]
+    /// The value is even or 1.
+    #[error("{0} is not a valid modulus; use an odd number from 3 to {MODULUS_MAX}, ideally a prime")]
     NotOdd(u64),
-    /// It is above [`MODULUS_MAX`].
-    #[error("the modulus {0} is above the limit of {MODULUS_MAX}; take a smaller odd number, best a prime")]
+    #[error("the modulus {0} is above the limit of {MODULUS_MAX}; use a smaller odd number, ideally a prime")]
     TooLarge(u64),
 }
 
-/// An odd modulus from 3 to [`MODULUS_MAX`] with what Montgomery's form needs.
+/// An odd modulus from 3 to [`MODULUS_MAX`], with its Montgomery constants.
 ///
-/// Nothing here asks that it is prime; what residues *prove* mostly does.
+/// The arithmetic works for any odd modulus, but most proofs by residues need a prime.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Modulus {
     value: u64,
@@ -39,10 +38,10 @@ pub struct Modulus {
 }
 
 impl Modulus {
-    /// A modulus.
+    /// Validates a modulus and precomputes its constants.
     ///
     /// # Errors
-    /// [`ModulusError`] for an even number, 1, and a number above [`MODULUS_MAX`].
+    /// [`ModulusError`] if `value` is even, 1, or above [`MODULUS_MAX`].
     pub fn new(value: u64) -> Result<Self, ModulusError> {
         if value > MODULUS_MAX {
             return Err(ModulusError::TooLarge(value));
@@ -53,14 +52,15 @@ impl Modulus {
         Ok(Self::of_odd(value))
     }
 
-    /// The same for any odd number above 1, also above [`MODULUS_MAX`], where only products are sound.
+    /// Accepts any odd number above 1 without validation. Above [`MODULUS_MAX`], only products are correct,
+    /// not sums.
     pub(crate) fn of_odd(value: u64) -> Self {
-        // Newton's iteration doubles the correct bits: 5, 10, 20, 40, 80.
+        // Each Newton iteration doubles the correct bits: 5, 10, 20, 40, 80.
         let mut inverse = value.wrapping_mul(3) ^ 2;
         for _ in 0..4 {
             inverse = inverse.wrapping_mul(2_u64.wrapping_sub(value.wrapping_mul(inverse)));
         }
-        // 2^64 mod m: the word's largest value modulo m and one more, which is below m as m is odd.
+        // 2^64 mod m is (2^64 - 1) mod m plus one, which is below m because m is odd.
         let one = (u64::MAX % value) + 1;
         let square = low(u128::from(one) * u128::from(one) % u128::from(value));
         Self { value, inverse, one, square }
@@ -70,22 +70,22 @@ impl Modulus {
         self.value
     }
 
-    /// Its inverse modulo R = 2^64.
+    /// The inverse of the modulus modulo R = 2^64.
     pub fn inverse(&self) -> u64 {
         self.inverse
     }
 
-    /// R mod m: the form of 1.
+    /// R mod m, the Montgomery form of 1.
     pub(crate) fn one(&self) -> u64 {
         self.one
     }
 
-    /// R^2 mod m: what turns a number into its form.
+    /// R^2 mod m, the factor that converts a number to Montgomery form.
     pub fn square(&self) -> u64 {
         self.square
     }
 
-    /// a b mod m, for residues a and b (not in Montgomery's form).
+    /// a b mod m, for residues a and b that are not in Montgomery form.
     pub fn multiply(&self, a: u64, b: u64) -> u64 {
         self.product(self.product(a, b), self.square)
     }
@@ -100,12 +100,12 @@ impl Modulus {
         sum(a, self.value - b, self.value)
     }
 
-    /// The residue of an integer of any size and sign, in time in proportion to its length.
+    /// Reduces any integer, in time linear in its length.
     pub fn residue(&self, integer: &Integer) -> u64 {
         self.leave(self.form_of(integer))
     }
 
-    /// The form of an integer of any size and sign.
+    /// Reduces any integer and returns the residue in Montgomery form.
     pub fn form_of(&self, integer: &Integer) -> u64 {
         let mut form = 0;
         for limb in integer.to_digits::<u64>(Order::Msf) {
@@ -114,23 +114,23 @@ impl Modulus {
         if *integer < 0 { self.subtract(0, form) } else { form }
     }
 
-    /// a b / R mod m, for b below m and any a.
+    /// The Montgomery product a b / R mod m, for any a and for b below m.
     #[inline]
     pub(crate) fn product(&self, a: u64, b: u64) -> u64 {
         product(a, b, self.value, self.inverse)
     }
 
-    /// The form of any word.
+    /// Converts any word to Montgomery form.
     pub(crate) fn enter(&self, a: u64) -> u64 {
         self.product(a, self.square)
     }
 
-    /// The residue of a form.
+    /// Converts from Montgomery form to a plain residue.
     pub(crate) fn leave(&self, form: u64) -> u64 {
         self.product(form, 1)
     }
 
-    /// The form of a power of a form.
+    /// Raises `base` to a power. Both `base` and the result are in Montgomery form.
     pub(crate) fn power(&self, base: u64, exponent: u64) -> u64 {
         let mut result = self.one;
         for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {
@@ -143,7 +143,7 @@ impl Modulus {
     }
 }
 
-/// a b / R mod m, for b below m and any a; `inverse` is 1 / m mod R.
+/// The Montgomery product a b / R mod m, for any a and for b below m. `inverse` is 1 / m mod R.
 #[inline]
 pub(super) fn product(a: u64, b: u64, modulus: u64, inverse: u64) -> u64 {
     let wide = u128::from(a) * u128::from(b);
@@ -157,11 +157,11 @@ pub(super) fn product(a: u64, b: u64, modulus: u64, inverse: u64) -> u64 {
 #[inline]
 pub(super) fn sum(a: u64, b: u64, modulus: u64) -> u64 {
     let sum = a + b;
-    // Below the modulus the difference wraps above every sum.
+    // For a sum below the modulus, the difference wraps and exceeds the sum.
     sum.min(sum.wrapping_sub(modulus))
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "the low half is what is asked for")]
+#[expect(clippy::cast_possible_truncation, reason = "truncation is intended")]
 fn low(value: u128) -> u64 {
     value as u64
 }

@@ -1,4 +1,4 @@
-//! Primes to look at numbers through: decided without a doubt, and drawn from bytes that somebody else made random.
+//! Tests 64-bit integers for primality deterministically, and derives random primes from a seed.
 
 use std::collections::BTreeSet;
 
@@ -6,16 +6,16 @@ use wire::digest::{Domain, Hasher};
 
 use super::modulus::Modulus;
 
-/// Bits of the primes that [`random_primes`] draws.
+/// The bit length of the primes that [`random_primes`] returns.
 pub const RANDOM_PRIME_BITS: u32 = 61;
-/// Most primes that [`random_primes`] draws at once.
+/// The maximum number of primes per call of [`random_primes`].
 pub const RANDOM_PRIMES_MAX: usize = 1 << 20;
 
-/// Bases that decide every odd number below 2^64 (Jim Sinclair's set, checked against Feitsma's list of all base-2
-/// pseudoprimes).
+/// Miller-Rabin bases that decide every odd number below 2^64 (Jim Sinclair's set, checked against Feitsma's
+/// list of all base-2 pseudoprimes).
 const BASES: [u64; 7] = [2, 325, 9375, 28_178, 450_775, 9_780_504, 1_795_265_022];
 
-/// Whether a number below 2^64 is prime, proven: Miller and Rabin's test with bases that leave no composite.
+/// Returns whether `n` is prime, by a Miller-Rabin test that is deterministic for all 64-bit integers.
 pub fn is_prime(n: u64) -> bool {
     const SMALL: [u64; 12] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37];
     for prime in SMALL {
@@ -51,12 +51,13 @@ fn is_strong_probable_prime(modulus: &Modulus, base: u64) -> bool {
     false
 }
 
-/// `count` different primes from 2^60 to 2^61 (at most [`RANDOM_PRIMES_MAX`]), drawn from `bytes`: the same for the
-/// same bytes, on every machine, and as good as uniform and independent where the bytes are random.
+/// Derives `count` distinct primes between 2^60 and 2^61 from `bytes`, at most [`RANDOM_PRIMES_MAX`]. The
+/// same bytes give the same primes on every machine. If the bytes are random, the primes are practically
+/// uniform and independent.
 ///
-/// The words of the digests of `bytes` and a counter (in the domain of primes), eight bytes each, little-endian, in
-/// their order, are cut to 61 bits with the highest and the lowest set; those that are prime and new are taken.
-/// Randomness is the caller's: nothing here reads any.
+/// The candidates are the little-endian 64-bit words, in order, of the digests of `bytes` and a counter (hash
+/// domain `Primes`). Each is truncated to 61 bits, with the highest and lowest bit set, and is accepted if it
+/// is prime and not yet in the list. All randomness comes from the caller.
 pub fn random_primes(bytes: &[u8], count: usize) -> Vec<Modulus> {
     let count = count.min(RANDOM_PRIMES_MAX);
     let mut hasher = Hasher::new(Domain::Primes);

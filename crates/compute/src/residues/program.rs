@@ -1,16 +1,15 @@
-//! An integer expression as a short program over a stack, checked once and then run modulo as many numbers as one likes.
+//! Represents an integer expression as a stack program, which is validated once and can then be evaluated
+//! modulo any number of moduli.
 
 use rug::Integer;
 
-/// Most steps of a program.
 pub const STEPS_MAX: usize = 1 << 16;
-/// Most bits of all constants and exponents of a program together.
+/// The maximum total bit length of a program's constants and exponents.
 pub const PROGRAM_BITS_MAX: u64 = 1 << 26;
 
-/// One step; operands are taken from the stack, the result goes onto it.
+/// An instruction. It pops its operands from the stack and pushes its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// An integer of any size and sign.
     Constant(Integer),
     /// a + b
     Add,
@@ -20,33 +19,28 @@ pub enum Step {
     Multiply,
     /// -a
     Negate,
-    /// a to the power of this, which is not negative; everything to the power 0 is 1.
+    /// Raises a to a non-negative power. Anything to the power 0 is 1.
     Power(Integer),
 }
 
-/// Why steps are no program.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProgramError {
-    /// A step finds too few operands.
-    #[error("step {0} of the program finds too few operands; put them on the stack before it")]
+    #[error("step {0} of the program has too few operands; push them in earlier steps")]
     Operands(usize),
-    /// Not one value is left.
-    #[error("the program leaves {0} values, and must leave one; join them, or take steps away")]
+    /// The program does not leave exactly one value on the stack.
+    #[error("the program leaves {0} values but must leave one; combine them or remove steps")]
     Results(usize),
-    /// A negative exponent.
-    #[error("step {0} of the program has a negative exponent; integers have none, so keep it from 0 up")]
+    #[error("step {0} of the program has a negative exponent; use an exponent of at least 0")]
     Exponent(usize),
-    /// Too many steps.
     #[error("the program has {0} steps, more than the limit of {STEPS_MAX}; split it")]
     Steps(usize),
-    /// Too many bits.
     #[error(
-        "the constants of the program have {0} bits together, more than the limit of {PROGRAM_BITS_MAX}; split it"
+        "the constants of the program total {0} bits, more than the limit of {PROGRAM_BITS_MAX}; split it"
     )]
     Bits(u64),
 }
 
-/// Steps that leave one value and find all their operands.
+/// A validated program: every step has its operands, and exactly one value remains.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Program {
     steps: Vec<Step>,
@@ -55,10 +49,10 @@ pub struct Program {
 }
 
 impl Program {
-    /// A checked program.
+    /// Validates the steps.
     ///
     /// # Errors
-    /// [`ProgramError`] with the first thing that is wrong.
+    /// [`ProgramError`] for the first violation.
     pub fn new(steps: Vec<Step>) -> Result<Self, ProgramError> {
         if steps.len() > STEPS_MAX {
             return Err(ProgramError::Steps(steps.len()));
@@ -89,17 +83,16 @@ impl Program {
         Ok(Self { steps, depth, products })
     }
 
-    /// The steps.
     pub fn steps(&self) -> &[Step] {
         &self.steps
     }
 
-    /// Most values that the stack holds at once.
+    /// The maximum stack depth.
     pub fn depth(&self) -> usize {
         self.depth
     }
 
-    /// How many products modulo a number it takes at most: what it costs, sums counted alike.
+    /// An upper bound on the cost of one evaluation, in modular products. A sum counts as one product.
     pub fn products(&self) -> u64 {
         self.products
     }

@@ -1,6 +1,7 @@
-//! Residues of integer expressions: the CPU twin of the kernel `residues`.
+//! Evaluates integer expressions modulo many moduli. This is the CPU reference for the GPU kernel `residues`.
 //!
-//! Several moduli run side by side through the same steps, as one waits most of the time for its own products.
+//! Several moduli are interleaved through the same steps, which hides the latency of each one's dependent
+//! products.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -13,16 +14,16 @@ use super::{
 };
 use crate::control::{Cancelled, Control};
 
-/// Moduli that run side by side.
+/// The number of interleaved moduli.
 const LANES: usize = 8;
-/// Most products between two looks at the control: some milliseconds.
+/// The maximum number of products between cancellation checks, which takes a few milliseconds.
 const PRODUCTS_AT_ONCE_MAX: u64 = 1 << 18;
 
-/// The residue of each program modulo each of `moduli`: a row for each program, in the order of `moduli`, on the rayon
-/// pool of the caller.
+/// Evaluates each program modulo each of `moduli`, on the caller's rayon pool. Returns one row per program,
+/// in the order of `moduli`.
 ///
 /// # Errors
-/// [`Cancelled`] when it was asked to stop.
+/// [`Cancelled`] if `control` is cancelled.
 pub fn residues(
     programs: &[Program],
     moduli: &[Modulus],
@@ -53,10 +54,10 @@ pub fn residues(
         .collect()
 }
 
-/// The residues of one program modulo a few numbers, which run side by side on this thread, without telling progress.
+/// Evaluates one program modulo a few interleaved moduli on the calling thread, without reporting progress.
 ///
 /// # Errors
-/// [`Cancelled`] when it was asked to stop.
+/// [`Cancelled`] if `control` is cancelled.
 pub(crate) fn residues_side_by_side<const N: usize>(
     program: &Program,
     moduli: &[Modulus; N],
@@ -65,16 +66,16 @@ pub(crate) fn residues_side_by_side<const N: usize>(
     Limbs::of(program).run(moduli, control)
 }
 
-/// A program whose constants are words.
+/// A program whose constants and exponents are split into limbs.
 struct Limbs<'p>(Vec<WordStep<'p>>);
 
 enum WordStep<'p> {
-    /// The words of its magnitude, the highest first.
+    /// The limbs of the magnitude, most significant first.
     Constant {
         words: Vec<u64>,
         is_negative: bool,
     },
-    /// The words of the exponent, the highest first.
+    /// The limbs of the exponent, most significant first.
     Power(Vec<u64>),
     Other(&'p Step),
 }
@@ -111,7 +112,7 @@ impl<'p> Limbs<'p> {
                     stack.push(lanes.difference(&[0; N], &value));
                 }
                 WordStep::Other(step) => {
-                    // A checked program finds its operands.
+                    // A validated program always has its operands.
                     let right = stack.pop().unwrap_or([0; N]);
                     let left = stack.pop().unwrap_or([0; N]);
                     stack.push(match step {
@@ -127,7 +128,7 @@ impl<'p> Limbs<'p> {
     }
 }
 
-/// Moduli side by side, and how long it is since the control was looked at.
+/// Interleaved arithmetic modulo `N` moduli. Counts the products since the last cancellation check.
 struct Lanes<'m, const N: usize> {
     moduli: &'m [Modulus; N],
     values: [u64; N],
@@ -171,7 +172,8 @@ impl<'m, const N: usize> Lanes<'m, N> {
         Ok(())
     }
 
-    /// The forms of a magnitude: v 2^64 + word for each word, where a product with R^2 mod m is one with R.
+    /// Reduces a magnitude to Montgomery form by Horner's rule, v 2^64 + word. A Montgomery product with R^2
+    /// mod m multiplies by R.
     fn constant(&mut self, words: &[u64]) -> Result<[u64; N], Cancelled> {
         let mut form = [0; N];
         for word in words {
@@ -182,7 +184,7 @@ impl<'m, const N: usize> Lanes<'m, N> {
         Ok(form)
     }
 
-    /// Square and multiply, from the highest bit.
+    /// Left-to-right binary exponentiation.
     fn power(&mut self, base: &[u64; N], exponent: &[u64]) -> Result<[u64; N], Cancelled> {
         let mut result: [u64; N] = std::array::from_fn(|lane| self.moduli[lane].one());
         let mut begun = false;

@@ -1,4 +1,5 @@
-//! The definitions to the letter, in GMP's integers: what every engine is held to.
+//! Implements the definitions of the residues directly with GMP integers. Every engine is tested against
+//! these functions.
 
 use std::ops::Range;
 
@@ -11,12 +12,12 @@ use super::{
     stretch::StretchResidues,
 };
 
-/// The residue of a program, each step reduced by division.
+/// Evaluates a program, reducing by division after each step.
 pub fn reference_residue(program: &Program, modulus: &Modulus) -> u64 {
     let m = Integer::from(modulus.value());
     let mut stack: Vec<Integer> = Vec::new();
     for step in program.steps() {
-        // A checked program finds its operands.
+        // A validated program always has its operands.
         let mut operand = || stack.pop().unwrap_or_default();
         let value = match step {
             Step::Constant(value) => value.clone(),
@@ -31,7 +32,7 @@ pub fn reference_residue(program: &Program, modulus: &Modulus) -> u64 {
     stack.pop().and_then(|value| value.to_u64()).unwrap_or(0)
 }
 
-/// P, Q, B and T as integers, one term after the other, and only then their residues.
+/// Computes P, Q, B and T term by term as integers, and reduces them only at the end.
 pub fn reference_series_residues(
     series: &HypergeometricSeries,
     stretch: Range<u64>,

@@ -1,22 +1,23 @@
-//! Residues of a hypergeometric series: the CPU twin of the kernel `series_residues`.
+//! Sums a hypergeometric series modulo word-sized moduli. This is the CPU reference for the GPU kernel
+//! `series_residues`.
 //!
-//! A stretch of terms comes to P, Q and B, the products of p(k), q(k) and b(k), and to T with the sum `T / (B Q)`, by
-//! the recurrence
+//! A range of terms is represented by P, Q and B, the products of p(k), q(k) and b(k), and by T such that the
+//! sum is `T / (B Q)`. They follow from the recurrence
 //!
 //! ```text
 //! P <- P p(k)      T <- T q(k) b(k) + a(k) B P      Q <- Q q(k)      B <- B b(k)
 //! ```
 //!
-//! from P = Q = B = 1 and T = 0. (By induction: term k adds `a(k) / b(k) P / Q` with the P and Q that include k;
-//! times `B b(k) Q q(k)` that is `a(k) B P`.) All of it is sums and products, so it holds for residues modulo any
-//! number. Common factors that binary splitting removes on its way leave `P / Q` and `T / Q` as they are; such
-//! results are compared by `T Q' = T' Q`.
+//! starting at P = Q = B = 1 and T = 0. (By induction: term k adds `a(k) / b(k) P / Q`, where P and Q include
+//! k. Multiplied by the new denominator `B b(k) Q q(k)`, that is `a(k) B P`.) The recurrence uses only sums
+//! and products, so it holds modulo any number. If binary splitting removes common factors, `P / Q` and
+//! `T / Q` are unchanged, so such results are compared by `T Q' = T' Q`.
 //!
-//! Polynomials go from one index to the next by differences (`ladder.rs`). So a term of Chudnovsky's series takes 4
-//! products and 7 sums instead of 11 products.
+//! The polynomials advance from one index to the next by finite differences (`ladder.rs`). A term of the
+//! Chudnovsky series then costs 4 products and 7 sums instead of 11 products.
 //!
-//! For each modulus the stretch is cut into chunks for the threads, and each chunk into lanes that run side by side,
-//! as one lane waits most of the time for its own products. Chunks and lanes are joined in order.
+//! For each modulus, the range is split into chunks for the threads. Each chunk is split into interleaved
+//! lanes, which hides the latency of dependent products. Chunks and lanes are merged in order.
 
 use std::{
     ops::Range,
@@ -35,32 +36,30 @@ use super::{
 };
 use crate::control::{Cancelled, Control};
 
-/// Stretches of one chunk that run side by side.
+/// The number of interleaved subranges per chunk.
 const LANES: usize = 4;
-/// Terms between two looks at the control: a few milliseconds, or one where there are vectors.
+/// The number of terms between cancellation checks. A chunk takes a few milliseconds, or one with SIMD.
 const CHUNK_TERMS: u64 = 1 << 17;
-/// Chunks of fewer terms are not worth the beginnings of several lanes.
+/// Shorter ranges do not repay the setup of several lanes.
 const LANES_TERMS_MIN: u64 = 64;
-/// And these are not worth those of vectors.
+/// Shorter ranges do not repay the setup of the SIMD path.
 #[cfg(target_arch = "x86_64")]
 const VECTOR_TERMS_MIN: u64 = 4096;
 
-/// Why there are no residues of a series.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SeriesResiduesError {
-    /// Nobody waits for them any more.
     #[error(transparent)]
     Cancelled(#[from] Cancelled),
-    /// The stretch is out of bounds.
+    /// The range of terms is out of bounds.
     #[error(transparent)]
     Series(#[from] SeriesError),
 }
 
-/// P, Q, B and T of the terms in `stretch`, modulo each of `moduli` and in their order, on the rayon pool of the
-/// caller, in linear time and with memory for a few words a chunk.
+/// Computes P, Q, B and T of a range of terms modulo each of `moduli`, in their order. Runs on the caller's
+/// rayon pool, in linear time and with a few words of memory per chunk.
 ///
 /// # Errors
-/// [`SeriesResiduesError`] when it was cancelled, or the stretch is out of bounds.
+/// [`SeriesResiduesError`] if the computation is cancelled or the range is out of bounds.
 pub fn series_residues(
     series: &HypergeometricSeries,
     stretch: Range<u64>,
@@ -75,7 +74,7 @@ pub fn series_residues(
         .par_iter()
         .map(|modulus| {
             let reduced = ReducedSeries::new(series, modulus);
-            // rayon reduces in order, so that neighbours are joined and nothing has to be kept.
+            // rayon reduces in order, so only adjacent chunks are merged and no results need buffering.
             (0..chunks)
                 .into_par_iter()
                 .map(|number| {
@@ -92,14 +91,14 @@ pub fn series_residues(
     Ok(residues?)
 }
 
-/// The series modulo one modulus; polynomials that are 1 everywhere are left out.
+/// A series reduced modulo one modulus. A polynomial that is the constant 1 is `None`.
 pub(crate) struct ReducedSeries<'m> {
     modulus: &'m Modulus,
     p: Option<Coefficients>,
     q: Option<Coefficients>,
     a: Option<Coefficients>,
     b: Option<Coefficients>,
-    /// By vectors, where that is possible.
+    /// The SIMD path, if the CPU and the series support it.
     #[cfg(target_arch = "x86_64")]
     steps: Option<Steps>,
 }
@@ -118,7 +117,7 @@ impl<'m> ReducedSeries<'m> {
         }
     }
 
-    /// The terms from `first` to before `end`, on this thread.
+    /// Sums the terms `first..end` on the calling thread.
     pub(crate) fn stretch(&self, first: u64, end: u64) -> StretchResidues {
         let (mut total, mut next) = self.by_vectors(first, end);
         if end - next >= LANES_TERMS_MIN {
@@ -132,7 +131,7 @@ impl<'m> ReducedSeries<'m> {
         total.joined(rest, self.modulus)
     }
 
-    /// What vectors sum of the terms, and the first that they leave.
+    /// Sums a prefix of the range with SIMD. Also returns the first index that was not summed.
     #[cfg(target_arch = "x86_64")]
     fn by_vectors(&self, first: u64, end: u64) -> (StretchResidues, u64) {
         match &self.steps {
@@ -152,7 +151,7 @@ impl<'m> ReducedSeries<'m> {
         (StretchResidues::EMPTY, first)
     }
 
-    /// As many neighbouring stretches of `terms` terms as there are lanes.
+    /// Sums `N` consecutive ranges of `terms` terms each, interleaved.
     fn lanes<const N: usize>(&self, first: u64, terms: u64) -> [StretchResidues; N] {
         let ladder = |coefficients: &Option<Coefficients>| {
             coefficients
@@ -166,7 +165,7 @@ impl<'m> ReducedSeries<'m> {
             b: [self.modulus.one(); N],
             t: [0; N],
         };
-        // Of the series that matter some polynomials are 1; each shape is compiled on its own.
+        // In the common series some polynomials are 1, so each common shape gets a specialized loop.
         match (p, q, a, b) {
             (Some(p), Some(q), Some(a), None) => {
                 sums.add::<true, true, true, false>(self.modulus, terms, [p, q, a, q]);
@@ -192,7 +191,7 @@ impl<'m> ReducedSeries<'m> {
     }
 }
 
-/// P, Q, B and T of each lane, in Montgomery's form.
+/// P, Q, B and T of each lane, in Montgomery form.
 struct Sums<const N: usize> {
     p: [u64; N],
     q: [u64; N],
@@ -201,7 +200,8 @@ struct Sums<const N: usize> {
 }
 
 impl<const N: usize> Sums<N> {
-    /// Adds terms, `P <- P p, T <- T q b + a B P, Q <- Q q, B <- B b` for each; a polynomial that is 1 costs nothing.
+    /// Applies `P <- P p, T <- T q b + a B P, Q <- Q q, B <- B b` for each term. Polynomials that are 1 are
+    /// skipped.
     #[inline]
     fn add<const HAS_P: bool, const HAS_Q: bool, const HAS_A: bool, const HAS_B: bool>(
         &mut self,
@@ -256,7 +256,7 @@ mod tests {
     use super::*;
     use crate::residues::{Polynomial, random_primes};
 
-    /// Of any degree that the vectors take alone, and some others.
+    /// Generates polynomials of degrees that the SIMD path supports, and some that it may not.
     fn polynomial() -> impl Strategy<Value = Polynomial> {
         let coefficient =
             prop_oneof![any::<i64>().prop_map(Integer::from), Just(Integer::from(1) << 200_u32)];
@@ -268,7 +268,7 @@ mod tests {
         .prop_map(|coefficients| Polynomial::new(coefficients).unwrap())
     }
 
-    /// Primes of challenges, and numbers at both ends of what vectors take.
+    /// Generates audit primes, random odd moduli, and edge cases of the SIMD path.
     fn modulus() -> impl Strategy<Value = Modulus> {
         prop_oneof![
             4 => any::<u64>().prop_map(|seed| random_primes(&seed.to_le_bytes(), 1)[0]),
@@ -280,7 +280,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn vectors_sum_what_the_plain_way_sums(
+        fn vector_sums_match_the_scalar_reference(
             (p, q, a) in (polynomial(), polynomial(), polynomial()),
             modulus in modulus(),
             first in prop_oneof![0_u64..10_000, Just((1 << 47) - 7)],

@@ -1,10 +1,12 @@
-//! The AVX-512-IFMA path of residues of a series: sixteen stretches side by side, several terms at a step.
+//! Sums a series modulo a prime with AVX-512-IFMA. It processes sixteen ranges of terms at once, and several
+//! terms per step.
 //!
-//! Where b is 1, the recurrence with `a' = a p` is `T <- T q + P a'`, `P <- P p`, `Q <- Q q`, with the P before the
-//! term. Two such steps are one with `p(k) p(k + 1)`, `q(k) q(k + 1)` and `a'(k) q(k + 1) + p(k) a'(k + 1)`. So up to
-//! four terms make one step, as long as its polynomials have at most 16 coefficients. Values of polynomials cost sums
-//! alone, however high their degree, and sums are what vectors do best: four terms of Chudnovsky's series take 4
-//! products and 37 sums instead of 16 and 28. Products are Montgomery's with `R = 2^104`, in limbs of 52 bits.
+//! If b is 1, the recurrence with `a' = a p` is `T <- T q + P a'`, `P <- P p`, `Q <- Q q`, using the P from
+//! before the term. Two such steps combine into one with the polynomials `p(k) p(k + 1)`, `q(k) q(k + 1)` and
+//! `a'(k) q(k + 1) + p(k) a'(k + 1)`. Up to four terms are fused into one step, as long as its polynomials
+//! have at most 16 coefficients. With finite differences, polynomials of any degree cost only additions,
+//! which are cheap in SIMD: four terms of the Chudnovsky series take 4 products and 37 sums instead of 16
+//! and 28. Products are Montgomery products with `R = 2^104` and 52-bit limbs.
 
 use std::arch::x86_64::{
     __m512i, _mm512_add_epi64, _mm512_loadu_si512, _mm512_madd52hi_epu64, _mm512_madd52lo_epu64,
@@ -16,37 +18,38 @@ use super::{
     modulus::Modulus, prime::RANDOM_PRIME_BITS, series::Polynomial, stretch::StretchResidues, vectors,
 };
 
-/// Numbers in a register.
+/// Lanes per register.
 const LANES: usize = 8;
-/// Registers that take their turns, as a product waits for itself.
+/// The number of interleaved registers, which hides the latency of a product.
 const REGISTERS: usize = 2;
-/// Stretches side by side.
+/// The number of ranges processed at once.
 pub(super) const STRETCHES: usize = LANES * REGISTERS;
-/// Most terms of a step: more would save less than the sums cost.
+/// The maximum number of terms per step. With more, the extra sums would outweigh the saved products.
 const STEP_TERMS_MAX: u64 = 4;
-/// Most coefficients of a step's polynomial.
+/// The maximum number of coefficients in a step's polynomial.
 const RUNGS_MAX: usize = 16;
-/// Bits of a limb.
 const LIMB_BITS: u32 = 52;
 
-/// Of each lane of each register.
+/// One value per range, spread over the registers.
 type Lanes = [__m512i; REGISTERS];
 
-/// Some terms of a series as one step, modulo a modulus of at most 61 bits; only a processor that has what the path
-/// needs makes one.
+/// A series with several terms fused into one step, modulo a modulus of at most 61 bits. It is constructed
+/// only if the CPU has the required features.
 #[derive(Debug, Clone)]
 pub(super) struct Steps {
     modulus: Modulus,
-    /// How many terms a step has.
+    /// Terms per step.
     terms: u64,
-    /// p, q and a' of a step, in Montgomery's form with `2^64`.
+    /// p, q and a' of a step, in Montgomery form with `R = 2^64`.
     polynomials: [Vec<u64>; 3],
-    /// `2^104`: the form of 1 with `2^104`, and what forms with `2^64` are multiplied by to be such.
+    /// `2^104` modulo the modulus. It is the Montgomery form of 1 for `R = 2^104`, and the factor that
+    /// converts from `R = 2^64`.
     widening: u64,
 }
 
 impl Steps {
-    /// None on other processors, for a larger modulus, for a series with a b, and one of too high a degree.
+    /// Returns `None` if the CPU lacks the features, the modulus has more than 61 bits, b is not 1, or a
+    /// degree is too high.
     pub(super) fn new([p, q, a, b]: [&Polynomial; 4], modulus: &Modulus) -> Option<Self> {
         if !b.is_one() || modulus.value() >> RANDOM_PRIME_BITS != 0 || !vectors::is_available() {
             return None;
@@ -69,20 +72,21 @@ impl Steps {
         is_short(&step).then_some(Self { modulus: *modulus, terms, polynomials: step, widening })
     }
 
-    /// Terms of the smallest stretches that this makes.
+    /// The number of terms that one step covers across all ranges.
     pub(super) fn terms_min(&self) -> u64 {
         self.terms * STRETCHES as u64
     }
 
-    /// As many neighbouring stretches of `steps` steps as run side by side, the first one from `first` on.
+    /// Sums [`STRETCHES`] consecutive ranges of `steps` steps each, starting at term `first`.
     pub(super) fn stretches(&self, first: u64, steps: u64) -> [StretchResidues; STRETCHES] {
         let ladders = self.polynomials.each_ref().map(|forms| self.ladder(forms, first, steps));
-        // SAFETY: steps are only made where `vectors::is_available` has said that the processor has these features.
+        // SAFETY: `self` is constructed only after `vectors::is_available` has confirmed the CPU features.
         let [p, q, t] = unsafe { summed((&self.modulus, self.widening), steps, &ladders) };
         std::array::from_fn(|place| StretchResidues { p: p[place], q: q[place], b: 1, t: t[place] })
     }
 
-    /// Values and differences of a polynomial from step to step, of each stretch, in Montgomery's form with `2^104`.
+    /// Builds a polynomial's table of step-to-step differences for each range, in Montgomery form with
+    /// `R = 2^104`.
     fn ladder(&self, forms: &[u64], first: u64, steps: u64) -> Ladder {
         let (modulus, polynomials) = (&self.modulus, Forms(&self.modulus));
         let mut rungs = [[0; STRETCHES]; RUNGS_MAX];
@@ -105,7 +109,8 @@ impl Steps {
     }
 }
 
-/// Polynomials as the forms of their coefficients, the constant one first; at least one.
+/// Arithmetic on polynomials, each given as a non-empty list of coefficients in Montgomery form, constant
+/// term first.
 struct Forms<'m>(&'m Modulus);
 
 impl Forms<'_> {
@@ -131,7 +136,7 @@ impl Forms<'_> {
         places.map(|place| self.0.add(at(left, place), at(right, place))).collect()
     }
 
-    /// The polynomial whose value at k is the given one's at k + 1.
+    /// Returns the polynomial f(k + 1), given f(k).
     fn at_next(&self, forms: &[u64]) -> Vec<u64> {
         let mut shifted = forms.to_vec();
         for end in 0..forms.len() {
@@ -147,20 +152,20 @@ impl Forms<'_> {
         forms.iter().rev().fold(0, |value, form| self.0.add(self.0.product(value, k), *form))
     }
 
-    /// Two steps, one after the other, as one.
+    /// Fuses two consecutive steps into one.
     fn joined(&self, [p, q, a]: &[Vec<u64>; 3], [next_p, next_q, next_a]: &[Vec<u64>; 3]) -> [Vec<u64>; 3] {
         let sum = self.sum(&self.product(a, next_q), &self.product(p, next_a));
         [self.product(p, next_p), self.product(q, next_q), sum]
     }
 }
 
-/// The values of one polynomial where the stretches stand, and what leads to the next ones.
+/// The difference table of one polynomial at the current step of each range.
 struct Ladder {
     rungs: [[u64; STRETCHES]; RUNGS_MAX],
     count: usize,
 }
 
-/// The same in registers.
+/// A [`Ladder`] loaded into registers.
 struct Climb {
     rungs: [Lanes; RUNGS_MAX],
     count: usize,
@@ -173,14 +178,14 @@ impl Climb {
         for (rung, values) in rungs.iter_mut().zip(&ladder.rungs) {
             let (registers, _) = values.as_chunks::<LANES>();
             for (register, values) in rung.iter_mut().zip(registers) {
-                // SAFETY: the array has the 64 bytes that are read, and nothing is asked of how they are aligned.
+                // SAFETY: the array holds the 64 bytes that are read, and the load needs no alignment.
                 *register = unsafe { _mm512_loadu_si512(values.as_ptr().cast()) };
             }
         }
         Self { rungs, count: ladder.count.min(RUNGS_MAX) }
     }
 
-    /// Every stretch goes on to its next step.
+    /// Advances every range by one step.
     #[inline]
     #[target_feature(enable = "avx512f")]
     fn on(&mut self, modulus: __m512i) {
@@ -195,12 +200,12 @@ impl Climb {
     }
 }
 
-/// A modulus below `2^61` as what products take.
+/// The Montgomery constants of a modulus below `2^61`, broadcast to all lanes.
 struct Reduction {
     modulus: __m512i,
-    /// Its 9 bits above `2^52`.
+    /// The 9 bits of the modulus above `2^52`.
     upper: __m512i,
-    /// Its inverse modulo `2^52`.
+    /// The inverse of the modulus modulo `2^52`.
     inverse: __m512i,
 }
 
@@ -209,15 +214,16 @@ impl Reduction {
     fn new(modulus: &Modulus) -> Self {
         let all = |word: u64| _mm512_set1_epi64(word.cast_signed());
         let value = modulus.value();
-        // What there is of the inverse above 52 bits is not multiplied.
+        // IFMA ignores the bits of the inverse above the low 52.
         Self { modulus: all(value), upper: all(value >> LIMB_BITS), inverse: all(modulus.inverse()) }
     }
 
-    /// `a b / 2^104`, for a and b below the modulus.
+    /// The Montgomery product `a b / 2^104`, for a and b below the modulus.
     ///
-    /// `a b - m n - m' n 2^52` is divided by `2^104`, with m and m' such that nothing is lost: m is what stands in the
-    /// lowest limb divided by n, modulo `2^52`, and m' the same for the limb above. So `m n` has that very limb at its
-    /// low end, and nothing is carried. As `a b < n^2` and `m n + m' n 2^52 < n 2^104`, the quotient lies in (-n, n).
+    /// With n the modulus, the result is the exact quotient of `a b - m n - m' n 2^52` by `2^104`. Here m is
+    /// the lowest limb divided by n modulo `2^52`, and m' is the same for the next limb. So the low limb of
+    /// `m n` equals the limb that it cancels, and no borrow occurs. Since `a b < n^2` and
+    /// `m n + m' n 2^52 < n 2^104`, the quotient lies in (-n, n).
     #[inline]
     #[target_feature(enable = "avx512f,avx512ifma")]
     fn product(&self, a: __m512i, b: __m512i) -> __m512i {
@@ -235,7 +241,7 @@ impl Reduction {
         let gone = _mm512_madd52lo_epu64(gone, first, self.upper);
         let gone_high = _mm512_madd52hi_epu64(zero, first, self.upper);
         let middle = _mm512_sub_epi64(middle, gone);
-        // Of a number below zero, the last 52 bits are its residue as well.
+        // Even for a negative value, the low 52 bits are its residue modulo 2^52.
         let second = _mm512_madd52lo_epu64(zero, middle, self.inverse);
         let gone_high = _mm512_madd52hi_epu64(gone_high, second, self.modulus);
         let gone_high = _mm512_madd52lo_epu64(gone_high, second, self.upper);
@@ -243,21 +249,21 @@ impl Reduction {
         let gone_high = _mm512_add_epi64(gone_high, _mm512_slli_epi64::<LIMB_BITS>(gone_top));
         let high = _mm512_add_epi64(high, _mm512_srai_epi64::<LIMB_BITS>(middle));
         let difference = _mm512_sub_epi64(high, gone_high);
-        // Below zero it wraps above everything.
+        // A negative difference is huge as an unsigned number, so the minimum is the corrected value.
         _mm512_min_epu64(difference, _mm512_add_epi64(difference, self.modulus))
     }
 }
 
-/// `a + b`, for both below the modulus.
+/// `a + b` modulo `modulus`, for reduced a and b.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn sum(a: __m512i, b: __m512i, modulus: __m512i) -> __m512i {
     let sum = _mm512_add_epi64(a, b);
-    // Below the modulus the difference wraps above every sum.
+    // For a sum below the modulus, the difference wraps and exceeds the sum.
     _mm512_min_epu64(sum, _mm512_sub_epi64(sum, modulus))
 }
 
-/// The residues of P, Q and T of each stretch; `one` is the form of 1.
+/// Returns the residues of P, Q and T for each range. `one` is the Montgomery form of 1.
 #[target_feature(enable = "avx512f,avx512ifma")]
 fn summed((modulus, one): (&Modulus, u64), steps: u64, ladders: &[Ladder; 3]) -> [[u64; STRETCHES]; 3] {
     let reduction = Reduction::new(modulus);
@@ -284,7 +290,7 @@ fn summed((modulus, one): (&Modulus, u64), steps: u64, ladders: &[Ladder; 3]) ->
         let (registers, _) = residues.as_chunks_mut::<LANES>();
         for (values, lanes) in registers.iter_mut().zip(lanes) {
             let residue = reduction.product(lanes, unit);
-            // SAFETY: the array has the 64 bytes that are written, and nothing is asked of how they are aligned.
+            // SAFETY: the array holds the 64 bytes that are written, and the store needs no alignment.
             unsafe { _mm512_storeu_si512(values.as_mut_ptr().cast(), residue) };
         }
     }

@@ -1,8 +1,10 @@
-//! What a stretch of a hypergeometric series comes to modulo a number: four residues that join like the integers do.
+//! Defines the four residues that represent a range of a hypergeometric series. They merge by the same
+//! formulas as the integers in binary splitting.
 
 use super::modulus::Modulus;
 
-/// P, Q, B and T of a stretch of terms, modulo one modulus; see [`HypergeometricSeries`](super::HypergeometricSeries).
+/// P, Q, B and T of a range of terms, modulo one modulus. See
+/// [`HypergeometricSeries`](super::HypergeometricSeries).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct StretchResidues {
     /// The product of the p(k).
@@ -16,12 +18,11 @@ pub struct StretchResidues {
 }
 
 impl StretchResidues {
-    /// A stretch of no terms.
+    /// The empty range.
     pub const EMPTY: Self = Self { p: 1, q: 1, b: 1, t: 0 };
 
-    /// This stretch and the one that follows it:
-    /// P = P1 P2, Q = Q1 Q2, B = B1 B2, T = B2 Q2 T1 + B1 P1 T2 (Haible and Papanikolaou, "Fast multiprecision
-    /// evaluation of series of rational numbers", 1998).
+    /// Merges this range with the range that follows it: P = P1 P2, Q = Q1 Q2, B = B1 B2, T = B2 Q2 T1 + B1
+    /// P1 T2 (Haible and Papanikolaou, "Fast multiprecision evaluation of series of rational numbers", 1998).
     #[must_use]
     pub fn joined(self, next: Self, modulus: &Modulus) -> Self {
         let times = |a, b| modulus.multiply(a, b);

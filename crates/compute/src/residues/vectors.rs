@@ -1,8 +1,10 @@
-//! The AVX-512-IFMA path of residues: eight pieces of a long number at a time, as fast as memory gives it.
+//! Reduces big integers and decimal strings modulo primes with AVX-512-IFMA, eight pieces at a time and at
+//! memory bandwidth.
 //!
-//! A residue is a sum of pieces times powers that are known before. The number is cut into limbs of 52 bits, or into eight
-//! decimals; a power of 61 bits is taken as 52 low bits and 9 high ones, so that one limb costs four products of 52 bits
-//! and no carries. What a block of limbs comes to is reduced once. Several primes share one pass over the number.
+//! A residue is a sum of pieces times precomputed powers. A *piece* is a 52-bit limb or a group of eight
+//! decimal digits. Each 61-bit power is split into 52 low and 9 high bits, so a limb costs four 52-bit
+//! products and no carries. The sum of a block is reduced once. Several primes share one pass over the
+//! number.
 
 use std::arch::x86_64::{
     __m512i, _mm512_add_epi64, _mm512_and_si512, _mm512_loadu_si512, _mm512_madd_epi16,
@@ -13,26 +15,25 @@ use std::arch::x86_64::{
 
 use super::{modulus::Modulus, word::Word};
 
-/// Pieces in a register.
+/// Pieces per register.
 const LANES: usize = 8;
-/// Registers of a block: a lane's sums take 2 * 64 numbers below 2^52, and eight lanes stay below 2^62.
+/// Registers per block. Each lane sums 2 * 64 values below 2^52, so the total of eight lanes stays below
+/// 2^62.
 const REGISTERS: usize = 64;
-/// Pieces of a block.
+/// Pieces per block.
 const PIECES: usize = LANES * REGISTERS;
-/// Bits of a limb.
 const LIMB_BITS: u64 = 52;
-/// Bytes of eight limbs.
+/// The size of eight packed limbs.
 const REGISTER_BYTES: usize = 52;
-/// Words of a block of limbs.
+/// The number of 64-bit words in a block of limbs.
 const BLOCK_WORDS: usize = REGISTERS * REGISTER_BYTES / 8;
-/// Decimal digits of a piece.
+/// Decimal digits per piece.
 const PIECE_DIGITS: usize = 8;
-/// Digits of a block of decimals.
+/// Decimal digits per block.
 const BLOCK_DIGITS: usize = PIECES * PIECE_DIGITS;
 
-const _: () = assert!((REGISTERS * REGISTER_BYTES).is_multiple_of(8), "a block ends where a word ends");
+const _: () = assert!((REGISTERS * REGISTER_BYTES).is_multiple_of(8), "a block must be a multiple of a word");
 
-/// Whether this processor has what the path needs.
 pub(super) fn is_available() -> bool {
     is_x86_feature_detected!("avx512f")
         && is_x86_feature_detected!("avx512bw")
@@ -40,7 +41,7 @@ pub(super) fn is_available() -> bool {
         && is_x86_feature_detected!("avx512ifma")
 }
 
-/// Residues below 2^61 as their 52 low bits and the 9 above.
+/// Residues below 2^61, split into 52 low and 9 high bits.
 #[derive(Debug, Clone)]
 struct Powers {
     low: [u64; PIECES],
@@ -58,25 +59,25 @@ impl Powers {
     }
 }
 
-/// A modulus of at most 61 bits with the powers that pieces are multiplied by. Only a processor that has what this path needs
-/// makes one.
+/// A modulus of at most 61 bits with its tables of powers. It is constructed only if the CPU has the required
+/// features.
 #[derive(Debug, Clone)]
 pub(super) struct Vectors {
     modulus: Modulus,
     /// `2^(52 i)`.
     limbs: Powers,
-    /// `10^(8 (PIECES - 1 - i))`: the first decimals count most.
+    /// `10^(8 (PIECES - 1 - i))`, because the first digits are the most significant.
     decimals: Powers,
-    /// The form of 2 to the bits of a block.
+    /// 2 to the number of bits in a block, in Montgomery form.
     block: u64,
-    /// The form of 10 to the digits of a block.
+    /// 10 to the number of digits in a block, in Montgomery form.
     decimal_block: u64,
-    /// The forms of `2^52` and `2^104`, times 2^64 each.
+    /// The Montgomery forms of `2^52` and `2^104`, each multiplied by 2^64.
     above: [u64; 2],
 }
 
 impl Vectors {
-    /// None on other processors.
+    /// Returns `None` if the CPU lacks the required features.
     pub(super) fn new(modulus: &Modulus) -> Option<Box<Self>> {
         if !is_available() {
             return None;
@@ -98,7 +99,7 @@ impl Vectors {
         }))
     }
 
-    /// The form of a sum of products of pieces and powers, from what the lanes come to together.
+    /// Reduces `low + middle 2^52 + high 2^104` to Montgomery form.
     #[inline]
     fn form(&self, [low, middle, high]: [u64; 3]) -> u64 {
         let modulus = &self.modulus;
@@ -107,14 +108,14 @@ impl Vectors {
     }
 }
 
-/// The form, modulo each, of the number with these words, the lowest first.
+/// Reduces the number with these little-endian words by each modulus, to Montgomery form.
 pub(super) fn forms<const N: usize, W: Word>(vectors: [&Vectors; N], words: &[W]) -> [u64; N] {
     let limbs = vectors.map(|vectors| &vectors.limbs);
     let mut forms = [0; N];
     let mut powers = vectors.map(|vectors| vectors.modulus.one());
-    // From the lowest on, the way that processors read ahead.
+    // Go in ascending address order, which suits the prefetcher.
     for block in words.chunks(BLOCK_WORDS) {
-        // SAFETY: vectors are only made where `is_available` has said that the processor has these features.
+        // SAFETY: a `Vectors` is constructed only after `is_available` has confirmed the CPU features.
         let sums = unsafe { limb_sums(limbs, block) };
         for place in 0..N {
             let Vectors { modulus, block, .. } = vectors[place];
@@ -126,8 +127,8 @@ pub(super) fn forms<const N: usize, W: Word>(vectors: [&Vectors; N], words: &[W]
     forms
 }
 
-/// The form, modulo each, of the number whose highest digits have these forms and whose others follow in whole blocks; and the
-/// digits that are left.
+/// Continues the reduction of a decimal string. `forms` holds the residues of its leading digits in
+/// Montgomery form, and `blocks` holds the remaining digits.
 pub(super) fn forms_of_decimals<const N: usize>(
     vectors: [&Vectors; N],
     mut forms: [u64; N],
@@ -135,7 +136,7 @@ pub(super) fn forms_of_decimals<const N: usize>(
 ) -> [u64; N] {
     let powers = vectors.map(|vectors| &vectors.decimals);
     for block in blocks {
-        // SAFETY: vectors are only made where `is_available` has said that the processor has these features.
+        // SAFETY: a `Vectors` is constructed only after `is_available` has confirmed the CPU features.
         let sums = unsafe { decimal_sums(powers, block) };
         for place in 0..N {
             let Vectors { modulus, decimal_block, .. } = vectors[place];
@@ -146,19 +147,19 @@ pub(super) fn forms_of_decimals<const N: usize>(
     forms
 }
 
-/// The digits in front of whole blocks, and these.
+/// Splits digits into a leading partial block and the whole blocks after it.
 pub(super) fn in_blocks(digits: &[u8]) -> (&[u8], &[[u8; BLOCK_DIGITS]]) {
     digits.as_rchunks::<BLOCK_DIGITS>()
 }
 
-/// The sums of limbs times powers, in units of 1, 2^52 and 2^104, of at most a block.
+/// Sums limbs times powers for at most one block. Returns the parts with weights 1, 2^52 and 2^104.
 #[target_feature(enable = "avx512f,avx512bw,avx512vbmi,avx512ifma")]
 fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u64; 3]; N] {
-    assert!(words.len() <= BLOCK_WORDS, "there are no powers for more");
+    assert!(words.len() <= BLOCK_WORDS, "the table of powers covers only one block");
     let bytes = words.as_ptr().cast::<u8>();
     let total = size_of_val(words);
     let mut sums = [[_mm512_setzero_si512(); 4]; N];
-    // Limb i begins with bit 52 i: in the middle of a byte, where i is odd.
+    // Limb i starts at bit 52 i, which is in the middle of a byte for odd i.
     let firsts = [0_u8, 6, 13, 19, 26, 32, 39, 45];
     let mut places = [0_u8; 64];
     for (place, byte) in places.iter_mut().zip(0_u8..) {
@@ -168,10 +169,10 @@ fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u6
     let shifts = loaded(&[0_u64, 4, 0, 4, 0, 4, 0, 4]);
     for (register, start) in (0..REGISTERS).zip((0..total).step_by(REGISTER_BYTES)) {
         let count = (total - start).min(REGISTER_BYTES);
-        // SAFETY: a `Word` is eight plain bytes, the lowest first on this processor, and of the bytes from `start` on the
-        // first `count` are within the slice; the others are masked out, and not read.
+        // SAFETY: a `Word` is eight plain bytes, little-endian on this CPU. The `count` bytes from `start`
+        // lie within the slice, and the other bytes are masked out and not read.
         let piece = unsafe { _mm512_maskz_loadu_epi8((1 << count) - 1, bytes.add(start).cast()) };
-        // What stands above the 52 bits of a limb is not multiplied.
+        // IFMA ignores the bits above the 52 of a limb.
         let limbs = _mm512_srlv_epi64(_mm512_permutexvar_epi8(places, piece), shifts);
         for prime in 0..N {
             let low = loaded(lanes(&powers[prime].low, register));
@@ -188,13 +189,13 @@ fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u6
     })
 }
 
-/// The sums of eight decimals each times powers, in units of 1, 2^52 and 2^104.
+/// Sums eight-digit pieces times powers. Returns the parts with weights 1, 2^52 and 2^104.
 #[target_feature(enable = "avx512f,avx512bw,avx512vbmi,avx512ifma")]
 fn decimal_sums<const N: usize>(powers: [&Powers; N], digits: &[u8; BLOCK_DIGITS]) -> [[u64; 3]; N] {
     let (registers, _) = digits.as_chunks::<64>();
     let mut sums = [[_mm512_setzero_si512(); 3]; N];
     let nibbles = _mm512_set1_epi8(15);
-    // The lower one of two neighbours, in memory as in a register, is the higher digit.
+    // Of two adjacent bytes, the lower one holds the more significant digit.
     let (tens, hundreds) = (_mm512_set1_epi16(0x010A), _mm512_set1_epi32(0x0001_0064));
     let ten_thousand = _mm512_set1_epi64(10_000);
     for (register, digits) in registers.iter().enumerate() {
@@ -207,32 +208,32 @@ fn decimal_sums<const N: usize>(powers: [&Powers; N], digits: &[u8; BLOCK_DIGITS
             let [units, upper, middle] = &mut sums[prime];
             *units = _mm512_madd52lo_epu64(*units, pieces, low);
             *upper = _mm512_madd52hi_epu64(*upper, pieces, low);
-            // A piece has 28 bits at most: its products with 9 bits have no part above 52.
+            // A piece has at most 28 bits, so its product with 9 bits has no part above 2^52.
             *middle = _mm512_madd52lo_epu64(*middle, pieces, high);
         }
     }
     sums.map(|[units, upper, middle]| [total_of(units), total_of(_mm512_add_epi64(upper, middle)), 0])
 }
 
-/// The powers of one register.
+/// The powers for one register.
 #[inline]
 fn lanes(powers: &[u64; PIECES], register: usize) -> &[u64; LANES] {
     let (lanes, _) = powers.as_chunks::<LANES>();
     &lanes[register]
 }
 
-/// What the lanes come to together.
+/// The horizontal sum of all lanes.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn total_of(sum: __m512i) -> u64 {
     _mm512_reduce_add_epi64(sum).cast_unsigned()
 }
 
-/// The 64 bytes of an array.
+/// Loads a 64-byte array into a register.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn loaded<T: Copy, const COUNT: usize>(array: &[T; COUNT]) -> __m512i {
     const { assert!(size_of::<[T; COUNT]>() == 64) }
-    // SAFETY: the array has the 64 bytes that are read, and nothing is asked of how they are aligned.
+    // SAFETY: the array holds the 64 bytes that are read, and the load needs no alignment.
     unsafe { _mm512_loadu_si512(array.as_ptr().cast()) }
 }

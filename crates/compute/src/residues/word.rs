@@ -1,12 +1,12 @@
-//! What long integers are made of, as they lie in memory.
+//! Abstracts over the two in-memory representations of a limb: a `u64`, or its eight little-endian bytes.
 
-/// A word of 64 bits, or the bytes of one, the lowest first: eight plain bytes in memory.
+/// A 64-bit limb that occupies eight plain bytes in memory.
 pub(crate) trait Word: Copy + sealed::Plain {
     fn word(self) -> u64;
 }
 
 mod sealed {
-    /// Of eight bytes, each of which may be anything.
+    /// Implemented only for eight-byte types for which every bit pattern is valid.
     pub(crate) trait Plain {}
     impl Plain for u64 {}
     impl Plain for [u8; 8] {}

@@ -1,9 +1,9 @@
-//! The residue of a long integer from its words, in time in proportion to its length.
+//! Reduces big integers and decimal strings modulo a word-sized prime in linear time.
 //!
-//! Words times powers of 2^64 are summed a block at a time before anything is reduced, so that a word costs one product
-//! and a sum. The words may lie in memory as they are or as bytes in a file. Decimals are read eight at a time. Where the
-//! processor has products of 52 bits on vectors, long numbers are taken by these (`vectors.rs`). One prime takes no products at all
-//! (`mersenne.rs`).
+//! Limbs are multiplied by precomputed powers of 2^64 and summed a block at a time before any reduction, so a
+//! limb costs one product and one sum. The limbs may be native words or bytes from a file. Decimal digits are
+//! read eight at a time. On CPUs with AVX-512-IFMA, long inputs use `vectors.rs`. The prime `2^61 - 1` needs
+//! no products at all (`mersenne.rs`).
 
 #[cfg(target_arch = "x86_64")]
 use std::sync::OnceLock;
@@ -17,45 +17,46 @@ use super::{
     word::Word,
 };
 
-/// Words that are multiplied by powers of 2^64 before anything is reduced: the sums of their halves stay below 2^71.
+/// The number of limbs per reduction. The sums of the halves of their products stay below 2^71.
 pub(crate) const BLOCK_WORDS: usize = 128;
-/// Words whose products are summed as they are: a word times a residue of 61 bits is below 2^125.
+/// The number of products that fit in a 128-bit sum, since a limb times a 61-bit residue is below 2^125.
 const SUM_WORDS: usize = 8;
-/// Numbers of at most so many words are not worth the sums.
+/// Numbers of at most this many limbs are reduced directly.
 const SHORT_WORDS: usize = 3;
-/// Decimal digits of a word.
+/// Decimal digits per word.
 const WORD_DIGITS: usize = 16;
-/// Words that stay in the nearest cache.
+/// The number of limbs that fit in the L1 cache.
 const NEAR_WORDS: usize = 16 * BLOCK_WORDS;
-/// Numbers of fewer words are not worth a block of vectors.
+/// Shorter numbers do not benefit from the SIMD path.
 #[cfg(target_arch = "x86_64")]
 const VECTOR_WORDS_MIN: usize = 32;
 
-/// A modulus with the powers that long integers are reduced by. Results are in Montgomery's form.
+/// A modulus with the precomputed powers for reducing big integers. All results are in Montgomery form.
 #[derive(Debug, Clone)]
 pub(crate) struct WordReducer {
     modulus: Modulus,
     /// `2^(64 i)` modulo the modulus.
     powers: [u64; BLOCK_WORDS],
-    /// The form of `2^(64 * BLOCK_WORDS)`.
+    /// `2^(64 * BLOCK_WORDS)` in Montgomery form.
     block: u64,
-    /// The form of 2.
+    /// 2 in Montgomery form.
     two: u64,
-    /// The form of 10^16.
+    /// 10^16 in Montgomery form.
     decimals: u64,
-    /// What vectors multiply by, once a long number has come; none on processors without them.
+    /// The SIMD tables, built on the first long input. `None` if the CPU lacks the features.
     #[cfg(target_arch = "x86_64")]
     vectors: OnceLock<Option<Box<Vectors>>>,
 }
 
 impl WordReducer {
-    /// For a modulus of at most [`RANDOM_PRIME_BITS`] bits.
+    /// The modulus must have at most [`RANDOM_PRIME_BITS`] bits.
     pub(crate) fn new(modulus: Modulus) -> Self {
-        assert!(modulus.value() >> RANDOM_PRIME_BITS == 0, "sums of products outgrow their words");
+        assert!(modulus.value() >> RANDOM_PRIME_BITS == 0, "a larger modulus would overflow the sums");
         let word = modulus.enter(modulus.one());
         let mut powers = [1; BLOCK_WORDS];
         for place in 1..BLOCK_WORDS {
-            // The form of 1 is 2^64 modulo the modulus, and form times residue is a residue.
+            // `word` is 2^64 in Montgomery form, and its Montgomery product with a plain residue is a plain
+            // residue.
             powers[place] = modulus.product(powers[place - 1], word);
         }
         let block = modulus.product(modulus.enter(powers[BLOCK_WORDS - 1]), word);
@@ -71,7 +72,7 @@ impl WordReducer {
         }
     }
 
-    /// For the prime whose residues cost the least.
+    /// The reducer for `2^61 - 1`, the prime with the cheapest reduction.
     pub(crate) fn cheapest() -> Self {
         Self::new(Modulus::of_odd(MERSENNE_PRIME))
     }
@@ -80,7 +81,7 @@ impl WordReducer {
         &self.modulus
     }
 
-    /// The form of `2^exponent`.
+    /// `2^exponent` in Montgomery form.
     pub(crate) fn power_of_two(&self, exponent: u64) -> u64 {
         let exponent = if self.is_mersenne() { exponent % mersenne::BITS } else { exponent };
         self.modulus.power(self.two, exponent)
@@ -95,7 +96,7 @@ impl WordReducer {
         self.vectors.get_or_init(|| Vectors::new(&self.modulus)).as_deref()
     }
 
-    /// The form of the number with these words, the lowest first.
+    /// Reduces the number with these little-endian limbs.
     pub(crate) fn form<W: Word>(&self, words: &[W]) -> u64 {
         if self.is_mersenne() && words.len() >= mersenne::WORDS_MIN {
             return self.modulus.enter(mersenne::residue(words));
@@ -104,11 +105,11 @@ impl WordReducer {
         form
     }
 
-    /// The form of the number whose highest words have this form, and whose others are `words`: whole blocks of
-    /// [`BLOCK_WORDS`], unless there is nothing above them.
+    /// Continues a reduction: `above` is the residue of the higher limbs, and `words` are the next lower
+    /// limbs. Unless `above` is 0, `words` must consist of whole blocks of [`BLOCK_WORDS`].
     fn continued<W: Word>(&self, above: u64, words: &[W]) -> u64 {
         let (blocks, top) = words.as_chunks::<BLOCK_WORDS>();
-        assert!(above == 0 || top.is_empty(), "only the highest block may be a part of one");
+        assert!(above == 0 || top.is_empty(), "only the highest block may be partial");
         let mut form = if top.is_empty() { above } else { self.block_form(top) };
         for block in blocks.iter().rev() {
             form = self.modulus.add(self.modulus.product(form, self.block), self.block_form(block));
@@ -116,7 +117,7 @@ impl WordReducer {
         form
     }
 
-    /// The form of the number with at most as many words as a block has.
+    /// Reduces at most one block of limbs.
     #[inline]
     fn block_form<W: Word>(&self, block: &[W]) -> u64 {
         let (mut low, mut high) = (0_u64, 0_u128);
@@ -145,7 +146,7 @@ impl WordReducer {
         ])
     }
 
-    /// The form of a few words, the lowest first.
+    /// Reduces a few little-endian limbs by Horner's rule.
     #[inline]
     fn short_form<W: Word>(&self, words: &[W]) -> u64 {
         let square = self.modulus.square();
@@ -154,20 +155,20 @@ impl WordReducer {
         })
     }
 
-    /// The form of a number in decimal digits; other bytes stand for some digits, too.
+    /// Reduces a decimal string. Bytes are not validated: a non-digit counts as an unspecified digit value.
     pub(crate) fn form_of_decimals(&self, digits: &[u8]) -> u64 {
         let [form] = forms_of_decimals([self], digits);
         form
     }
 
-    /// The form of `number * 10^16 + word`.
+    /// Appends 16 decimal digits: returns the residue of `form * 10^16 + word`.
     #[inline]
     fn with_decimals(&self, form: u64, word: u64) -> u64 {
         self.modulus.add(self.modulus.product(form, self.decimals), self.modulus.enter(word))
     }
 }
 
-/// The form, by each reducer, of the number with these words, the lowest first: in one pass over them.
+/// Reduces the number with these little-endian limbs by each reducer, in one pass.
 pub(crate) fn forms<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &[W]) -> [u64; N] {
     if words.len() <= SHORT_WORDS {
         return reducers.map(|reducer| reducer.short_form(words));
@@ -181,7 +182,7 @@ pub(crate) fn forms<const N: usize, W: Word>(reducers: [&WordReducer; N], words:
     forms_by_words(reducers, words)
 }
 
-/// The same on any processor. The reducers take their turn while the words are near.
+/// The portable implementation of [`forms`]. All reducers process a chunk while it is still in the cache.
 fn forms_by_words<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &[W]) -> [u64; N] {
     let (near, top) = words.as_chunks::<NEAR_WORDS>();
     let mut forms = reducers.map(|reducer| reducer.continued(0, top));
@@ -193,7 +194,8 @@ fn forms_by_words<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &
     forms
 }
 
-/// The form, by each reducer, of a number in decimal digits; other bytes stand for some digits, too.
+/// Reduces a decimal string by each reducer. Bytes are not validated: a non-digit counts as an unspecified
+/// digit value.
 pub(crate) fn forms_of_decimals<const N: usize>(reducers: [&WordReducer; N], digits: &[u8]) -> [u64; N] {
     #[cfg(target_arch = "x86_64")]
     if let (first, blocks @ [_, ..]) = vectors::in_blocks(digits)
@@ -223,7 +225,7 @@ fn all_vectors<const N: usize>(reducers: [&WordReducer; N]) -> Option<[&Vectors;
     Some(all)
 }
 
-/// Decimal digits as a number to the base 10^16, the highest word first.
+/// Converts decimal digits to base 10^16, most significant word first.
 fn decimal_words(digits: &[u8]) -> impl Iterator<Item = u64> {
     let (first, rest) = digits.split_at(digits.len() % WORD_DIGITS);
     let digit = |byte: u8| u64::from(byte.wrapping_sub(b'0') & 15);
@@ -236,7 +238,7 @@ fn decimal_words(digits: &[u8]) -> impl Iterator<Item = u64> {
     std::iter::once(first).chain(words)
 }
 
-/// The number that eight digits spell: neighbours are joined in pairs, the pairs in fours, and these in all eight.
+/// Parses eight digits within one word, by combining them into pairs, then fours, then all eight.
 fn eight_digits(digits: [u8; 8]) -> u64 {
     let ones = u64::from_le_bytes(digits) & 0x0f0f_0f0f_0f0f_0f0f;
     let pairs = (ones.wrapping_mul(10 * 0x100 + 1) >> 8) & 0x00ff_00ff_00ff_00ff;
@@ -256,7 +258,7 @@ mod tests {
         std::array::from_fn(|place| WordReducer::new(primes[place]))
     }
 
-    /// Words in runs, so that all bits of a limb are often set.
+    /// Generates runs of equal words, so that all bits of a limb are often set.
     fn words() -> impl Strategy<Value = Vec<u64>> {
         let word = prop_oneof![Just(u64::MAX), Just(0), any::<u64>()];
         prop::collection::vec((word, 1_usize..500), 0..12).prop_map(|runs| {
@@ -266,7 +268,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_residues_of_words_are_those_of_the_definition_on_each_way(words in words(), seed: u64) {
+        fn every_backend_reduces_words_as_defined(words in words(), seed: u64) {
             let reducers = reducers(seed);
             let both = reducers.each_ref();
             let plain = both.map(|reducer| {
@@ -284,7 +286,7 @@ mod tests {
         }
 
         #[test]
-        fn the_residues_of_decimals_are_those_of_the_definition_on_each_way(
+        fn every_backend_reduces_decimals_as_defined(
             runs in prop::collection::vec((0_u8..10, 1_usize..3000), 0..8),
             seed: u64,
         ) {

@@ -1,5 +1,5 @@
-//! What the house says of audits in general holds for each of them: which outcomes have one, how long a witness may be, and
-//! how probable it is that a wrong one passes.
+//! Checks that each audit honours what the other crates declare about it: which outcomes can be audited, the
+//! maximum size of a witness, and the probability that a wrong outcome passes.
 
 use compute::{
     audit::{Finding, Strength, audit, is_auditable, witness_bytes_max},
@@ -13,12 +13,12 @@ use job::{
 use record::audit::error_log2;
 use wire::formula::Formula;
 
-/// One of each kind.
+/// One constant of each kind.
 fn constants() -> impl Iterator<Item = Constant> {
     Constant::NAMES.into_iter().map(|name| name.parse().expect("a known name"))
 }
 
-/// Every way to compute digits of which the house says that it can be audited.
+/// Every digits task and formula that the task declares auditable.
 fn covered(decimals: u64) -> impl Iterator<Item = (Task, Formula)> {
     constants().flat_map(move |constant| {
         let task = Task::Digits(Digits { constant, decimals });
@@ -40,7 +40,7 @@ fn no_witness_may_be_longer_than_whoever_fetches_it_allows() {
     for decimals in [1, 1_000, 1_000_000, 1_000_000_000] {
         for (task, formula) in covered(decimals) {
             let (here, there) = (witness_bytes_max(&task, formula), task.witness_bytes_max());
-            assert!(here <= there, "{task:?} by {formula}: {here} bytes, and {there} are fetched");
+            assert!(here <= there, "{task:?} by {formula}: {here} bytes, but the fetch limit is {there}");
         }
     }
 }
@@ -57,7 +57,7 @@ fn wrong_digits_pass_with_no_more_than_the_probability_that_certificates_tell() 
                 panic!("{task:?} by {formula}: {found:?}");
             };
             let told = error_log2(decimals);
-            assert!(log2 <= i64::from(told), "{task:?} by {formula}: 2^{log2}, and 2^{told} is told");
+            assert!(log2 <= i64::from(told), "{task:?} by {formula}: 2^{log2}, but 2^{told} is declared");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A single wrong bit, planted anywhere in a computation whose own checks are off, is found by the audit.
+//! Tests that the audit detects a single flipped bit anywhere in a computation whose own checks are disabled.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use rayon::prelude::*;
 use wire::formula::Formula;
 
 const TRIALS: u64 = 10_000;
-/// Sizes of the computations: one piece of decimals, several, and a few levels of merges.
+/// Sizes that cover one block of the radix conversion, several blocks, and a few levels of merges.
 const DECIMALS: [u64; 5] = [12, 50, 150, 420, 800];
 
 const CONSTANTS: [Constant; 9] = [
@@ -32,7 +32,7 @@ const CONSTANTS: [Constant; 9] = [
     Constant::Lemniscate,
 ];
 
-/// The digest of a counter: numbers that are the same in every run.
+/// A deterministic pseudorandom number, derived from the trial and a purpose.
 fn drawn(trial: u64, what: u64) -> u64 {
     let mut state = trial.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ what.wrapping_mul(0xbf58_476d_1ce4_e5b9);
     for _ in 0..3 {
@@ -41,7 +41,7 @@ fn drawn(trial: u64, what: u64) -> u64 {
     state
 }
 
-/// A formula of a job's own that has everything: a root, a reciprocal and several series.
+/// A user-defined formula with every feature: a root, a reciprocal and several series.
 fn everything() -> SeriesFormula {
     let polynomial = |text| Polynomial::parse(text).unwrap();
     let series = |plus, p, q, a, b| Hypergeometric {
@@ -65,7 +65,7 @@ fn everything() -> SeriesFormula {
     }
 }
 
-/// What can be computed and audited.
+/// The auditable tasks and formulas under test.
 fn computations() -> Vec<(Task, Formula)> {
     let mut all = Vec::new();
     for decimals in DECIMALS {
@@ -81,10 +81,10 @@ fn computations() -> Vec<(Task, Formula)> {
     all
 }
 
-/// What is known of a computation before anything is spoilt.
+/// The results of a computation without faults.
 struct Sound {
     outcome: Outcome,
-    /// How many results there are at each site.
+    /// The number of results at each site.
     results: BTreeMap<&'static str, u64>,
 }
 
@@ -106,14 +106,13 @@ fn sound(task: &Task, formula: Formula) -> Sound {
     Sound { outcome, results }
 }
 
-/// What became of a trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
-    /// The computation itself came to no end.
+    /// The computation itself failed.
     NoOutcome,
     WrongAndFailed,
     RightAndPassed,
-    /// The digits are right, and the fault is in the witness alone.
+    /// The digits are correct, and only the witness is corrupted.
     RightAndFailed,
     WrongAndPassed,
 }
@@ -129,7 +128,7 @@ fn trial(number: u64, computations: &[((Task, Formula), Sound)]) -> (&'static st
         let control = blind(*site, drawn(number, 3) % sound.results[site.name()], drawn(number, 4));
         match run(&control) {
             Ok((outcome, witness)) => (site.name(), outcome.to_bytes(), witness),
-            Err(EngineError::Cancelled(_)) => panic!("nobody cancelled"),
+            Err(EngineError::Cancelled(_)) => panic!("unexpected cancellation"),
             Err(_) => return (site.name(), End::NoOutcome),
         }
     } else {
@@ -170,7 +169,7 @@ fn a_single_wrong_bit_anywhere_is_caught_if_it_reaches_the_digits() {
         counts.iter().filter(|((_, end), _)| *end == wanted).map(|(_, count)| count).sum()
     };
     assert_eq!(count(End::WrongAndPassed), 0, "{counts:?}");
-    // The trials are worth something: wrong digits came of faults at every site.
+    // Make sure that the trials have coverage: faults at every site must have produced wrong digits.
     for site in Site::ALL.map(Site::name).into_iter().chain(["stored outcome"]) {
         let caught = counts.get(&(site, End::WrongAndFailed)).copied().unwrap_or(0);
         assert!(caught >= 100, "only {caught} wrong outcomes by a fault at {site}: {counts:?}");

@@ -1,4 +1,5 @@
-//! Answers to expressions and ranges: those that are right pass, and wrong ones are found among the members drawn.
+//! Tests the sampling audits of expressions and ranges: correct answers pass, and wrong answers fail when
+//! they are sampled.
 
 use compute::{
     audit::{AuditFault, Finding, Strength, audit, is_auditable},
@@ -55,7 +56,7 @@ fn right_answers_pass_and_the_strength_counts_members() {
     let many = expressions((0..200).map(|n| format!("{n}^2 == {}", n * n)));
     let Strength::Sampled { checked: 1..=8, members: 200 } = strength(audited(&many, &right(&many), [1; 32]))
     else {
-        panic!("not as many as are drawn")
+        panic!("unexpected sample size")
     };
 }
 
@@ -68,7 +69,7 @@ fn a_wrong_answer_is_found_when_it_is_drawn() {
     let caught = (0..100_u8).filter(|byte| {
         matches!(audited(&task, &outcome, [*byte; 32]), Finding::Failed(AuditFault::Answer { number: 6, .. }))
     });
-    // Half of the members are drawn, with repetitions: 1 - (15/16)^8 = 0.40.
+    // Eight of the 16 expressions are drawn with replacement: 1 - (15/16)^8 = 0.40.
     let caught = caught.count();
     assert!((20..=60).contains(&caught), "{caught} of 100");
 }
@@ -119,12 +120,12 @@ fn wrong_answers_for_ranges_fail() {
     let all_true = RangeAnswer::AllTrue { checksum };
     let counterexample = |value| RangeAnswer::Counterexample { value, checksum };
     for (body, wrong) in [
-        // The last, the first, and every other value is false.
+        // The expression is false at the last value, at the first, and at every second value.
         ("n != 1000", all_true.clone()),
         ("n != 0", all_true.clone()),
         ("n % 2 == 0", all_true.clone()),
         ("1 / n > 0", all_true),
-        // True at the value; false before it; outside the range.
+        // The claimed counterexample is actually true, is not the first, or lies outside the range.
         ("n < 500", counterexample(499)),
         ("n % 3 == 0", counterexample(301)),
         ("n < 500", counterexample(-1)),

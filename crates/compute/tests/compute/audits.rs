@@ -1,4 +1,4 @@
-//! Right outcomes pass their audits, and wrong ones do not.
+//! Tests that correct digits pass their audit and that wrong digits or witnesses fail.
 
 use compute::{
     audit::{AuditFault, Finding, Processor, Strength, audit, audit_by, is_auditable, witness_bytes_max},
@@ -15,13 +15,13 @@ use proptest::prelude::*;
 use rug::{Integer, integer::Order};
 use wire::formula::Formula;
 
-/// One of each kind, and some with larger numbers.
+/// One constant of each kind, and two with large arguments.
 fn constants() -> impl Iterator<Item = Constant> {
     let named = Constant::NAMES.into_iter().map(|name| name.parse().unwrap());
     named.chain([Constant::Sqrt(4_294_967_291), Constant::Ln(1_000_003)])
 }
 
-/// Every task of a constant's digits with an audit.
+/// Every auditable pair of a constant's digits task and a formula.
 fn auditable(decimals: u64) -> Vec<(Task, Formula)> {
     let pairs =
         constants().flat_map(|constant| constant.formulas().iter().map(move |formula| (constant, *formula)));
@@ -76,7 +76,7 @@ fn a_witness_says_the_same_in_the_parts_in_which_it_was_left_and_in_one_piece() 
         assert_eq!(by_parts(&outcome, &pieces), in_one);
         let with_empty: Vec<&[u8]> = pieces.iter().flat_map(|piece| [&[][..], piece, &[]]).collect();
         assert_eq!(by_parts(&outcome, &with_empty), in_one);
-        // Cut within a number or a word, a piece missing, or one too many.
+        // Split inside an integer, split inside a word, a missing slice, and an extra slice.
         let (head, tail) = whole.split_at(whole.len() / 16 * 8);
         for damaged in [&[head, tail][..], &[&whole[..9], &whole[9..]], &pieces[1..], &[&whole, &[0; 8]]] {
             assert!(matches!(failed(by_parts(&outcome, damaged)), AuditFault::Witness { .. }));
@@ -84,7 +84,7 @@ fn a_witness_says_the_same_in_the_parts_in_which_it_was_left_and_in_one_piece() 
     }
 }
 
-/// The text with the digit at `place`, counted from the last, made another one.
+/// Adds `up` modulo 10 to the digit at index `place`, counted from the end.
 fn with_digit(text: &str, place: usize, up: u8) -> String {
     let digits = text.bytes().rev().filter(u8::is_ascii_digit).count();
     let wanted = place % digits;
@@ -121,7 +121,7 @@ proptest! {
     }
 }
 
-/// Polynomials of degree 1 to 3, as products.
+/// Generates factored polynomials of low degree.
 fn polynomial(slopes: std::ops::RangeInclusive<i64>) -> impl Strategy<Value = String> {
     let linear = (slopes, -9_i64..=9).prop_map(|(slope, constant)| format!("({slope}*k + {constant})"));
     prop_oneof![
@@ -131,7 +131,7 @@ fn polynomial(slopes: std::ops::RangeInclusive<i64>) -> impl Strategy<Value = St
     ]
 }
 
-/// Series of all shapes, some of which do not converge or have zeros below the line.
+/// Generates series of all shapes, including divergent ones and ones with zeros in a denominator.
 fn summand() -> impl Strategy<Value = Summand> {
     let ratio = (prop_oneof![-99_i64..=-1, 1_i64..=99], 1_u64..100);
     let numbers = (0_u64..100, -9_i64..=9, prop::bool::ANY);
@@ -203,7 +203,7 @@ fn terms_that_grow_before_they_fall_are_audited_as_well() {
     }
 }
 
-/// A task and formula with everything that a witness can have in it, but steps to decimals.
+/// Pi by the Chudnovsky series. At small sizes, its witness has a root but no radix conversion steps.
 fn pi(decimals: u64) -> (Task, Formula) {
     (Task::Digits(Digits { constant: Constant::Pi, decimals }), Formula::Chudnovsky)
 }
@@ -211,7 +211,7 @@ fn pi(decimals: u64) -> (Task, Formula) {
 fn failed(finding: Finding) -> AuditFault {
     match finding {
         Finding::Failed(fault) => fault,
-        Finding::Passed { .. } => panic!("it passes"),
+        Finding::Passed { .. } => panic!("the audit passed unexpectedly"),
     }
 }
 
@@ -305,7 +305,8 @@ fn digits_and_witness_of_another_task_fail() {
     failed(audited(&task, formula, &text, &witness, [2; 32]));
 }
 
-/// Whoever takes one from the last digit can mend the equation of the conversion, but not its bound.
+/// A forger who decrements the last digit can adjust the remainder to satisfy the conversion's equation, but
+/// not its bound.
 #[test]
 fn a_wrong_last_digit_with_a_mended_rest_fails_for_its_bound() {
     let (task, formula) =
@@ -313,7 +314,7 @@ fn a_wrong_last_digit_with_a_mended_rest_fails_for_its_bound() {
     let (text, witness) = computed(&task, formula);
     let words: Vec<u64> = witness.as_chunks::<8>().0.iter().map(|word| u64::from_le_bytes(*word)).collect();
     let point = words[0] - words[1] - 40;
-    // The rest stands last, behind the count of its words.
+    // The remainder is the last integer, preceded by its header word.
     let count = (0..words.len()).find(|count| words[words.len() - 1 - count] == 2 * *count as u64).unwrap();
     let (before, rest) = words.split_at(words.len() - count);
     let mended = Integer::from_digits(rest, Order::Lsf) + (Integer::from(1) << u32::try_from(point).unwrap());

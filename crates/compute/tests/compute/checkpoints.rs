@@ -1,5 +1,5 @@
-//! A computation that is interrupted anywhere goes on where it was and gives the same bytes; a checkpoint that was changed in
-//! any way is found out, or does no harm.
+//! Tests that a computation interrupted at any point resumes and yields the same bytes, and that a modified
+//! checkpoint is either rejected or harmless.
 
 use std::{
     collections::BTreeMap,
@@ -20,11 +20,11 @@ use wire::{
     formula::Formula,
 };
 
-/// A shelf in memory that cuts the computation off after some pieces.
+/// An in-memory store that cancels the computation after a given number of writes.
 #[derive(Debug, Default)]
 struct Memory {
     pieces: Mutex<BTreeMap<String, Vec<u8>>>,
-    /// How many more pieces are kept before the computation is cut off.
+    /// The number of writes left before the computation is cancelled.
     left: Mutex<u64>,
     control: Mutex<Control>,
     bytes_max: Option<u64>,
@@ -53,7 +53,7 @@ impl Shelf for Memory {
         }
         let mut kept = Vec::new();
         fill(&mut kept)?;
-        assert_eq!(kept.len() as u64, bytes, "a piece is as long as it says");
+        assert_eq!(kept.len() as u64, bytes, "a checkpoint has its announced length");
         self.pieces.lock().unwrap().insert(name.to_owned(), kept);
         let mut left = self.left.lock().unwrap();
         *left = left.saturating_sub(1);
@@ -79,7 +79,7 @@ impl Shelf for Memory {
 }
 
 impl Memory {
-    /// A shelf with these pieces, on which so many more are kept before the computation is cut off.
+    /// Creates a store with these checkpoints that cancels the computation after `left` writes.
     fn with(pieces: BTreeMap<String, Vec<u8>>, left: u64) -> Arc<Self> {
         Arc::new(Self { pieces: Mutex::new(pieces), left: Mutex::new(left), ..Self::default() })
     }
@@ -92,7 +92,7 @@ impl Memory {
         self.told.lock().unwrap().iter().filter(|line| line.starts_with(what)).count()
     }
 
-    /// The control of a computation that uses this shelf.
+    /// Returns a control that checkpoints to this store.
     fn control(self: &Arc<Self>, every: Duration) -> Control {
         self.lend(Control::default(), every)
     }
@@ -104,7 +104,7 @@ impl Memory {
     }
 }
 
-/// Computations of all kinds: trees, iterations, several of them at once.
+/// Computations of all kinds: trees, iterations, and several stages in parallel.
 const COMPUTATIONS: [(Constant, Formula, u64); 10] = [
     (Constant::Pi, Formula::Chudnovsky, 12_000),
     (Constant::Pi, Formula::GaussLegendre, 2_000),
@@ -124,7 +124,7 @@ fn plain((constant, formula, decimals): Computation) -> String {
     digits(constant, formula, decimals, &Control::default()).unwrap()
 }
 
-/// Computes with a shelf until it is done or cut off.
+/// Runs a computation with checkpoints. Returns `None` if the store cancels it.
 fn run(computation: Computation, shelf: &Arc<Memory>) -> Option<String> {
     let (constant, formula, decimals) = computation;
     match digits(constant, formula, decimals, &shelf.control(Duration::ZERO)) {
@@ -134,7 +134,7 @@ fn run(computation: Computation, shelf: &Arc<Memory>) -> Option<String> {
     }
 }
 
-/// The pieces that are there when a computation is cut off after so many were kept.
+/// Returns the checkpoints left by a computation that is cancelled after `after` writes.
 fn cut_off(computation: Computation, after: u64) -> BTreeMap<String, Vec<u8>> {
     let shelf = Memory::with(BTreeMap::new(), after);
     run(computation, &shelf);
@@ -156,7 +156,7 @@ fn each_kind_of_computation_keeps_pieces_and_goes_on_from_them() {
 fn a_finished_tree_is_one_piece_and_is_not_summed_again() {
     let computation = COMPUTATIONS[0];
     let first = Memory::with(BTreeMap::new(), u64::MAX);
-    run(computation, &first).expect("nobody cuts it off");
+    run(computation, &first).expect("the run is not cancelled");
     assert!(first.told("kept") > 3);
     assert_eq!(first.pieces().len(), 1, "{:?}", first.pieces().keys());
     let second = Memory::with(first.pieces(), u64::MAX);
@@ -164,7 +164,7 @@ fn a_finished_tree_is_one_piece_and_is_not_summed_again() {
     assert_eq!((second.told("resumed"), second.told("kept")), (1, 0));
 }
 
-/// Chudnovsky's series, the fraction of e, and the sums of Bessel functions.
+/// Covers the Chudnovsky series, the continued fraction of e, and the Bessel sums.
 #[test]
 fn a_tree_that_has_left_pieces_leaves_its_whole_however_little_was_lost_since() {
     for computation in [COMPUTATIONS[0], COMPUTATIONS[3], COMPUTATIONS[7]] {
@@ -180,7 +180,7 @@ fn a_tree_that_has_left_pieces_leaves_its_whole_however_little_was_lost_since() 
         assert_eq!(seldom(&third), plain(computation));
         assert_eq!((third.told("resumed"), third.told("kept")), (1, 0), "{computation:?}: {:?}", third.told);
     }
-    // One that has left none is too short to leave any.
+    // A tree without earlier checkpoints does not save its root.
     let short = Memory::with(BTreeMap::new(), u64::MAX);
     let (constant, formula, decimals) = COMPUTATIONS[0];
     digits(constant, formula, decimals, &short.control(Duration::from_hours(1))).unwrap();
@@ -224,7 +224,7 @@ fn a_full_shelf_costs_the_checkpoint_and_nothing_else() {
     assert_eq!((shelf.told("full"), shelf.told("kept")), (1, 0));
 }
 
-/// The machine computed wrongly, nobody saw it, and it wrote down what it had.
+/// An undetected hardware fault corrupts a node, which is then saved.
 #[test]
 fn wrong_numbers_that_were_kept_are_seen_through_another_prime() {
     let threads = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
@@ -239,7 +239,7 @@ fn wrong_numbers_that_were_kept_are_seen_through_another_prime() {
             let second = Memory::with(first.pieces(), u64::MAX);
             assert_eq!(run(computation, &second), Some(plain(computation)));
             let told = second.told.lock().unwrap();
-            let is_refused = |line: &String| line.ends_with("not those of the computation, modulo a prime");
+            let is_refused = |line: &String| line.ends_with("do not match the computation modulo a prime");
             assert!(told.iter().any(is_refused), "{computation:?}, {number}: {told:?}");
         }
     }
@@ -261,7 +261,7 @@ fn a_witness_is_the_same_after_an_interruption() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
 
-    /// Cut off again and again, each time after some more pieces.
+    /// Cancels the computation repeatedly, each time after a few more checkpoints.
     #[test]
     fn a_computation_that_is_interrupted_anywhere_gives_the_same_bytes(
         which in 0..COMPUTATIONS.len(),
@@ -285,8 +285,8 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    /// A byte is changed or the end is missing, and the digest may have been made to fit again: whatever is used afterwards
-    /// is right.
+    /// Changes a byte or truncates the checkpoint, and optionally recomputes its digest. The digits must be
+    /// correct in every case.
     #[test]
     fn a_damaged_piece_is_refused_and_never_gets_into_the_digits(
         which in prop::sample::select(vec![0_usize, 1, 3, 7]),
@@ -312,7 +312,7 @@ proptest! {
         }
         let shelf = Memory::with(pieces, u64::MAX);
         prop_assert_eq!(run(computation, &shelf), Some(plain(computation)));
-        // Bits of a bound that is better than it need be do no harm.
+        // With a recomputed digest, a harmless change to an error bound may be accepted.
         prop_assert!(shelf.told("refused") == 1 || is_sealed_again, "{:?}", shelf.told);
     }
 }

@@ -1,4 +1,4 @@
-//! Digits of constants: known ones, those of MPFR, and each formula against the others.
+//! Tests the digits of constants against published values and MPFR, and each formula against the others.
 
 use compute::{
     constants::{DigitsError, digits},
@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use rug::{Float, Integer, float};
 use wire::{formula::Formula, limits::DECIMALS_MAX};
 
-/// The digits by each formula of the constant, which must all be the same.
+/// Computes the digits with every formula of the constant, and asserts that they agree.
 fn agreed(constant: Constant, decimals: u64) -> String {
     let mut texts = constant.formulas().iter().map(|&formula| {
         match digits(constant, formula, decimals, &Control::default()) {
@@ -24,7 +24,7 @@ fn agreed(constant: Constant, decimals: u64) -> String {
     text
 }
 
-/// The digits by MPFR with 200 bits to spare, truncated.
+/// The truncated digits from MPFR, computed with 200 guard bits.
 fn by_mpfr(constant: Constant, decimals: u32) -> String {
     let precision = decimals * 10 / 3 + 200;
     let value = match constant {
@@ -96,7 +96,7 @@ fn six_nines_of_pi_stand_at_the_feynman_point() {
     let pi = agreed(Constant::Pi, 770);
     let places = pi.strip_prefix("3.").unwrap();
     assert_eq!(&places[758..770], "134999999837");
-    // Cut inside the nines, the digits stay nines: nothing is rounded.
+    // A cut inside the run of nines must truncate, not round.
     assert!(agreed(Constant::Pi, 764).ends_with("134999"));
 }
 
@@ -117,7 +117,7 @@ fn a_million_decimals_of_pi_end_as_published() {
 fn all_formulas_and_mpfr_agree_on_a_hundred_thousand_decimals() {
     for constant in ALL {
         let text = agreed(constant, 100_000);
-        // MPFR's gamma function would take hours; the jobs' tests know these digits.
+        // MPFR's gamma function would take hours. The tests of the job files check these digits.
         if !matches!(constant, Constant::GammaThird | Constant::GammaQuarter) {
             assert!(text == by_mpfr(constant, 100_000), "{constant}");
         }
@@ -217,7 +217,7 @@ fn a_cancelled_computation_does_not_start() {
     }
 }
 
-/// Uncancelled, each of these would go on for seconds and return digits.
+/// Without cancellation, each of these would run for seconds and return digits.
 #[test]
 fn a_running_computation_stops_when_it_is_cancelled() {
     for (constant, formula) in [

@@ -1,5 +1,5 @@
-//! Hexadecimal digits at any position, against what is known of them by other means, and every path against the
-//! reference.
+//! Tests hexadecimal digit extraction against published digits and MPFR, and every CPU path against the
+//! reference implementation.
 
 use compute::{
     constants,
@@ -16,7 +16,7 @@ use proptest::prelude::*;
 use rug::{Float, Integer, float, integer::Order};
 use wire::formula::Formula;
 
-/// The window of digits, every task summed by `sum`.
+/// Computes a window of digits, using `sum` for each task.
 fn window(
     (constant, formula): (HexConstant, HexFormula),
     after: u64,
@@ -47,7 +47,6 @@ fn all_formulas() -> impl Iterator<Item = (HexConstant, HexFormula)> {
         .flat_map(|constant| constant.formulas().iter().map(move |formula| (constant, *formula)))
 }
 
-/// A constant by MPFR.
 fn by_mpfr(constant: HexConstant, bits: u32) -> Float {
     match constant {
         HexConstant::Pi => Float::with_val(bits, float::Constant::Pi),
@@ -57,7 +56,7 @@ fn by_mpfr(constant: HexConstant, bits: u32) -> Float {
     }
 }
 
-/// `count` hexadecimal digits of a constant after the first `after`, from its value.
+/// The `count` hexadecimal digits after the first `after`, from MPFR's value of the constant.
 fn digits_by_mpfr(constant: HexConstant, after: u32, count: u32) -> String {
     let value = by_mpfr(constant, 4 * (after + count) + 128);
     let scaled = Float::with_val(value.prec(), value << (4 * (after + count)));
@@ -116,7 +115,8 @@ fn windows_at_small_positions_are_those_of_mpfr() {
 #[test]
 fn pi_after_a_million_is_the_same_by_both_formulas_and_by_mpfr() {
     let known = digits_by_mpfr(HexConstant::Pi, 1_000_000, 32);
-    // Bailey, Borwein and Plouffe (1997) print 26C65E52CB4593 as what begins with digit number 10^6: ours after 999999.
+    // Bailey, Borwein and Plouffe (1997) give 26C65E52CB4593 starting at digit number 10^6, that is, after
+    // 999,999 digits.
     let published = window((HexConstant::Pi, HexFormula::Bellard), 999_999, 14, by_fastest);
     assert_eq!(published, "26C65E52CB4593");
     assert_eq!(known[..13], published[1..]);
@@ -127,7 +127,7 @@ fn pi_after_a_million_is_the_same_by_both_formulas_and_by_mpfr() {
 
 #[test]
 fn pi_after_a_million_is_that_of_chudnovskys_decimals_in_base_16() {
-    // 16^1,000,020 is below 10^1,204,145, and an error of 10^-1,204,200 is far behind the digits.
+    // 16^1,000,020 is below 10^1,204,145, so an error of 10^-1,204,200 is far below the last digit compared.
     let (after, count, decimals) = (1_000_000, 20, 1_204_200);
     let text =
         constants::digits(Constant::Pi, Formula::Chudnovsky, decimals, &Control::default()).expect("digits");
@@ -141,8 +141,8 @@ fn pi_after_a_million_is_that_of_chudnovskys_decimals_in_base_16() {
     }
 }
 
-/// The 32 digits of pi after so many, which both formulas must give, and which must hold what Bailey, Borwein and
-/// Plouffe (1997) print as what begins with the digit of that number: ours after one digit less.
+/// Asserts that both formulas give the same 32 digits of pi after `after` digits, and that they match Bailey,
+/// Borwein and Plouffe (1997). The published digits start at digit number `after`, one position earlier.
 fn assert_published(after: u64, published: &str) {
     let [bellard, bbp] = [HexFormula::Bellard, HexFormula::Bbp]
         .map(|formula| window((HexConstant::Pi, formula), after, 32, by_fastest));
@@ -184,7 +184,7 @@ fn a_task_that_nobody_can_compute_is_refused_and_a_cancelled_one_stops() {
     assert!(matches!(partial_sum(&good, &control), Err(HexSumError::Cancelled(_))));
 }
 
-/// What the definition says of one term, by long integers.
+/// Computes the sum directly from its definition, with big integers.
 fn by_definition(task: &HexTerms) -> Fraction {
     let mut sum = Integer::new();
     for component in &task.series.components {
@@ -201,7 +201,7 @@ fn by_definition(task: &HexTerms) -> Fraction {
     Fraction::from_limbs(&limbs)
 }
 
-/// A component whose denominators, from some k on, are anywhere up to 2^63.
+/// Generates a component whose denominators can reach any size up to 2^63.
 fn component() -> impl Strategy<Value = SeriesComponent> {
     let size = || prop_oneof![1_u32..16, Just(1 << 16), 1_u32..=1 << 16];
     let coefficient = prop_oneof![Just(1), Just(-1), -65_536_i32..=-1, 1_i32..=65_536];
@@ -217,7 +217,8 @@ fn component() -> impl Strategy<Value = SeriesComponent> {
     )
 }
 
-/// Tasks around every edge: small k, denominators near 2^32, 2^48, 2^50, 2^52, 2^60 and 2^63, and the tail.
+/// Generates tasks around every boundary: small k, denominators near 2^32, 2^48, 2^50, 2^52, 2^60 and 2^63,
+/// and the tail.
 fn task() -> impl Strategy<Value = HexTerms> {
     let edges = prop_oneof![
         Just(4_u32),
@@ -235,11 +236,11 @@ fn task() -> impl Strategy<Value = HexTerms> {
         Just(60),
         Just(63)
     ];
-    // Near the tail of the series exponents are short; far before it each takes dozens of squarings.
+    // Exponents are short near the tail of the series, and need dozens of squarings far before it.
     let spares = prop_oneof![0_u64..2_000, 0_u64..1_000_000_000_000_000];
     (component(), edges, 0_u64..200, 1_u64..200, 1_u32..=64, 1_u32..=4, spares).prop_map(
         |(component, edge, back, count, bits_per_term, limbs, spare)| {
-            // The largest k whose denominator stays below 2^edge, and some steps back from it.
+            // Find the largest k whose denominator is below 2^edge, then step back a little.
             let (mut low, mut high) = (0_u64, 1 << 55);
             while low < high {
                 let middle = low + (high - low).div_ceil(2);
@@ -287,7 +288,8 @@ proptest! {
     }
 }
 
-/// Long stretches reach what single rounds do not: chunks, flushes of the sums, and both kinds of remainder.
+/// Long ranges cover what single rounds do not: several chunks, accumulator flushes, and both kinds of
+/// leftover terms.
 #[test]
 fn long_stretches_are_the_same_on_every_path() {
     for (constant, formula) in all_formulas() {

@@ -1,5 +1,5 @@
-//! Answers to single expressions: what is proven, what only agrees, after how many digits sides part, and what the
-//! checksum is taken of.
+//! Tests answers to single expressions: which are proven and which only agree numerically, after how many
+//! digits two sides diverge, and what the checksum covers.
 
 use compute::{
     control::Control,
@@ -212,7 +212,7 @@ fn floor_takes_the_digits_that_it_needs() {
     }
 }
 
-/// What tasks of the first version were answered, which must never change.
+/// The answers of version 1 are stored in old outcomes, so they must never change.
 #[test]
 fn the_first_version_of_answers_keeps_them() {
     let control = Control::default();
@@ -281,7 +281,7 @@ fn a_value_is_shown_whole_or_truncated() {
 
 #[test]
 fn a_value_that_is_blurred_at_first_is_neither_too_large_nor_too_small() {
-    // At 128 bits the remainder of 3^200 by pi is known to 2^190: its exponential could be anything.
+    // At 128 bits, 3^200 modulo pi has an error of 2^190, so its exponential could be anything.
     for text in [
         "exp(3^200 % pi) < 24 and exp(-(3^200 % pi)) > 0.04",
         "sin(7^600 % pi) > 0 and sin(7^600 % pi) <= 1",
@@ -342,7 +342,7 @@ fn what_is_not_defined_is_refused_as_such() {
 
 #[test]
 fn a_prime_that_cannot_be_proven_is_not_called_one() {
-    // Of the neighbours of 2^1024 - 105 too few prime factors are short.
+    // The neighbours of 2^1024 - 105 have too few small prime factors for a proof.
     for text in [
         "is_prime(2^1024 - 105)",
         "not is_prime(2^1024 - 105)",
@@ -378,7 +378,7 @@ fn large_primes_are_proven_by_factors_of_their_neighbours() {
     ] {
         assert_eq!(gist(&format!("is_prime({prime})")), "true", "{prime}");
     }
-    // Of two primes each, and a strong pseudoprime to the first 13 bases.
+    // Two semiprimes, and a strong pseudoprime to the first 13 prime bases.
     for composite in ["(10^30 + 57) * (2^130 - 5)", "(2^89 - 1)^2", "3317044064679887385961981"] {
         assert_eq!(gist(&format!("is_prime({composite})")), "false", "{composite}");
     }
@@ -443,7 +443,7 @@ fn a_cancelled_question_gets_no_answer() {
     assert!(answer("1 == 1", Rules::newest(50), &control).is_err());
 }
 
-/// Counts digits one by one, as the definition reads.
+/// Counts the agreeing digits one at a time, directly from the definition.
 fn plain_parts(left: &Rational, right: &Rational) -> u32 {
     let difference = Rational::from(left - right).abs();
     let scale = if left.is_zero() || right.is_zero() {
@@ -460,7 +460,7 @@ fn plain_parts(left: &Rational, right: &Rational) -> u32 {
 
 proptest! {
     #[test]
-    fn exact_sides_part_where_a_plain_count_says(a in -2000_i64..2000, b in 1_i64..50, c in -2000_i64..2000, d in 1_i64..50) {
+    fn exact_sides_diverge_at_the_reference_digit(a in -2000_i64..2000, b in 1_i64..50, c in -2000_i64..2000, d in 1_i64..50) {
         let (left, right) = (Rational::from((a, b)), Rational::from((c, d)));
         match ask(&format!("{a}/{b} == {c}/{d}")) {
             Answer::True { .. } => prop_assert_eq!(left, right),
@@ -473,7 +473,7 @@ proptest! {
     }
 
     #[test]
-    fn near_sides_part_where_a_plain_count_says(a in 1_u64..u64::MAX, near in 1_u64..10_000, zeros in 0_u32..60) {
+    fn near_sides_diverge_at_the_reference_digit(a in 1_u64..u64::MAX, near in 1_u64..10_000, zeros in 0_u32..60) {
         let left = Integer::from(a) * Integer::from(10).pow(zeros);
         let right = Integer::from(&left + near);
         let expected = plain_parts(&Rational::from(&left), &Rational::from(&right));
@@ -481,7 +481,7 @@ proptest! {
     }
 
     #[test]
-    fn an_enclosed_side_parts_where_the_exact_one_does(a in 1_u64..1_000_000, near in 1_u64..1000, zeros in 0_u32..30) {
+    fn an_enclosed_side_diverges_at_the_same_digit_as_the_exact_one(a in 1_u64..1_000_000, near in 1_u64..1000, zeros in 0_u32..30) {
         let left = Integer::from(a) * Integer::from(10).pow(zeros);
         let right = Integer::from(&left + near);
         let exact = parts_after(&format!("{left} == {right}"));
@@ -514,7 +514,7 @@ proptest! {
     }
 
     #[test]
-    fn an_order_of_enclosures_is_that_of_floats_far_apart(a in 1.0_f64..1e6, b in 1.0_f64..1e6) {
+    fn distant_enclosures_compare_like_floats(a in 1.0_f64..1e6, b in 1.0_f64..1e6) {
         prop_assume!((a / b - 1.0).abs() > 1e-6);
         for function in ["ln", "exp", "atan", "sqrt"] {
             let scale = if function == "exp" { 1e4 } else { 1.0 };

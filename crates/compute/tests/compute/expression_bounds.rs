@@ -1,5 +1,5 @@
-//! Expressions that ask for too much: each is refused before it costs anything, in the same words everywhere, and
-//! nothing overflows a small stack.
+//! Tests that expressions over the limits are refused before they consume resources, with the same message on
+//! every thread, and that no expression overflows a small stack.
 
 use compute::{
     control::Control,
@@ -106,7 +106,7 @@ fn a_message_names_the_value_the_limit_and_the_remedy() {
     }
 }
 
-/// The first version of answers votes on the words, which must never change.
+/// In version 1 the message text is part of the outcome that workers vote on, so it must never change.
 #[test]
 fn the_first_version_of_answers_refuses_in_words() {
     for (text, message) in [
@@ -196,7 +196,8 @@ fn a_binomial_coefficient_costs_what_its_factors_cost_and_not_what_n_does() {
     for text in [
         "binomial(10^9, 2) == 10^9 * (10^9 - 1) / 2",
         "binomial(4 * 10^9, 3) == 4 * 10^9 * (4 * 10^9 - 1) * (4 * 10^9 - 2) / 6",
-        // Lucas's theorem gives the remainders by 97 and 137. GMP's own way for two small numbers takes half a minute.
+        // Lucas's theorem gives the remainders modulo 97 and 137. GMP's own routine for two word-sized
+        // arguments takes half a minute.
         "binomial(20000000, 1000000) % (97 * 137) == 12171",
     ] {
         assert!(matches!(ask(text), Answer::True { .. }), "{text}: {}", ask(text));

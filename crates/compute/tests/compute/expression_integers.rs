@@ -1,8 +1,8 @@
-//! Checks of small integers are answered in one pass, without GMP; whatever is written so that this way cannot be
-//! taken is answered by rationals. The two must give the same bytes: answers, digits, checksums and refusals.
+//! Tests the fast path for small integers, which evaluates in one pass without GMP, against the general path
+//! with rationals. Both must yield the same bytes for answers, digits, checksums and refusals.
 //!
-//! A number with a point (`7.0`) is an exact rational of the same value, and is never read the quick way; so the same
-//! expression with points in its numbers is the plain reference.
+//! A literal with a point (`7.0`) is an exact rational of the same value and never takes the fast path. So
+//! the same expression with a point in every literal serves as the reference.
 
 use compute::{
     control::Control,
@@ -22,7 +22,7 @@ fn ask(text: &str) -> Answer {
     answer(text, Rules::newest(50), &Control::default()).unwrap()
 }
 
-/// The expression with a point in every number.
+/// Appends `.0` to every literal in the expression.
 fn with_points(text: &str) -> String {
     let mut pointed = String::new();
     let mut was_digit = false;
@@ -36,7 +36,7 @@ fn with_points(text: &str) -> String {
     pointed
 }
 
-/// Numbers around the edges of 64 and 128 bits, and small ones.
+/// Generates small numbers, and numbers near the limits of 64 and 128 bits.
 fn number() -> impl Strategy<Value = i128> {
     let edges = prop::sample::select(vec![
         0,
@@ -95,7 +95,8 @@ fn claim() -> impl Strategy<Value = String> {
     })
 }
 
-/// Equal, also as bytes; a refusal shows numbers as they are, not as they were written.
+/// Asserts that both paths give equal answers and equal bytes. Refusals match too, because they print values
+/// rather than source text.
 fn same_as_by_rationals(text: &str) -> Result<(), TestCaseError> {
     let (quick, general) = (ask(text), ask(&with_points(text)));
     prop_assert_eq!(&quick, &general, "{}", text);
@@ -122,7 +123,7 @@ proptest! {
     }
 
     #[test]
-    fn sides_that_are_near_part_where_they_do_by_rationals(a in number(), b in -1000_i128..1000, zeros in 0_u32..40) {
+    fn near_integers_diverge_at_the_same_digit_as_rationals(a in number(), b in -1000_i128..1000, zeros in 0_u32..40) {
         let scaled = a.checked_mul(10_i128.checked_pow(zeros).unwrap_or(1)).unwrap_or(a);
         for text in [
             format!("{a} == {a} + {b}"),

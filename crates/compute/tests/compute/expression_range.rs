@@ -1,5 +1,5 @@
-//! Answers over ranges: the smallest counterexample, the same from every pool and every cut, and a checksum that can
-//! be computed in any order.
+//! Tests answers over ranges: the smallest counterexample is found, the answer does not depend on the threads
+//! or on how the range is split, and the checksum can be computed in any order.
 
 use std::ops::RangeInclusive;
 
@@ -63,7 +63,7 @@ fn the_smallest_counterexample_is_found() {
     assert_eq!(counterexample("n % 2 == 1 or n % 7 != 0", 1..=100), 14);
     // 341 is the smallest pseudoprime to base 2.
     assert_eq!(counterexample("n % 2 == 0 or is_prime(n) or powmod(2, n - 1, n) != 1", 3..=10_000), 341);
-    // The smallest Carmichael number that is no multiple of 3 or 5.
+    // The smallest Carmichael number that is not a multiple of 3 or 5.
     let fermat = "n % 2 == 0 or n % 3 == 0 or n % 5 == 0 or is_prime(n) or powmod(2, n - 1, n) != 1 or \
                   powmod(3, n - 1, n) != 1 or powmod(5, n - 1, n) != 1";
     assert_eq!(counterexample(fermat, 2..=10_000), 1729);
@@ -123,7 +123,7 @@ fn the_answer_is_the_same_on_every_number_of_threads() {
     }
 }
 
-/// The definition of a range's checksum, written down once more.
+/// An independent implementation of the checksum of a range.
 fn plain_checksum(range: RangeInclusive<i128>, sides: impl Fn(i128) -> Vec<i128>) -> Checksum {
     let mix = |mut word: u64| {
         word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

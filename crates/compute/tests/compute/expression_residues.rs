@@ -1,5 +1,5 @@
-//! Equations whose sides fit no memory: proven false where a residue differs, never called true, and refused as ever
-//! where nothing is known.
+//! Tests equations whose sides are too large for memory. They are proven false if a residue differs, are
+//! never reported as true, and are otherwise refused like any oversized expression.
 
 use compute::{
     control::Control,
@@ -93,13 +93,14 @@ fn what_residues_cannot_see_stays_refused_in_the_same_words() {
     ] {
         assert!(!refusal(text).contains("modulo 8 primes"), "{text}: {}", refusal(text));
     }
-    // Small sides never come here: they are compared exactly, down to where they part.
+    // Small sides do not use residues. They are compared exactly, which also yields the digit where they
+    // diverge.
     assert!(matches!(ask("2^1000 == 2^1000 + 1"), Answer::False { parts_after: Some(301), .. }));
 }
 
 #[test]
 fn a_look_through_primes_has_its_own_bound_of_work() {
-    // Each exponent has 4,000 bits, and there are thousands of them.
+    // Thousands of exponents with 4,000 bits each.
     let sum = format!("{}1 == 2", "3^(2^4000) + ".repeat(4_000));
     assert!(!refusal(&sum).contains("modulo 8 primes"));
     assert!(matches!(ask("3^(2^4000) == 1"), Answer::False { .. }));
@@ -126,10 +127,10 @@ fn the_checksum_is_that_of_the_primes_and_the_residues_behind_the_answer() {
     assert_eq!(ask(text), Answer::False { parts_after: None, checksum });
     assert_eq!(ask(&text.replace("==", "!=")), ask(&text.replace("==", "!=")));
     let Answer::False { checksum: other, .. } = ask("2^(10^15) + 1  == 3^(10^14)") else { panic!("false") };
-    assert_ne!(other, checksum, "another text has other primes");
+    assert_ne!(other, checksum, "a different text must give different primes");
 }
 
-/// Terms of integers with sums, differences, products, signs and powers.
+/// Generates integer terms with sums, differences, products, negations and powers.
 fn term() -> impl Strategy<Value = String> {
     let leaf = prop_oneof![(0_u64..20).prop_map(|value| value.to_string()), Just("1e3".to_owned())];
     leaf.prop_recursive(3, 10, 2, |inner| {
@@ -143,9 +144,9 @@ fn term() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    /// Beside the same enormous addend, two small terms differ if and only if they do alone.
+    /// Adding the same huge number to both sides must not change whether two small terms differ.
     #[test]
-    fn what_is_added_on_both_sides_changes_no_answer(left in term(), right in term()) {
+    fn adding_a_term_to_both_sides_changes_no_answer(left in term(), right in term()) {
         let is_equal = match ask(&format!("{left} == {right}")) {
             Answer::True { .. } => true,
             Answer::False { .. } => false,

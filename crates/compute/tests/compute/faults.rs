@@ -1,4 +1,4 @@
-//! A machine that computes wrongly is found out: single wrong bits planted in every phase of a computation.
+//! Tests the detection of hardware faults by flipping single bits in every phase of a computation.
 
 use compute::{
     constants::{DigitsError, digits},
@@ -14,7 +14,7 @@ use wire::formula::Formula;
 
 const DECIMALS: u64 = 3_000;
 
-/// Computations which between them pass every site.
+/// Together these computations reach every site.
 const COMPUTATIONS: [(Constant, Formula); 8] = [
     (Constant::Pi, Formula::Chudnovsky),
     (Constant::Pi, Formula::GaussLegendre),
@@ -57,7 +57,7 @@ fn a_fault_that_comes_back_is_told_as_one_of_the_machine() {
         let drill = FaultDrill { site, number: 0, bit: 17, repeats: true, noticed: true };
         let (result, failed_checks) = run(COMPUTATIONS[1], drill);
         if matches!(site, Site::Leaf | Site::Merge) {
-            // The mean of Gauss and Legendre has no series.
+            // The Gauss-Legendre iteration has no leaves or merges.
             assert_eq!((result, failed_checks), (Ok(right(COMPUTATIONS[1])), 0));
             continue;
         }
@@ -89,7 +89,8 @@ fn without_a_fault_no_check_fails() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    /// Any bit of any result: either the drill's number lies beyond the last result, or the bit is seen.
+    /// Flips any bit of any result. The fault must be detected, unless the drill's index is beyond the last
+    /// result.
     #[test]
     fn no_single_wrong_bit_gets_into_the_digits(
         which in 0..COMPUTATIONS.len(),

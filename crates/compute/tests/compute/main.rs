@@ -1,4 +1,5 @@
-//! Tests of constants, expressions, residues, audits and checkpoints against known values and plain references.
+//! Tests constants, expressions, residues, audits and checkpoints against known values and simple reference
+//! implementations.
 
 mod audit_bounds;
 mod audit_faults;

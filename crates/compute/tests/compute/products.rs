@@ -1,16 +1,17 @@
-//! Long products against GMP's: a thousand pairs of every length but the longest, drawn from a fixed seed.
+//! Tests big-integer products against GMP, with a fixed seed: a thousand pairs per size class, and a hundred
+//! for the largest class.
 
 use compute::product::on_processor;
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use rug::{Integer, integer::Order};
 
-/// A number of so many words: runs of ones, of zeros and of anything.
+/// Generates an integer with a limb count in `words`, from runs of all-ones, zero and random limbs.
 fn number(words: std::ops::Range<usize>) -> impl Strategy<Value = Vec<u64>> {
     let word = prop_oneof![Just(u64::MAX), Just(0), any::<u64>(), any::<u64>()];
     let runs = prop::collection::vec((word, 1_usize..200), 1..30);
     (runs, words, any::<u64>()).prop_map(|(runs, words, salt)| {
         let runs = runs.iter().cycle().flat_map(|(word, count)| std::iter::repeat_n(*word, *count));
-        // Where a run is neither ones nor zeros, its words differ.
+        // Vary the limbs within each random run.
         let salted = runs.zip(1_u64..).map(|(word, place)| match word {
             0 | u64::MAX => word,
             _ => word ^ salt.wrapping_mul(place),
@@ -22,7 +23,7 @@ fn number(words: std::ops::Range<usize>) -> impl Strategy<Value = Vec<u64>> {
 #[test]
 fn a_thousand_products_of_every_length_are_those_of_gmp() {
     let mut runner = TestRunner::deterministic();
-    // From where transforms begin, each four times as long as the one before.
+    // The size classes start near the FFT threshold and grow by a factor of four.
     for (least, cases) in [(120, 1_000), (480, 1_000), (1_920, 1_000), (7_680, 100)] {
         let pairs = (number(least..4 * least), number(least..2 * least));
         for case in 0..cases {
@@ -36,7 +37,7 @@ fn a_thousand_products_of_every_length_are_those_of_gmp() {
 
 #[test]
 fn digits_chosen_to_add_up_are_multiplied_all_the_same() {
-    // Each digit of a transform near half of its base: the coefficients are as long as they get.
+    // Every FFT digit is close to half the base, which maximizes the coefficients.
     for bits in 17..=22 {
         let mut number = Integer::new();
         for place in 0..400_000 / bits {

@@ -1,4 +1,4 @@
-//! Residues of programs and series on the processor: what GMP gives, whatever the modulus, the sizes and the cuts.
+//! Tests the CPU residues of programs and series against GMP, for arbitrary moduli, sizes and splits.
 
 use compute::{
     control::Control,
@@ -21,7 +21,7 @@ fn integers(words: usize) -> impl Strategy<Value = Integer> {
         .prop_map(|(magnitude, is_negative)| if is_negative { -magnitude } else { magnitude })
 }
 
-/// Odd numbers of every length, and those at both ends.
+/// Generates odd moduli of every bit length, and edge cases.
 fn moduli() -> impl Strategy<Value = Modulus> {
     let value = prop_oneof![
         4 => (any::<u64>(), 1_u32..62).prop_map(|(drawn, shift)| (drawn >> shift).max(3) | 1),
@@ -40,7 +40,7 @@ fn programs() -> impl Strategy<Value = Program> {
         1 => integers(2).prop_map(|exponent| Step::Power(exponent.abs())),
     ];
     proptest::collection::vec(step, 1..24).prop_map(|steps| {
-        // Steps that find too few operands are left out, and what is left over is added up.
+        // Skip steps with too few operands, and add up the values that remain on the stack.
         let (mut kept, mut held) = (vec![Step::Constant(Integer::from(5))], 1);
         for step in steps {
             let operands = match &step {
@@ -112,7 +112,7 @@ proptest! {
     }
 
     #[test]
-    fn neighbouring_stretches_join_to_the_whole(series in series(), cut in 0_u64..200, modulus in moduli()) {
+    fn adjacent_ranges_combine_to_the_whole(series in series(), cut in 0_u64..200, modulus in moduli()) {
         let over = |stretch| series_residues(&series, stretch, &[modulus], &Control::default()).unwrap()[0];
         prop_assert_eq!(over(10..10 + cut).joined(over(10 + cut..210), &modulus), over(10..210));
     }
@@ -136,7 +136,7 @@ fn a_long_stretch_is_what_its_chunks_join_to() {
 
 #[test]
 fn the_series_of_e_sums_to_what_everybody_knows() {
-    // 1/1! + 1/2! + 1/3! + 1/4! = 41/24, and 24 is what the series has as Q after four terms.
+    // 1/1! + 1/2! + 1/3! + 1/4! = 41/24, and Q is 24 after four terms.
     let modulus = Modulus::new(1_000_003).unwrap();
     let sums =
         series_residues(&HypergeometricSeries::factorials(), 1..5, &[modulus], &Control::default()).unwrap();
@@ -170,7 +170,7 @@ fn random_primes_are_different_primes_of_61_bits_and_follow_from_the_bytes() {
     values.dedup();
     assert_eq!(values.len(), 500);
     assert!(random_primes(b"", 0).is_empty());
-    // What they are is part of checksums, so it may never change.
+    // These primes enter checksums, so they must never change.
     let first: Vec<u64> = random_primes(b"quorate", 2).iter().map(Modulus::value).collect();
     assert_eq!(first, [2_263_713_174_313_311_013, 1_719_155_035_339_996_801]);
 }

@@ -1,4 +1,5 @@
-//! Series that a job brings: the same digits as the house's own formulas, and clear words for what has none.
+//! Tests series defined by a job: they yield the same digits as the built-in formulas, and series without
+//! provable digits fail with a clear error.
 
 use compute::{
     constants::{DigitsError, digits, series_digits},
@@ -27,7 +28,7 @@ fn single(series: Hypergeometric) -> SeriesFormula {
 fn by_series(formula: &SeriesFormula, decimals: u64) -> Result<String, DigitsError> {
     let first = series_digits(formula, decimals, true, &Control::default());
     let second = series_digits(formula, decimals, false, &Control::default());
-    assert_eq!(first, second, "both ways from bits to decimals agree");
+    assert_eq!(first, second, "both radix conversions must agree");
     first
 }
 
@@ -47,14 +48,14 @@ fn series_of_a_job_give_the_digits_of_the_constants() {
     };
     let expected = digits(Constant::Pi, Formula::GaussLegendre, 5_000, &Control::default()).unwrap();
     assert_eq!(by_series(&pi, 5_000), Ok(expected));
-    // MPFR's own: ln 2 = 3/4 sum of (-1)^k k!^2 / (2^k (2k+1)!).
+    // The series that MPFR uses: ln 2 = 3/4 sum of (-1)^k k!^2 / (2^k (2k+1)!).
     let ln2 = SeriesFormula {
         times: Ratio { numerator: 3, denominator: 4 },
         ..single(series((1, 1), "-k", "4*(2*k+1)", "1", "1"))
     };
     let expected = digits(Constant::Ln2, Formula::MachinSmall, 3_000, &Control::default()).unwrap();
     assert_eq!(by_series(&ln2, 3_000), Ok(expected));
-    // 1 / e as the reciprocal of the series of e, and as its own.
+    // 1 / e as the reciprocal of the series for e, and as an alternating series.
     let reciprocal = SeriesFormula { inverts: true, ..single(series((1, 1), "1", "k", "1", "1")) };
     let alternating = single(series((1, 1), "-1", "k", "1", "1"));
     assert_eq!(by_series(&reciprocal, 2_000), by_series(&alternating, 2_000));
@@ -62,7 +63,7 @@ fn series_of_a_job_give_the_digits_of_the_constants() {
 
 #[test]
 fn terms_that_grow_before_they_fall_are_kept_long_enough() {
-    // e^-1000 times 10^435 is 5.07…; the terms reach 10^433 on both sides of zero.
+    // e^-1000 times 10^435 is 5.07…, while the alternating terms reach a magnitude of 10^433.
     let text = by_series(&single(series((1, 1), "-1000", "k", "1", "1")), 500).unwrap();
     let value = Float::with_val(4_000, -1000).exp() * Integer::from(Integer::u_pow_u(10, 500));
     let expected = value.trunc().to_integer().unwrap();
@@ -75,7 +76,7 @@ fn a_short_decimal_fraction_and_zero_are_told_and_not_waited_for() {
     assert_eq!(by_series(&half, 10), Err(DigitsError::Unsettled));
     let minus_half = single(series((1, -1), "1", "3", "1", "1"));
     assert_eq!(by_series(&minus_half, 10), Err(DigitsError::NotPositive));
-    // 1 / 0: the sum of 1 / 2^k less 1.
+    // 1 / 0, where the denominator is the sum of 1 / 2^k minus 1.
     let nothing = SeriesFormula { inverts: true, ..single(series((1, -1), "1", "2", "1", "1")) };
     assert_eq!(by_series(&nothing, 10), Err(DigitsError::Unsettled));
 }
@@ -94,8 +95,8 @@ fn what_came_over_the_wire_is_checked_before_it_is_summed() {
 
 #[test]
 fn steep_factors_and_negative_ones_are_summed_like_any_other() {
-    // sqrt(1 + x) for x = 1/4, with factors of a thousand million and common divisors that nobody looks up; and the same
-    // plainly: the quotient of successive terms is -(2k-3) / (8k).
+    // sqrt(1 + 1/4), whose term ratio is -(2k-3) / (8k). The steep variant multiplies p and q by common
+    // factors with slopes of up to 10^9.
     let plain = series((1, 1), "-(2*k-3)", "8*k", "1", "1");
     let steep =
         series((1, 1), "(3-2*k)*(1000000007*k+5)*(17*k-3)", "-8*k*(-1000000007*k-5)*(17*k-3)", "1", "1");
@@ -116,7 +117,7 @@ fn a_task_of_series_is_computed_by_the_formula_of_the_lease() {
 
 #[test]
 fn a_sum_that_is_a_short_decimal_fraction_is_not_told_as_digits() {
-    // 17/5: however many terms are summed, the digits may still be 3.3999... or 3.4000...
+    // The sum is 17/5, so no number of terms decides between 3.3999... and 3.4000...
     let series = series((0, 3), "2*k + 4", "47*k + 29", "9*k + 5", "k + 2");
     assert_eq!(by_series(&single(series), 100), Err(DigitsError::Unsettled));
 }
@@ -124,7 +125,7 @@ fn a_sum_that_is_a_short_decimal_fraction_is_not_told_as_digits() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
 
-    /// Against the plain sum of exact fractions.
+    /// Compares with a term-by-term sum in exact rationals.
     #[test]
     fn any_series_has_the_digits_of_its_plain_sum(
         p in (1_i64..=9, -5_i64..=5), q in (20_i64..=99, 1_i64..=50), a in (0_i64..=9, 1_i64..=9),
@@ -134,7 +135,7 @@ proptest! {
         let text = |(slope, constant): (i64, i64)| format!("({slope}*k + {constant})");
         let series = series((first, plus), &format!("{sign}{}", text(p)), &text(q), &text(a), &text(b));
         let at = |(slope, constant): (i64, i64), k: u64| Rational::from(slope * i64::try_from(k).unwrap() + constant);
-        // A sum that ends is a fraction, and may be a short decimal one.
+        // Exclude terminating series, whose rational sum may be a terminating decimal.
         prop_assume!((first..first + 300).all(|k| at(p, k) != 0));
         let (mut factor, mut sum) = (Rational::from(1), Rational::from(plus));
         for k in first..first + 300 {
@@ -150,7 +151,7 @@ proptest! {
         let padded = format!("{whole:0>101}");
         let (integer_part, fraction) = padded.split_at(padded.len() - 100);
         if ["9", "0"].iter().any(|digit| fraction.ends_with(&digit.repeat(50))) {
-            // The whole sum is a short decimal fraction, from which no further terms tell it apart.
+            // The infinite sum is a terminating decimal, so no number of terms proves its digits.
             prop_assert_eq!(by_series(&single(series), 100), Err(DigitsError::Unsettled));
             return Ok(());
         }

@@ -1,5 +1,6 @@
-//! One expression over a range of integers. Its audit computes the first and the last value again, the one that the answer names,
-//! and 32 more; where there are no more values than that, all.
+//! Computes and audits one expression over a range of integers. The audit recomputes the first and last
+//! value, the value that the answer names, and 32 random values. A range of at most 32 values is recomputed
+//! completely.
 
 use job::{
     expressions::{RangeAnswer, RangePiece},
@@ -13,7 +14,8 @@ use crate::{
     kinds::{AuditFault, Challenge, EngineError, Kind, Stop, Strength, draw::Draw},
 };
 
-/// Values that are computed again, beside the ends of the range and the one that the outcome names.
+/// The number of random values to recompute, in addition to the ends of the range and the value that the
+/// outcome names.
 const VALUES: u64 = 32;
 
 impl Kind for RangePiece {
@@ -34,13 +36,13 @@ impl Kind for RangePiece {
     }
 }
 
-/// The answer for a part of a piece.
+/// Evaluates the piece's expression over `first..=last`.
 fn answer(piece: &RangePiece, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
     let rules = Rules { agree_digits: piece.agree_digits, answers: piece.answers };
     expression::answer_range(&piece.body, first, last, rules, control)
 }
 
-/// What an answer says of the values before and after the one that it names.
+/// The results that a claimed answer permits for the values before or after the value that it names.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Allowed {
     True,
@@ -67,7 +69,7 @@ impl Examiner<'_> {
             return Ok(Strength::Sampled { checked, members });
         }
         let mut checked = 0;
-        // Of what follows a counterexample or a refusal nothing is said.
+        // An answer claims nothing about the values after a counterexample or a refusal.
         let (before, named, after) = match self.claimed {
             RangeAnswer::AllTrue { .. } => ((last, Allowed::True), None, false),
             RangeAnswer::Unsettled { value, .. } | RangeAnswer::ProbablePrime { value, .. } => {
@@ -86,7 +88,7 @@ impl Examiner<'_> {
             checked += 1;
         }
         let (end, allowed) = before;
-        // Up to the end of an all-true range, and before a value that is named.
+        // Sample the whole of an all-true range, and otherwise the values before the named one.
         let before_last = if named.is_some() { end.checked_sub(1) } else { Some(end) };
         if let Some(before_last) = before_last.filter(|before_last| *before_last >= first) {
             checked += self.check_some(first, before_last, allowed)?;
@@ -97,7 +99,6 @@ impl Examiner<'_> {
         Ok(Strength::Sampled { checked, members })
     }
 
-    /// The answer for a part of the range.
     fn answer(&self, first: i128, last: i128) -> Result<RangeAnswer, Stop> {
         Ok(answer(self.task, first, last, self.control)?)
     }
@@ -107,7 +108,7 @@ impl Examiner<'_> {
         AuditFault::Value { value, claimed, computed }.into()
     }
 
-    /// That the value which the answer names is what it says.
+    /// Checks that the value named by the answer has the claimed result.
     fn check_named(&mut self, value: i128) -> Result<(), Stop> {
         let computed = self.answer(value, value)?;
         let is_so = match (self.claimed, &computed) {
@@ -124,7 +125,8 @@ impl Examiner<'_> {
         if is_so { Ok(()) } else { Err(self.fault(value, &computed)) }
     }
 
-    /// The first, the last and some values in between, each once.
+    /// Checks `first`, `last` and a random sample between them. Returns the number of distinct values
+    /// checked.
     fn check_some(&mut self, first: i128, last: i128, allowed: Allowed) -> Result<u64, Stop> {
         let width = last.abs_diff(first);
         let mut values: Vec<i128> =

@@ -1,5 +1,5 @@
-//! A stretch of the terms of a series, summed modulo 1 by [`crate::digit_extraction`]. Such a sum says nothing of its parts, so it
-//! is not audited.
+//! Computes tasks that sum a range of series terms modulo 1, using [`crate::digit_extraction`]. These tasks
+//! cannot be audited, because the sum reveals nothing about its individual terms.
 
 use job::{hex_digits::HexTerms, outcome::Outcome};
 use wire::formula::Formula;

@@ -1,8 +1,8 @@
-//! Runs of a program that the job brings. Somebody else runs it ([`crate::programs`]); here is what it is given, and what is made
-//! of that.
+//! Computes and audits tasks that run a job's own program. This module prepares the inputs and collects the
+//! results; the runner defined in [`crate::programs`] executes the program.
 //!
-//! An audit has the job's own check look at every output. A run that gave none is run again, and so is one that folds, for which
-//! there is no check.
+//! An audit runs the job's check program on every output. Runs without output and fold tasks cannot be
+//! checked that way, so the audit repeats them.
 
 use std::{num::NonZeroUsize, ops::Range, sync::Arc};
 
@@ -18,7 +18,7 @@ use crate::{
     programs::{NotRun, Programs},
 };
 
-/// What a sandbox takes beside the memory of a run: itself, and a compiled program.
+/// The memory of the sandbox itself and of a compiled program, in addition to the memory of a run.
 const SANDBOX_BYTES: u64 = 128 * 1024 * 1024;
 
 impl From<NotRun> for EngineError {
@@ -46,7 +46,7 @@ impl Kind for ProgramPiece {
 
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
         let run = u64::from(self.bounds.memory_mib) * 1024 * 1024;
-        // The outputs stand in the sandbox and here.
+        // The outputs are held twice: in the sandbox and in this process.
         run + 2 * job::task::Task::from(self.clone()).outcome_bytes_max() + SANDBOX_BYTES
     }
 
@@ -103,7 +103,7 @@ fn sampled(members: u64) -> Strength {
     Strength::Sampled { checked: members, members: members.into() }
 }
 
-/// A task with what it takes to run it.
+/// A program task with its runner and files.
 struct Desk<'d> {
     task: &'d ProgramPiece,
     programs: &'d dyn Programs,
@@ -115,10 +115,10 @@ impl<'d> Desk<'d> {
     fn open(task: &'d ProgramPiece, control: &'d Control) -> Result<Self, NotRun> {
         let failed = |reason: &str| NotRun::Failed(reason.to_owned());
         let programs = control.programs().ok_or_else(|| {
-            failed("no programs of users run here; start the worker with --programs, beside quorate-sandbox")
+            failed("user programs are disabled; start the worker with --programs, next to quorate-sandbox")
         })?;
         if task.rules != RULES {
-            return Err(failed("the program runs by the rules of another version of quorate"));
+            return Err(failed("the program uses the execution rules of another version of quorate"));
         }
         Ok(Self { task, programs, files: programs.files(task.files)?, control })
     }
@@ -128,7 +128,7 @@ impl<'d> Desk<'d> {
         move || control.check().is_ok()
     }
 
-    /// The outcome of the task.
+    /// Executes all runs of the task.
     fn all(&self) -> Result<Vec<Run>, NotRun> {
         match self.task.part() {
             Some(Part::Runs(numbers)) => {
@@ -138,13 +138,13 @@ impl<'d> Desk<'d> {
                 Some(outputs) => self.run(vec![self.task.fold(outputs)]),
                 None => Ok(vec![Run::Stopped(Stopped::Unfounded)]),
             },
-            None => Err(NotRun::Failed("the job has no task of this number".to_owned())),
+            None => Err(NotRun::Failed("the job has no task with this index".to_owned())),
         }
     }
 
     fn input(&self, number: u64) -> Result<Input, NotRun> {
         let input = if number < self.files.inputs() { self.files.input(number) } else { Some(Vec::new()) };
-        let input = input.ok_or_else(|| NotRun::Failed(format!("input {} is no base64", number + 1)))?;
+        let input = input.ok_or_else(|| NotRun::Failed(format!("input {} is not base64", number + 1)))?;
         Ok(self.task.run(number, input))
     }
 
@@ -153,7 +153,8 @@ impl<'d> Desk<'d> {
         Ok(told.into_iter().map(|told| told.run).collect())
     }
 
-    /// What these tasks wrote, one after the other; nothing where a run gave nothing, or it is too long.
+    /// Concatenates the outputs of these tasks. Returns `None` if a run has no output or the result would be
+    /// too long.
     fn outputs(&self, tasks: Range<u64>) -> Result<Option<Vec<u8>>, NotRun> {
         let mut outputs = Vec::new();
         for index in tasks {

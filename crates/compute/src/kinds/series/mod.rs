@@ -1,4 +1,5 @@
-//! Decimals by a formula that the job brings: computed and audited as those of a constant, whose formulas are such data, too.
+//! Computes and audits decimals of a series formula defined by the job. It uses the same code as the built-in
+//! constants, whose formulas have the same form.
 
 use std::num::NonZeroUsize;
 
@@ -54,20 +55,20 @@ impl Kind for SeriesDigits {
     }
 }
 
-/// The formula of the job that is computed, and whether it is the first.
+/// Returns the job's series for `formula`, and whether it is the first of the two.
 fn chosen(task: &SeriesDigits, formula: Formula) -> (&SeriesFormula, bool) {
     let [first, second] = &*task.formulas;
     if formula == Formula::SecondSeries { (second, false) } else { (first, true) }
 }
 
-/// The formula of the job that has this name.
+/// Returns the job's series for `formula`, or `None` if `formula` names neither of the two.
 fn named(task: &SeriesDigits, formula: Formula) -> Option<&SeriesFormula> {
     matches!(formula, Formula::FirstSeries | Formula::SecondSeries).then(|| chosen(task, formula).0)
 }
 
-/// How much longer its numbers are than those of the Chudnovskys' series, and the bytes of the table of primes of its
-/// factors. Nothing is known of its convergence but what its polynomials tell; one that does not converge is refused by
-/// whoever computes it.
+/// Returns the length of the formula's numbers relative to those of the Chudnovsky series, and a memory
+/// allowance for a table of prime factors. Both are estimated from the polynomials alone. A divergent series
+/// is rejected later, when it is computed.
 fn weight(formula: &SeriesFormula, decimals: u64) -> (u64, u64) {
     let bits = decimals.saturating_mul(10) / 3 + 64;
     let mut found = (0, 0);
@@ -75,7 +76,7 @@ fn weight(formula: &SeriesFormula, decimals: u64) -> (u64, u64) {
         let series = &summand.series;
         let hump = Convergence::of(series).map_or(0, |convergence| convergence.hump_bits());
         let terms = series.terms(bits).unwrap_or(0);
-        // Factors of at most 16 k + 2^20 are looked up; the table has a byte for each number.
+        // Allow one byte for each integer up to 16 k + 2^20.
         let table = (terms + series.first).saturating_mul(16).saturating_add(1 << 20).min(1 << 31);
         found = (found.0.max(4 * (bits.saturating_add(hump)).div_ceil(bits)), found.1.max(table));
     }

@@ -1,15 +1,16 @@
-//! Numbers side by side in plain words, which the compiler puts into the registers that there are: two in each of an ARM processor.
+//! Implements vectors of doubles as plain arrays, which the compiler vectorizes. On ARM, each register holds
+//! two doubles.
 
 #![expect(
     clippy::inline_always,
-    reason = "it is to become a part of functions that are compiled for the processor"
+    reason = "must be inlined into the callers to use their target features"
 )]
 
 use super::{Lanes, TWO_TO_52};
 
 const COUNT: usize = 4;
 
-/// Does the same at each place.
+/// Builds a vector by calling `act` for each lane.
 #[inline(always)]
 fn each(act: impl Fn(usize) -> f64) -> [f64; COUNT] {
     [act(0), act(1), act(2), act(3)]

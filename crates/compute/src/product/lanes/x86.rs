@@ -1,4 +1,4 @@
-//! The registers of x86-64 processors.
+//! Implements vectors of doubles with AVX2 and AVX-512.
 
 use std::arch::x86_64::{
     __m256d, __m512d, _mm_cvtsi32_si128, _mm256_add_pd, _mm256_andnot_pd, _mm256_castpd_si256,
@@ -13,7 +13,7 @@ use std::arch::x86_64::{
 
 use super::{Lanes, Registers, TWO_TO_52, Task};
 
-/// The registers of this processor, the longest first.
+/// The instruction sets that this CPU supports, widest first.
 pub(super) fn found() -> impl Iterator<Item = Registers> {
     let is_short = is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma");
     let is_long = is_short
@@ -25,13 +25,13 @@ pub(super) fn found() -> impl Iterator<Item = Registers> {
         .filter_map(|(is_there, found)| is_there.then_some(found))
 }
 
-/// Does a task four doubles at a time.
+/// Runs a routine with four doubles per vector.
 #[target_feature(enable = "avx2,fma")]
 pub(super) fn by_fours<T: Task>(task: T) -> T::Output {
     task.call::<__m256d>()
 }
 
-/// Does a task eight doubles at a time.
+/// Runs a routine with eight doubles per vector.
 #[target_feature(enable = "avx512f,avx512dq,avx512vl,avx2,fma")]
 pub(super) fn by_eights<T: Task>(task: T) -> T::Output {
     task.call::<__m512d>()
@@ -47,74 +47,76 @@ macro_rules! lanes {
             #[inline(always)]
             fn load(from: &[f64]) -> Self {
                 assert!(from.len() >= $count);
-                // SAFETY: there are as many, and only `Registers::run` gets here.
+                // SAFETY: the slice is long enough, and this is reached only via `Registers::run`, so the CPU
+                // supports it.
                 unsafe { $load(from.as_ptr()) }
             }
 
             #[inline(always)]
             fn store(self, to: &mut [f64]) {
                 assert!(to.len() >= $count);
-                // SAFETY: there is room for as many, and only `Registers::run` gets here.
+                // SAFETY: the slice is long enough, and this is reached only via `Registers::run`, so the CPU
+                // supports it.
                 unsafe { $store(to.as_mut_ptr(), self) }
             }
 
             #[inline(always)]
             fn all(value: f64) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $all(value) }
             }
 
             #[inline(always)]
             fn plus(self, other: Self) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $add(self, other) }
             }
 
             #[inline(always)]
             fn minus(self, other: Self) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $sub(self, other) }
             }
 
             #[inline(always)]
             fn times(self, other: Self) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $mul(self, other) }
             }
 
             #[inline(always)]
             fn times_plus(self, factor: Self, more: Self) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $fmadd(self, factor, more) }
             }
 
             #[inline(always)]
             fn times_from(self, factor: Self, more: Self) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $fnmadd(self, factor, more) }
             }
 
             #[inline(always)]
             fn largest(self, other: Self) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $max(self, $andnot($all(-0.0), other)) }
             }
 
             #[inline(always)]
             fn across(self, above: Self, from: usize) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $across(self, above, from) }
             }
 
             #[inline(always)]
             fn filled(self, integers: Self, up: u32) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $or(self, $from($sll($to(integers.bits(0)), _mm_cvtsi32_si128(up.cast_signed())))) }
             }
 
             #[inline(always)]
             fn bits(self, cut: u32) -> Self {
-                // SAFETY: only `Registers::run` gets here.
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe {
                     let bits = $to($xor($add(self, $all(TWO_TO_52)), $all(TWO_TO_52)));
                     $from($srl(bits, _mm_cvtsi32_si128(cut.cast_signed())))
@@ -124,7 +126,7 @@ macro_rules! lanes {
             #[inline(always)]
             fn transpose(rows: &mut [Self]) {
                 if let Some(rows) = rows.first_chunk_mut() {
-                    // SAFETY: only `Registers::run` gets here.
+                    // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                     unsafe { $transpose(rows) }
                 }
             }
@@ -219,7 +221,7 @@ fn transpose_4(rows: &mut [__m256d; 4]) {
     ];
 }
 
-/// Pairs of rows first, then the quarters of registers.
+/// Interleaves pairs of rows, then shuffles the 128-bit quarters of the registers.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn transpose_8(rows: &mut [__m512d; 8]) {

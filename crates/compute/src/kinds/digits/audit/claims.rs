@@ -22,7 +22,7 @@ use super::{
 /// The maximum number of radix conversion steps. Each step halves the remaining digits.
 const STEPS_MAX: u64 = 40;
 
-/// A parsed witness. The fields correspond to those that the engine writes.
+/// A parsed witness. The fields mirror the engine's output.
 pub(super) struct Claims<'w> {
     /// The number of fractional bits in quotients, roots and products.
     pub(super) bits: u64,
