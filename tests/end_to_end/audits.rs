@@ -172,5 +172,5 @@ fn a_job_that_cannot_be_audited_is_refused_with_the_reason() {
                 [policy]\nmode = \"audited\"\n";
     let (code, printed) = cluster.submit(&cluster.job_file("hex", text)).wait();
     assert_ne!(code, Some(0));
-    assert!(printed.contains("asks for audits, and nothing that computes this can be audited"), "{printed}");
+    assert!(printed.contains("asks for audits, but this job cannot be audited"), "{printed}");
 }

@@ -172,7 +172,7 @@ fn without_any_adapter_the_gpu_is_refused_in_one_clear_sentence() {
     assert_eq!(output.status.code(), Some(2));
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(said.contains("error: --gpu: no GPU adapter was found; install a Vulkan driver"), "{said}");
-    assert!(said.contains("leave --gpu out"), "{said}");
+    assert!(said.contains("omit --gpu"), "{said}");
 }
 
 #[test]

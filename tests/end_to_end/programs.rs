@@ -192,7 +192,7 @@ fn a_program_is_tried_before_it_is_submitted() {
     let (code, said) = check("(module (import \"env\" \"gpu\" (func)))");
     assert!(code == Some(2) && said.contains("no function `_start`"), "{said}");
     let (code, said) = check("#!/bin/sh\n");
-    assert!(code == Some(2) && said.contains("own.wat:1:1: it is no WebAssembly"), "{said}");
+    assert!(code == Some(2) && said.contains("own.wat:1:1: the file is not WebAssembly"), "{said}");
 }
 
 #[test]

@@ -158,7 +158,7 @@ fn everything_wrong_in_a_file_is_said_at_once_and_nothing_starts() {
         ),
         format!("{path}:3:1: unknown key `lsten` in [coordinator]; did you mean `listen`?"),
         format!("{path}:4:14: `log_format` is `xml`, which cannot be used: it must be one of human, json"),
-        format!("{path}:5:7: `log` must be a string, not a whole number; write \"warn\""),
+        format!("{path}:5:7: `log` must be a string, not an integer; write \"warn\""),
         format!("{path}:7:2: unknown table [worke]; did you mean `worker`?"),
     ];
     assert_eq!(said(&output).lines().collect::<Vec<_>>(), expected);
@@ -171,10 +171,10 @@ fn a_worker_checks_its_own_table_and_leaves_the_other_to_the_coordinator() {
     assert!(rows(command("worker").arg("--config").arg(&file)).iter().any(|row| row.value == "ada"));
     let file = written(&folder, "threads = 2\n[worker]\nthreads = \"many\"\n");
     let said_of_types = refused("worker", &file, 2);
-    let wrong = "3:11: `threads` must be a whole number, not a string; write it without quotes, as in 4";
+    let wrong = "3:11: `threads` must be an integer, not a string; write it without quotes, as in 4";
     assert!(said_of_types.contains(wrong), "{said_of_types}");
     assert!(
-        said_of_types.contains("1:1: `threads` stands outside of the tables; move it under"),
+        said_of_types.contains("1:1: `threads` is outside the tables; move it under"),
         "{said_of_types}"
     );
     let file = written(&folder, "[worker]\nthreads = 0\n");
@@ -187,7 +187,7 @@ fn a_file_that_is_missing_too_large_or_no_text_is_named_with_a_remedy() {
     let missing = folder.path().join("no-such.toml");
     let told = refused("worker", &missing, 6);
     assert!(told.contains(&format!("cannot read the configuration file {}: ", missing.display())), "{told}");
-    assert!(told.contains("--config or QUORATE_CONFIG names another"), "{told}");
+    assert!(told.contains("set --config or QUORATE_CONFIG to another file"), "{told}");
     let by_variable = run(command("coordinator").args(["status"]).env("QUORATE_CONFIG", &missing));
     assert_eq!(by_variable.status.code(), Some(6), "{}", said(&by_variable));
     let large = written(&folder, &"#".repeat(64 * 1024 + 1));
@@ -223,11 +223,11 @@ fn a_home_in_a_path_is_the_users_where_no_shell_saw_it() {
 fn values_that_would_be_taken_wrongly_are_refused_with_a_remedy() {
     for (arguments, says) in [
         (&["serve", "--advertise", "http://big:7676"][..], "write HOST:PORT"),
-        (&["serve", "--advertise", "big one:7676"], "is no name of a host"),
+        (&["serve", "--advertise", "big one:7676"], "is not a host name"),
         (&["serve", "--listen", "0.0.0.0"], "an IP address and a port"),
         (&["serve", "--heartbeat", "2"], "time unit needed"),
         (&["token", "--operator", "ada", "--address", "big"], "as in big:7676"),
-        (&["status", "--log", "verbose"], "`verbose` is no level"),
+        (&["status", "--log", "verbose"], "`verbose` is not a log level"),
         (&["status", "--coordinator", "big"], "as in big:7676"),
     ] {
         let output = run(command("coordinator").args(arguments));

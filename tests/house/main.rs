@@ -21,3 +21,4 @@ mod setup;
 mod shaders;
 mod sleeping;
 mod test_scripts;
+mod type_names;

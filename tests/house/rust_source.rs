@@ -45,6 +45,8 @@ pub(crate) struct RustSource {
     /// Whether the whole file is test or benchmark code.
     pub(crate) is_test: bool,
     pub(crate) functions: Vec<Function>,
+    /// The structs, enums, unions, traits and type aliases that the file defines.
+    pub(crate) type_names: Vec<String>,
     pub(crate) mentions: Vec<Mention>,
     pub(crate) strings: Vec<String>,
     pub(crate) forbids_unsafe: bool,
@@ -60,6 +62,7 @@ impl RustSource {
             file: file.to_owned(),
             is_test: file.split('/').rev().skip(1).any(|folder| folder == "tests" || folder == "benches"),
             functions: Vec::new(),
+            type_names: Vec::new(),
             mentions: Vec::new(),
             strings: Vec::new(),
             forbids_unsafe: syntax.attrs.iter().any(forbids_unsafe),
@@ -208,6 +211,14 @@ impl<'ast> Visit<'ast> for Items<'_> {
         if is_only_for_tests(item_attributes(item)) {
             let span = item.span();
             self.source.test_lines.push(span.start().line..=span.end().line);
+        }
+        if let syn::Item::Struct(syn::ItemStruct { ident, .. })
+        | syn::Item::Enum(syn::ItemEnum { ident, .. })
+        | syn::Item::Union(syn::ItemUnion { ident, .. })
+        | syn::Item::Trait(syn::ItemTrait { ident, .. })
+        | syn::Item::Type(syn::ItemType { ident, .. }) = item
+        {
+            self.source.type_names.push(ident.to_string());
         }
         visit::visit_item(self, item);
     }

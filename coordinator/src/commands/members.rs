@@ -86,7 +86,7 @@ async fn lead(target: &Target, address: &str) -> Result<ExitCode, CommandError> 
 /// Prints the coordinators as a table.
 pub(super) fn print(members: &[MemberStatus]) {
     let term = members.iter().map(|member| member.term).max().unwrap_or(0);
-    println!("{:<31} {:<12}{:>8}  {:<17}election {term}", "coordinator", "state", "behind", "key");
+    println!("{:<31} {:<12}{:>8}  {:<17}term {term}", "coordinator", "state", "behind", "key");
     for member in members {
         println!("{:<31} {:<12}{:>8}  {}", member.address, member.state(), member.behind, key(member.number));
     }

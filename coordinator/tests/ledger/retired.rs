@@ -92,8 +92,8 @@ fn an_engine_is_put_in_quarantine_and_let_back_in_turn() {
         records.insert(place, records[place].clone());
         entries(records)
     };
-    only_fault(twice(4), "is put in quarantine, and was there before");
-    only_fault(twice(8), "is let back, and was in no quarantine");
+    only_fault(twice(4), "is put in quarantine, but was already in quarantine");
+    only_fault(twice(8), "is readmitted, but was not in quarantine");
 }
 
 /// Returns verdicts for an adaptive job that allows 1% of faulty answers and 1% of wrong values. Its disputes

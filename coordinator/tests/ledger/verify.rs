@@ -234,9 +234,9 @@ fn what_happens_before_its_time_or_to_the_wrong_one_is_told() {
     of_another.replica.task = task(1);
     let of_another = CountedBallot { ballot: of_another.sign(&worker(7)), compute_us: 1 };
     only_fault(and(Record::Late(of_another)), "3: a late ballot is not about task 0");
-    only_fault(and(Record::Over { job, state: JobState::Running }), "a state that is none of an end");
+    only_fault(and(Record::Over { job, state: JobState::Running }), "a state that is not final");
     let over = entry(Record::Over { job, state: JobState::Reconciled });
-    only_fault([plain.clone(), vec![over.clone(), over.clone()]].concat(), "4: the job was over before");
+    only_fault([plain.clone(), vec![over.clone(), over.clone()]].concat(), "4: the job had already ended");
     let afterwards =
         [plain.clone(), vec![over, entry(Record::Decided(decided(job, 1, &[1, 2], &[])))]].concat();
     only_fault(afterwards, "4: task 1 is decided after its job was over");
@@ -302,7 +302,7 @@ fn an_enrolment_that_cannot_be_is_told() {
 fn a_worker_that_is_taken_off_the_list_was_enrolled() {
     let removed = |number| entry(Record::Removed { worker: worker(number).node_id() });
     assert_eq!(faults_of(&[removed(1)]), Vec::<String>::new());
-    only_fault([removed(EVERYBODY + 1)], "is removed, and it was not enrolled");
+    only_fault([removed(EVERYBODY + 1)], "is removed, but was not enrolled");
 }
 
 #[test]

@@ -530,7 +530,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(4000))]
 
         #[test]
-        fn what_the_first_look_takes_is_what_the_grammar_reads(tokens in tokens()) {
+        fn the_integer_parser_agrees_with_the_grammar_on_any_text(tokens in tokens()) {
             let text = tokens.concat();
             if let Some(expression) = first_look(&text) {
                 prop_assert_eq!(parse(&text), Ok(Statement::Plain(expression)), "{}", text);
@@ -539,7 +539,7 @@ mod tests {
         }
 
         #[test]
-        fn every_formula_of_integers_is_read_and_as_the_grammar_does(text in formula()) {
+        fn the_integer_parser_accepts_every_integer_formula(text in formula()) {
             prop_assert_eq!(first_look(&text).map(Statement::Plain), parse(&text).ok(), "{}", text);
         }
     }

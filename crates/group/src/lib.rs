@@ -174,7 +174,7 @@ pub enum GroupError {
     #[error("this coordinator does not lead its group")]
     NotLeading,
     /// This member is the leader, but too few members respond to confirm it.
-    #[error("less than half of the coordinators answer")]
+    #[error("no majority of the coordinators answers")]
     Unheard,
     #[error("this coordinator has left service: {0}")]
     Stopped(String),

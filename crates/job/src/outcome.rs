@@ -123,7 +123,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(2000))]
 
         #[test]
-        fn digits_are_read_where_they_lie_as_they_are_otherwise(
+        fn borrowed_digits_match_the_decoded_ones(
             length in prop_oneof![0..40_usize, 250..260_usize, 65_530..65_540_usize],
             letter in prop_oneof![6 => Just('7'), 1 => Just('\u{664}')],
             damages in prop::collection::vec((0..16_usize, any::<u8>()), 0..3),
@@ -144,7 +144,7 @@ mod tests {
         }
 
         #[test]
-        fn bytes_of_an_outcome_that_is_given_up_are_the_canonical_ones(
+        fn into_bytes_matches_to_bytes(
             length in prop_oneof![0..40_usize, 250..260_usize, 65_530..65_540_usize],
             room in 0..20_usize,
             kinds in prop::collection::vec(0..4_u8, 0..9),

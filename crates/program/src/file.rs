@@ -249,14 +249,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_file_breaks_the_reading(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn no_file_makes_the_reader_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             if let Ok(text) = text_file::text_of(bytes) {
                 let _ = parse(Path::new("c.toml"), &text, "worker", &settings());
             }
         }
 
         #[test]
-        fn no_nearly_good_file_breaks_the_reading(
+        fn no_nearly_valid_file_makes_the_reader_panic(
             parts in prop::collection::vec(
                 prop::sample::select(vec![
                     "[worker]", "[coordinator]", "threads", "listen", "=", " ", "\n", "\"", "1", "é", "\u{feff}", "[",

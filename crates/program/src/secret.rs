@@ -210,7 +210,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_breaks_the_hiding(text in any::<String>()) {
+        fn no_text_makes_the_redaction_panic(text in any::<String>()) {
             let _ = hidden(&text);
         }
     }

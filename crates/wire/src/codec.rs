@@ -191,7 +191,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(2000))]
 
         #[test]
-        fn bytes_are_a_value_exactly_where_nothing_is_left_behind_it(
+        fn bytes_decode_only_if_nothing_trails_the_value(
             list in prop::collection::vec(any::<u64>(), 0..4),
             text in ".{0,4}",
             blob in prop::collection::vec(any::<u8>(), 0..4),

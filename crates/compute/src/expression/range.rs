@@ -244,7 +244,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(2000))]
 
         #[test]
-        fn the_quick_way_and_the_general_way_give_the_same_answer(
+        fn the_fast_path_matches_the_general_evaluator(
             body in body(),
             first in prop_oneof![-20_i128..20, Just(i128::MAX - 3), Just(i128::MIN), Just(1_i128 << 62)],
             count in 0_i128..12,

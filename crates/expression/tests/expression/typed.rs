@@ -192,7 +192,7 @@ fn printed() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn a_printed_expression_is_read_without_a_question(left in printed(), right in printed(), sign in prop::sample::select(
+    fn a_printed_expression_is_unambiguous(left in printed(), right in printed(), sign in prop::sample::select(
         vec!["==", "!=", "<", "<=", ">", ">="],
     )) {
         let text = format!("{left} {sign} {right}");
@@ -204,7 +204,7 @@ proptest! {
     }
 
     #[test]
-    fn no_text_breaks_the_questions_and_the_notes(text in "\\PC{0,40}", tokens in prop::collection::vec(prop::sample::select(vec![
+    fn no_text_makes_the_ambiguity_checks_panic(text in "\\PC{0,40}", tokens in prop::collection::vec(prop::sample::select(vec![
         "1", "12", "000", "n", "pi", "(", ")", "!", "!=", "==", "=", "\t", "  ", " ", "-", ",", ".", "'", "|", "log", "é", "²", "\r\n", "for n in 1..2:",
     ]), 0..12)) {
         for text in [text, tokens.concat()] {

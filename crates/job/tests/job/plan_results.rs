@@ -290,7 +290,7 @@ fn plain_answer(pieces: &[Option<Outcome>]) -> &'static str {
 
 proptest! {
     #[test]
-    fn joining_pieces_says_what_all_pieces_together_say(kinds in prop::collection::vec(0..12_u8, 4)) {
+    fn joined_pieces_answer_for_the_whole_range(kinds in prop::collection::vec(0..12_u8, 4)) {
         let pieces: Vec<Option<Outcome>> = kinds.iter().enumerate().map(|(number, kind)| {
             let value = i128::try_from(number).expect("small") * i128::from(TASK_KERNEL_RANGE_VALUES_MAX) + 1;
             match kind {

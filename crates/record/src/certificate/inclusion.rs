@@ -182,7 +182,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_stands_between_entries_leads_to_the_root_and_is_what_the_recursion_needs(
+        fn the_proof_yields_the_root_and_matches_the_recursive_definition(
             size in 1_u64..200, picks in prop::collection::btree_set(0_u64..200, 1..40),
         ) {
             let entries: Vec<u64> = picks.into_iter().map(|pick| pick % size).collect();

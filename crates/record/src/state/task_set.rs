@@ -59,7 +59,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_set_in_as_few_ranges_as_can_be(indices in prop::collection::vec(0u64..40, 0..60)) {
+        fn it_matches_a_set_and_uses_the_fewest_ranges(indices in prop::collection::vec(0u64..40, 0..60)) {
             let (mut settled, mut plain) = (TaskSet::default(), BTreeSet::new());
             for index in indices {
                 settled.insert(index);

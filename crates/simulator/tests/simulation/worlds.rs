@@ -27,7 +27,7 @@ proptest! {
     }
 
     #[test]
-    fn worlds_of_options_that_are_let_pass_come_to_their_end(
+    fn every_world_with_valid_options_finishes(
         nodes in prop::option::of(1_u32..12),
         faulty in prop::option::of(0_u32..12),
         tolerate in prop::option::of(0_u32..6),

@@ -12,7 +12,7 @@ use super::cluster::{Behaviour, Cluster};
 
 proptest! {
     #[test]
-    fn a_lot_is_below_its_bound_and_a_shuffle_loses_nothing(
+    fn a_random_number_is_below_its_bound_and_a_shuffle_loses_nothing(
         seed in any::<[u8; 32]>(),
         bound in 1..=u64::MAX,
         count in 0_u32..50,

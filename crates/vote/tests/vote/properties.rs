@@ -80,7 +80,7 @@ proptest! {
     /// The coordinator may crash at any point, any number of times, and resumes from its records. No task is
     /// decided twice or differently, and no decided task with a held outcome runs again.
     #[test]
-    fn a_machine_made_again_from_its_records_goes_on_where_the_old_one_was(
+    fn a_machine_rebuilt_from_its_records_resumes_the_vote(
         behaviours in prop::collection::vec(faulty(), 0..=2),
         tasks in 1u64..8,
         crashes in prop::collection::vec(0usize..40, 1..4),

@@ -158,7 +158,7 @@ fn a_bundle_with_a_name_over_the_limit_is_refused_before_it_is_copied() {
 
 proptest! {
     #[test]
-    fn no_changed_byte_makes_a_bundle_say_another_ballot(size in 1_u64..6, at: prop::sample::Index, flip in 1_u8..) {
+    fn no_changed_byte_makes_a_bundle_yield_another_ballot(size in 1_u64..6, at: prop::sample::Index, flip in 1_u8..) {
         let bundle = BallotBundle::sign(said(size), &key(1));
         let mut bytes = codec::encode(&bundle);
         let at = at.index(bytes.len());

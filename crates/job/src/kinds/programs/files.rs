@@ -120,7 +120,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_put_in_comes_out(
+        fn packed_files_unpack_unchanged(
             program in prop::collection::vec(any::<u8>(), 1..90),
             check in prop::option::of(prop::collection::vec(any::<u8>(), 1..90)),
             inputs in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..9), 0..9),

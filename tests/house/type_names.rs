@@ -1,0 +1,44 @@
+//! Checks that no two files define a type of the same name, so that a name means one thing in the whole project.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    complaint::{Complaint, settle},
+    repository,
+    rust_source::RustSource,
+};
+
+fn shared_names(sources: &[RustSource]) -> Vec<Complaint> {
+    let mut files: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for source in sources {
+        for name in &source.type_names {
+            files.entry(name).or_default().insert(&source.file);
+        }
+    }
+    let mut complaints = Vec::new();
+    for (name, mut files) in files {
+        let first = files.pop_first().unwrap_or_default();
+        let message = format!("{first} also defines a type `{name}`; rename one of the two");
+        complaints.extend(files.into_iter().map(|file| Complaint::new(file, 0, &message)));
+    }
+    complaints
+}
+
+#[test]
+fn no_two_files_define_a_type_of_the_same_name() {
+    settle("type-names", shared_names(repository::rust_sources()));
+}
+
+#[test]
+fn every_kind_of_definition_counts_except_associated_types() {
+    let clashes = |text: &str| {
+        let files = [("a.rs", "struct Place; mod tests { struct Place; }"), ("b.rs", text)];
+        shared_names(&files.map(|(file, text)| RustSource::read(file, text).expect("valid Rust"))).len()
+    };
+    for text in ["pub struct Place;", "enum Place {}", "trait Place {}", "fn f() { type Place = u8; }"] {
+        assert_eq!(clashes(text), 1, "{text}");
+    }
+    for text in ["use a::Place;", "impl Map for X { type Place = u8; }", "enum E { Place }"] {
+        assert_eq!(clashes(text), 0, "{text}");
+    }
+}
