@@ -8,7 +8,7 @@
 use std::{env, error::Error, process::ExitCode, time::Instant};
 
 use quorate_benches::{
-    cluster::Cluster,
+    cluster::BenchCluster,
     program::{build, run},
     timing::quantile,
 };
@@ -22,26 +22,26 @@ const P50_MS_MAX: f64 = 5.0;
 /// The number of initial questions that are not measured.
 const WARM_UP: usize = 10;
 
-struct Arguments {
+struct AskBenchArgs {
     questions: usize,
     json: bool,
     busy: bool,
 }
 
-impl Arguments {
-    fn parse(mut words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
+impl AskBenchArgs {
+    fn parse(mut args: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed = Self { questions: 200, json: false, busy: false };
-        while let Some(word) = words.next() {
-            match word.as_str() {
+        while let Some(arg) = args.next() {
+            match arg.as_str() {
                 "--questions" => {
-                    let value = words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"))?;
+                    let value = args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"))?;
                     parsed.questions = value.parse::<usize>()?.max(1);
                 }
                 "--busy" => parsed.busy = true,
                 "--json" => parsed.json = true,
                 // Cargo passes this flag to every benchmark.
                 "--bench" => {}
-                _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+                _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
             }
         }
         Ok(parsed)
@@ -49,7 +49,7 @@ impl Arguments {
 }
 
 fn main() -> ExitCode {
-    match Arguments::parse(env::args().skip(1)).and_then(|arguments| measure(&arguments)) {
+    match AskBenchArgs::parse(env::args().skip(1)).and_then(|arguments| measure(&arguments)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error}");
@@ -61,13 +61,13 @@ fn main() -> ExitCode {
 /// Latency quantiles.
 #[derive(Debug, Serialize)]
 #[expect(clippy::struct_field_names, reason = "the names carry the unit into the JSON")]
-struct Times {
+struct LatencyQuantiles {
     p50_ms: Option<f64>,
     p90_ms: Option<f64>,
     p99_ms: Option<f64>,
 }
 
-impl Times {
+impl LatencyQuantiles {
     fn of(mut milliseconds: Vec<f64>) -> Self {
         milliseconds.sort_by(f64::total_cmp);
         let at = |fraction| quantile(&milliseconds, fraction);
@@ -76,23 +76,23 @@ impl Times {
 }
 
 #[derive(Debug, Serialize)]
-struct Report {
+struct AskBenchReport {
     question: &'static str,
     questions: usize,
-    process: Times,
-    inside: Times,
+    process: LatencyQuantiles,
+    inside: LatencyQuantiles,
     promised_p50_ms: f64,
 }
 
-fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
+fn measure(arguments: &AskBenchArgs) -> Result<(), Box<dyn Error>> {
     build()?;
-    let folder = tempfile::tempdir()?;
-    let mut cluster = Cluster::start(folder.path())?;
+    let dir = tempfile::tempdir()?;
+    let mut cluster = BenchCluster::start(dir.path())?;
     for _ in 0..3 {
         cluster.add_worker(&[])?;
     }
     if arguments.busy {
-        let job = folder.path().join("big.toml");
+        let job = dir.path().join("big.toml");
         std::fs::write(
             &job,
             "name = \"big\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100_000_000\n",
@@ -108,20 +108,20 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         let printed = run(&mut ask)?;
         let elapsed = start.elapsed();
         if number >= WARM_UP {
-            let said: Value = serde_json::from_slice(&printed)?;
+            let output: Value = serde_json::from_slice(&printed)?;
             process.push(elapsed.as_secs_f64() * 1e3);
-            inside.extend(said["elapsed_ms"].as_f64());
+            inside.extend(output["elapsed_ms"].as_f64());
         }
     }
     if arguments.busy {
         // Fails if the job finished before the last question.
         run(&mut cluster.client(&["abandon", "big"])?)?;
     }
-    let report = Report {
+    let report = AskBenchReport {
         question: QUESTION,
         questions: arguments.questions,
-        process: Times::of(process),
-        inside: Times::of(inside),
+        process: LatencyQuantiles::of(process),
+        inside: LatencyQuantiles::of(inside),
         promised_p50_ms: if arguments.busy { 1000.0 } else { P50_MS_MAX },
     };
     if arguments.json {
@@ -132,7 +132,7 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn print(report: &Report) {
+fn print(report: &AskBenchReport) {
     let shown = |ms: Option<f64>| ms.map_or("-".to_owned(), |ms| format!("{ms:.2}"));
     println!(
         "coordinator ask \"{}\", {} times, 3 workers, loopback, milliseconds",

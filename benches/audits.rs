@@ -9,7 +9,7 @@
 use std::{env, error::Error, process::ExitCode};
 
 use compute::{
-    audit::{Finding, Processor, Strength, audit_by},
+    audit::{AuditFinding, CpuSeriesSums, Strength, audit_with},
     control::Control,
     engine::{run_on_cpu, run_on_cpu_with_witness},
 };
@@ -35,7 +35,7 @@ const WITNESS_BYTES: &str = "witness bytes";
 const ERROR_BITS: &str = "bits of certainty";
 
 #[derive(Debug)]
-struct Arguments {
+struct AuditBenchArgs {
     digits: u64,
     constant: Constant,
     formula: Option<Formula>,
@@ -44,7 +44,7 @@ struct Arguments {
     contender: Option<String>,
 }
 
-impl Arguments {
+impl AuditBenchArgs {
     fn parse(words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed = Self {
             digits: 10_000_000,
@@ -83,7 +83,7 @@ impl Arguments {
 
 fn main() -> ExitCode {
     let run = || {
-        let arguments = Arguments::parse(env::args().skip(1))?;
+        let arguments = AuditBenchArgs::parse(env::args().skip(1))?;
         match &arguments.contender {
             Some(name) => {
                 let pool = rayon::ThreadPoolBuilder::new().num_threads(1).build()?;
@@ -104,7 +104,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs one contender in this process.
-fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Error>> {
+fn measure(name: &str, arguments: &AuditBenchArgs) -> Result<Measurement, Box<dyn Error>> {
     let task = Task::Digits(Digits { constant: arguments.constant, decimals: arguments.digits });
     let formula = arguments.formula();
     let control = Control::default();
@@ -119,14 +119,14 @@ fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Err
     let mut phases = Vec::new();
     if let Some(witness) = witness {
         let (mut audits, mut error_bits) = (Vec::new(), 0);
-        let pieces = witness.pieces();
+        let pieces = witness.slices();
         for number in 0..AUDITS {
             let start = own_cpu_s()?;
             let evidence = (&outcome[..], Some(&pieces[..]));
-            let finding = audit_by(&Processor, &task, formula, evidence, &[number; 32], &control)?;
+            let finding = audit_with(&CpuSeriesSums, &task, formula, evidence, &[number; 32], &control)?;
             audits.push(own_cpu_s()? - start);
             match finding {
-                Finding::Passed { strength: Strength::ErrorBelow { log2 } } => {
+                AuditFinding::Passed { strength: Strength::ErrorBelow { log2 } } => {
                     error_bits = i32::try_from(-log2)?;
                 }
                 other => return Err(format!("unexpected audit result: {other:?}").into()),
@@ -141,7 +141,7 @@ fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Err
 }
 
 #[derive(Debug, Serialize)]
-struct Report {
+struct AuditBenchReport {
     constant: String,
     formula: String,
     digits: u64,
@@ -158,7 +158,7 @@ struct Report {
 }
 
 /// Runs the contenders alternately and prints the results.
-fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
+fn compare(arguments: &AuditBenchArgs) -> Result<(), Box<dyn Error>> {
     let (constant, formula) = (arguments.constant.to_string(), arguments.formula().to_string());
     let digits = arguments.digits.to_string();
     let child_arguments =
@@ -178,7 +178,7 @@ fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         let row = [alone.seconds, witnessed.seconds, of(AUDIT), audited];
         rounds.push(row.map(Some).to_vec());
     }
-    let report = Report {
+    let report = AuditBenchReport {
         constant,
         formula,
         digits: arguments.digits,
@@ -201,9 +201,9 @@ fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     if same_digits { Ok(()) } else { Err("the contenders computed different digits".into()) }
 }
 
-fn print(report: &Report) {
+fn print(report: &AuditBenchReport) {
     let known = |value: Option<f64>| value.unwrap_or(f64::NAN);
-    let Report { constant, formula, digits, rounds, .. } = report;
+    let AuditBenchReport { constant, formula, digits, rounds, .. } = report;
     println!(
         "{constant} by {formula}, {digits} decimals, CPU times on one thread, medians of {rounds} rounds"
     );

@@ -44,7 +44,7 @@ const MPFR: usize = 4;
 const PEER: usize = 5;
 
 #[derive(Debug)]
-struct Arguments {
+struct ConstantBenchArgs {
     constant: Constant,
     digits: u32,
     rounds: usize,
@@ -52,7 +52,7 @@ struct Arguments {
     contender: Option<String>,
 }
 
-impl Arguments {
+impl ConstantBenchArgs {
     fn parse(words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed =
             Self { constant: Constant::Pi, digits: 10_000_000, rounds: 3, json: false, contender: None };
@@ -76,7 +76,7 @@ impl Arguments {
 
 fn main() -> ExitCode {
     let run = || {
-        let arguments = Arguments::parse(env::args().skip(1))?;
+        let arguments = ConstantBenchArgs::parse(env::args().skip(1))?;
         match &arguments.contender {
             Some(name) => {
                 let measurement = measure(name, &arguments)?;
@@ -96,7 +96,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs a Quorate or MPFR contender in this process.
-fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Error>> {
+fn measure(name: &str, arguments: &ConstantBenchArgs) -> Result<Measurement, Box<dyn Error>> {
     let decimals = arguments.digits;
     let control = Control::default();
     let start = Instant::now();
@@ -114,20 +114,24 @@ fn measure(name: &str, arguments: &Arguments) -> Result<Measurement, Box<dyn Err
 }
 
 /// Computes the constant with Quorate's fastest formula.
-fn by_quorate(arguments: &Arguments, threads: usize, control: &Control) -> Result<String, Box<dyn Error>> {
-    let Arguments { constant, digits: decimals, .. } = *arguments;
+fn by_quorate(
+    arguments: &ConstantBenchArgs,
+    threads: usize,
+    control: &Control,
+) -> Result<String, Box<dyn Error>> {
+    let ConstantBenchArgs { constant, digits: decimals, .. } = *arguments;
     let formula = *constant.formulas().first().ok_or("no formula")?;
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
     Ok(pool.install(|| digits(constant, formula, u64::from(decimals), control))?)
 }
 
 /// Builds the FLINT contender. Returns `None` if `QUORATE_PEER_FLINT` is not set.
-fn flint(folder: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
+fn build_flint(dir: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     let Some(prefix) = env::var_os(FLINT_VARIABLE).filter(|prefix| !prefix.is_empty()).map(PathBuf::from)
     else {
         return Ok(None);
     };
-    let (program, libraries) = (folder.join("flint"), prefix.join("lib"));
+    let (program, libraries) = (dir.join("flint"), prefix.join("lib"));
     let mut compiler = Command::new("cc");
     compiler
         .args(["-O2", "-no-pie", "-o"])
@@ -142,8 +146,12 @@ fn flint(folder: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     Ok(Some(program))
 }
 
-fn by_flint(program: &Path, arguments: &Arguments, threads: &str) -> Result<Measurement, Box<dyn Error>> {
-    let Arguments { constant, digits, .. } = arguments;
+fn by_flint(
+    program: &Path,
+    arguments: &ConstantBenchArgs,
+    threads: &str,
+) -> Result<Measurement, Box<dyn Error>> {
+    let ConstantBenchArgs { constant, digits, .. } = arguments;
     let program = program.to_str().ok_or("the path is not UTF-8")?;
     let (_, printed) = run_peer(program, &[&constant.to_string(), &digits.to_string(), threads])?;
     let (seconds, text) = printed.split_once('\n').ok_or("FLINT printed no digits")?;
@@ -167,7 +175,7 @@ fn by_mpfr(decimals: u32, control: &Control) -> String {
 
 /// One contender's results over all rounds.
 #[derive(Debug, Serialize)]
-struct Row {
+struct ContenderResult {
     name: &'static str,
     median_seconds: f64,
     phases: Vec<(String, f64)>,
@@ -176,27 +184,27 @@ struct Row {
 
 /// A ratio of two contenders' times, for which the project has a target.
 #[derive(Debug, Serialize)]
-struct Ratio {
+struct TimeRatio {
     what: &'static str,
     median: f64,
 }
 
 #[derive(Debug, Serialize)]
-struct Report {
+struct ConstantBenchReport {
     constant: String,
     digits: u32,
     rounds: usize,
     same_digits: bool,
-    contenders: Vec<Row>,
-    ratios: Vec<Ratio>,
+    contenders: Vec<ContenderResult>,
+    ratios: Vec<TimeRatio>,
 }
 
 /// Runs the contenders alternately and prints the results.
-fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
+fn compare(arguments: &ConstantBenchArgs) -> Result<(), Box<dyn Error>> {
     let is_pi = arguments.constant == Constant::Pi;
     let peer = env::var(PEER_VARIABLE).ok().filter(|path| is_pi && !path.is_empty());
-    let folder = tempfile::tempdir()?;
-    let flint = flint(folder.path())?;
+    let dir = tempfile::tempdir()?;
+    let flint = build_flint(dir.path())?;
     let digits = arguments.digits;
     let child_arguments =
         ["--digits", &digits.to_string(), "--constant", &arguments.constant.to_string()].map(str::to_owned);
@@ -239,16 +247,16 @@ fn string_seconds(measurement: &Measurement) -> f64 {
 }
 
 fn report(
-    arguments: &Arguments,
+    arguments: &ConstantBenchArgs,
     rounds: &Rounds,
     without_string: &Rounds,
     measured: &[Vec<Measurement>; PEER],
-) -> Report {
+) -> ConstantBenchReport {
     let digests = measured.iter().flatten().map(|measurement| &measurement.digest);
     let same_digits = digests.clone().all(|digest| Some(digest) == digests.clone().next());
     let contenders = NAMES.iter().enumerate().filter_map(|(column, &name)| {
         let measurements = measured.get(column).map_or(&[][..], Vec::as_slice);
-        Some(Row {
+        Some(ContenderResult {
             name,
             median_seconds: rounds.median(column)?,
             phases: median_phases(measurements),
@@ -269,7 +277,7 @@ fn report(
         ("quorate-1 without the decimal string / gmp-chudnovsky", without_string.ratio(0, 1)),
         ("quorate-1 with the decimal string / gmp-chudnovsky without", rounds.ratio(ONE, PEER)),
     ];
-    Report {
+    ConstantBenchReport {
         constant: arguments.constant.to_string(),
         digits: arguments.digits,
         rounds: arguments.rounds,
@@ -277,7 +285,7 @@ fn report(
         contenders: contenders.collect(),
         ratios: ratios
             .into_iter()
-            .filter_map(|(what, median)| Some(Ratio { what, median: median? }))
+            .filter_map(|(what, median)| Some(TimeRatio { what, median: median? }))
             .collect(),
     }
 }
@@ -292,7 +300,7 @@ fn median_phases(measurements: &[Measurement]) -> Vec<(String, f64)> {
     first.phases.iter().map(|(name, _)| (name.clone(), times(name))).collect()
 }
 
-fn print(report: &Report, has_peer: bool) {
+fn print(report: &ConstantBenchReport, has_peer: bool) {
     println!("{}, {} decimals, medians of {} rounds", report.constant, report.digits, report.rounds);
     for row in &report.contenders {
         let memory = row
@@ -303,7 +311,7 @@ fn print(report: &Report, has_peer: bool) {
             println!("    {name:20} {seconds:9.3} s");
         }
     }
-    for Ratio { what, median } in &report.ratios {
+    for TimeRatio { what, median } in &report.ratios {
         println!("{median:6.2}  {what}");
     }
     if !has_peer {

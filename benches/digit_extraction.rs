@@ -21,7 +21,7 @@ use std::{
 
 use compute::{
     control::Control,
-    digit_extraction::{Path, partial_sum, partial_sum_by},
+    digit_extraction::{HexSumPath, partial_sum, partial_sum_by},
 };
 use job::hex_digits::{DigitSeries, Fraction, HexConstant, HexFormula, HexTerms, HexWindow};
 use quorate_benches::timing::Rounds;
@@ -44,7 +44,7 @@ const SECONDS_MIN: f64 = 0.5;
 
 /// The result of one contender at one position.
 #[derive(Debug, Serialize)]
-struct Row {
+struct ExtractionRate {
     contender: String,
     after: u64,
     terms_per_second: f64,
@@ -84,7 +84,7 @@ fn run() -> Result<(), Box<dyn Error>> {
         println!("{}", serde_json::to_string_pretty(&rows)?);
     } else {
         println!("pi by Bellard's formula, one thread, medians of {rounds} rounds");
-        for Row { contender, after, terms_per_second, ratio_to_pihex } in &rows {
+        for ExtractionRate { contender, after, terms_per_second, ratio_to_pihex } in &rows {
             let millions = terms_per_second / 1e6;
             println!(
                 "{contender:13} after {after:16}  {millions:9.2} million terms/s  {ratio_to_pihex:7.1} x pihex"
@@ -95,10 +95,10 @@ fn run() -> Result<(), Box<dyn Error>> {
 }
 
 /// Runs the contenders alternately and returns their median rates.
-fn compare(rounds: usize) -> Result<Vec<Row>, Box<dyn Error>> {
+fn compare(rounds: usize) -> Result<Vec<ExtractionRate>, Box<dyn Error>> {
     let series = HexConstant::Pi.series(HexFormula::Bellard).ok_or("no such formula")?;
-    let contenders: Vec<(Path, u64)> =
-        Path::available().iter().flat_map(|path| POSITIONS.map(|after| (*path, after))).collect();
+    let contenders: Vec<(HexSumPath, u64)> =
+        HexSumPath::available().iter().flat_map(|path| POSITIONS.map(|after| (*path, after))).collect();
     let mut times = Rounds::default();
     for _ in 0..rounds {
         let mut seconds = Vec::new();
@@ -113,9 +113,9 @@ fn compare(rounds: usize) -> Result<Vec<Row>, Box<dyn Error>> {
     }
     let row = |contender: String, after, column| {
         let terms_per_second = 1.0 / times.median(column).unwrap_or(f64::NAN);
-        let same_place = POSITIONS.iter().position(|position| *position == after);
-        let ratio_to_pihex = same_place.and_then(|place| times.ratio(place, column)).unwrap_or(f64::NAN);
-        Row { contender, after, terms_per_second, ratio_to_pihex }
+        let baseline = POSITIONS.iter().position(|position| *position == after);
+        let ratio_to_pihex = baseline.and_then(|index| times.ratio(index, column)).unwrap_or(f64::NAN);
+        ExtractionRate { contender, after, terms_per_second, ratio_to_pihex }
     };
     let mut rows = vec![row("pihex".to_owned(), PIHEX_AFTER, POSITIONS.len())];
     for (column, after) in POSITIONS.iter().enumerate() {
@@ -128,30 +128,30 @@ fn compare(rounds: usize) -> Result<Vec<Row>, Box<dyn Error>> {
 }
 
 /// Measures the seconds per term in the middle of the series, where the exponents are of average size.
-fn seconds_per_term(path: Path, series: &DigitSeries, after: u64) -> Result<f64, Box<dyn Error>> {
+fn seconds_per_term(path: HexSumPath, series: &DigitSeries, after: u64) -> Result<f64, Box<dyn Error>> {
     let fraction_bits = 192;
     let middle = series.terms(after, fraction_bits) / 2;
     let first_term = middle.saturating_sub(TERMS / 2);
     let task =
         HexTerms { series: series.clone(), after, first_term, end_term: first_term + TERMS, fraction_bits };
     let control = Control::default();
-    let before = processor_seconds()?;
+    let before = cpu_seconds()?;
     let mut evaluations = 0;
     let mut seconds = 0.0;
     // Repeat, because the CPU clock ticks in hundredths of a second.
     while seconds < SECONDS_MIN {
         black_box(partial_sum_by(path, &task, &control)?);
         evaluations += task.evaluations();
-        seconds = processor_seconds()? - before;
+        seconds = cpu_seconds()? - before;
     }
     Ok(seconds / as_float(evaluations))
 }
 
 /// Measures the CPU seconds per term of the pihex crate.
 fn pihex_seconds_per_term() -> Result<f64, Box<dyn Error>> {
-    let before = processor_seconds()?;
+    let before = cpu_seconds()?;
     black_box(pihex::bellard::pihex(PIHEX_AFTER));
-    let seconds = processor_seconds()? - before;
+    let seconds = cpu_seconds()? - before;
     Ok(seconds / as_float(7 * (2 * PIHEX_AFTER + 2) / 5))
 }
 
@@ -160,7 +160,7 @@ fn pihex_seconds_per_term() -> Result<f64, Box<dyn Error>> {
 /// licence.
 fn pihex_loop_seconds_per_term(after: u64) -> Result<f64, Box<dyn Error>> {
     let first = ((2 * after + 2) / 5 / 2).saturating_sub(PIHEX_TERMS / 2);
-    let before = processor_seconds()?;
+    let before = cpu_seconds()?;
     let (mut seconds, mut terms) = (0.0, 0);
     while seconds < SECONDS_MIN {
         for (step, start) in [(4, 1), (4, 3), (10, 1), (10, 3), (10, 5), (10, 7), (10, 9)] {
@@ -175,7 +175,7 @@ fn pihex_loop_seconds_per_term(after: u64) -> Result<f64, Box<dyn Error>> {
             black_box(sum);
         }
         terms += 7 * PIHEX_TERMS;
-        seconds = processor_seconds()? - before;
+        seconds = cpu_seconds()? - before;
     }
     Ok(seconds / as_float(terms))
 }
@@ -206,11 +206,11 @@ where
 
 /// Returns the CPU time of all threads of this process, including finished ones. Linux reports it in
 /// hundredths of a second.
-fn processor_seconds() -> Result<f64, Box<dyn Error>> {
+fn cpu_seconds() -> Result<f64, Box<dyn Error>> {
     let stat = std::fs::read_to_string("/proc/self/stat")?;
     let (_, fields) = stat.rsplit_once(')').ok_or("/proc/self/stat has an unexpected format")?;
     let fields: Vec<&str> = fields.split_whitespace().collect();
-    let ticks = |place: usize| fields.get(place).and_then(|field| field.parse::<f64>().ok());
+    let ticks = |index: usize| fields.get(index).and_then(|field| field.parse::<f64>().ok());
     let both = ticks(11).zip(ticks(12)).map(|(user, system)| user + system);
     Ok(both.ok_or("/proc/self/stat has an unexpected format")? / 100.0)
 }

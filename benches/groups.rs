@@ -15,15 +15,15 @@ use std::{
 
 use quorate_benches::{
     arguments::measure_with,
-    cluster::{Cluster, Part},
+    cluster::{BenchCluster, LoadKind},
     program::{build, run},
     timing::{Rounds, median},
 };
 
 /// The numbers of coordinators to compare.
-const KINDS: [usize; 2] = [1, 3];
+const GROUP_SIZES: [usize; 2] = [1, 3];
 /// How long to wait for the next verdict after the leader is killed.
-const PATIENCE: Duration = Duration::from_mins(1);
+const FAILOVER_TIMEOUT: Duration = Duration::from_mins(1);
 
 fn main() -> ExitCode {
     measure_with("groups", 20_000, measure)
@@ -33,12 +33,12 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build()?;
     // The seconds per check for each measurement, with one column per group size.
     let [mut latency, mut single, mut batched] = [Rounds::default(), Rounds::default(), Rounds::default()];
-    let mut lost = Vec::new();
+    let mut failover_s = Vec::new();
     for _ in 0..rounds {
         let mut times = [Vec::new(), Vec::new(), Vec::new()];
-        for coordinators in KINDS {
-            let folder = tempfile::tempdir()?;
-            let mut cluster = Cluster::start(folder.path())?;
+        for coordinators in GROUP_SIZES {
+            let dir = tempfile::tempdir()?;
+            let mut cluster = BenchCluster::start(dir.path())?;
             for _ in 1..coordinators {
                 cluster.add_coordinator()?;
             }
@@ -46,10 +46,10 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
                 cluster.add_worker(&[])?;
             }
             times[0].push(Some(cluster.latency_s()?));
-            times[1].push(Some(1.0 / cluster.rate(Part::Single, items)?));
-            times[2].push(Some(1.0 / cluster.rate(Part::Batched, items)?));
+            times[1].push(Some(1.0 / cluster.rate(LoadKind::Single, items)?));
+            times[2].push(Some(1.0 / cluster.rate(LoadKind::Batched, items)?));
             if coordinators > 1 {
-                lost.push(until_next_verdict(&mut cluster, folder.path(), items)?);
+                failover_s.push(until_next_verdict(&mut cluster, dir.path(), items)?);
             }
         }
         let [first, second, third] = times;
@@ -72,14 +72,17 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             times.ratio(0, 1).unwrap_or(f64::NAN)
         );
     }
-    println!("  leader killed under load: next verdict after {:.2} s", median(lost).unwrap_or(f64::NAN));
+    println!(
+        "  leader killed under load: next verdict after {:.2} s",
+        median(failover_s).unwrap_or(f64::NAN)
+    );
     Ok(())
 }
 
 /// Kills the leader under load, and returns the seconds until the next verdict.
-fn until_next_verdict(cluster: &mut Cluster, folder: &Path, items: u32) -> Result<f64, Box<dyn Error>> {
-    let job = folder.join("load.toml");
-    fs::write(folder.join("load.txt"), "1 + 1 == 2\n".repeat(10 * items as usize))?;
+fn until_next_verdict(cluster: &mut BenchCluster, dir: &Path, items: u32) -> Result<f64, Box<dyn Error>> {
+    let job = dir.join("load.toml");
+    fs::write(dir.join("load.txt"), "1 + 1 == 2\n".repeat(10 * items as usize))?;
     fs::write(
         &job,
         "name = \"load\"\nkind = \"expressions\"\n[expressions]\nfile = \"load.txt\"\nbatch = 1\n",
@@ -87,13 +90,13 @@ fn until_next_verdict(cluster: &mut Cluster, folder: &Path, items: u32) -> Resul
     run(cluster.client(&["submit", "--detach"])?.arg(job))?;
     // This second job shares the workers with the long one, so the long one is running when this call
     // returns.
-    cluster.rate(Part::Single, items)?;
-    cluster.lose_coordinator();
+    cluster.rate(LoadKind::Single, items)?;
+    cluster.kill_coordinator();
     let began = Instant::now();
     loop {
         match run(&mut cluster.client(&["ask", "2 + 2 == 4"])?) {
             Ok(_) => return Ok(began.elapsed().as_secs_f64()),
-            Err(error) if began.elapsed() > PATIENCE => return Err(error),
+            Err(error) if began.elapsed() > FAILOVER_TIMEOUT => return Err(error),
             Err(_) => {}
         }
     }

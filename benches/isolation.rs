@@ -14,7 +14,7 @@ use std::{
 };
 
 use quorate_benches::{
-    cluster::{Cluster, Part},
+    cluster::{BenchCluster, LoadKind},
     program::{build, run},
     timing::median,
 };
@@ -29,30 +29,31 @@ const LOSS_MAX: f64 = 0.05;
 /// The behaviour of the fourth worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Fourth {
+enum FourthWorker {
     Absent,
     Honest,
     Slow,
     Stopped,
 }
 
-const FOURTHS: [Fourth; 4] = [Fourth::Absent, Fourth::Honest, Fourth::Slow, Fourth::Stopped];
+const FOURTHS: [FourthWorker; 4] =
+    [FourthWorker::Absent, FourthWorker::Honest, FourthWorker::Slow, FourthWorker::Stopped];
 
 #[derive(Debug, Serialize)]
-struct Row {
-    fourth: Fourth,
+struct IsolationResult {
+    fourth: FourthWorker,
     single_per_s: Option<f64>,
     batched_per_s: Option<f64>,
 }
 
-struct Arguments {
+struct IsolationBenchArgs {
     rounds: usize,
     items: u32,
     json: bool,
 }
 
-fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, Box<dyn Error>> {
-    let mut parsed = Arguments { rounds: 5, items: 20_000, json: false };
+fn parse(mut words: impl Iterator<Item = String>) -> Result<IsolationBenchArgs, Box<dyn Error>> {
+    let mut parsed = IsolationBenchArgs { rounds: 5, items: 20_000, json: false };
     while let Some(word) = words.next() {
         let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"));
         match word.as_str() {
@@ -77,21 +78,21 @@ fn main() -> ExitCode {
     }
 }
 
-fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
+fn measure(arguments: &IsolationBenchArgs) -> Result<(), Box<dyn Error>> {
     build()?;
     let mut rates = vec![(Vec::new(), Vec::new()); FOURTHS.len()];
     for _ in 0..arguments.rounds {
         for (fourth, (single, batched)) in FOURTHS.into_iter().zip(&mut rates) {
-            single.push(rate(fourth, Part::Single, arguments.items)?);
-            batched.push(rate(fourth, Part::Batched, arguments.items)?);
+            single.push(rate(fourth, LoadKind::Single, arguments.items)?);
+            batched.push(rate(fourth, LoadKind::Batched, arguments.items)?);
         }
     }
-    let rows = FOURTHS.into_iter().zip(rates).map(|(fourth, (single, batched))| Row {
+    let rows = FOURTHS.into_iter().zip(rates).map(|(fourth, (single, batched))| IsolationResult {
         fourth,
         single_per_s: median(single),
         batched_per_s: median(batched),
     });
-    let rows: Vec<Row> = rows.collect();
+    let rows: Vec<IsolationResult> = rows.collect();
     if arguments.json {
         println!("{}", serde_json::to_string_pretty(&rows)?);
     } else {
@@ -101,17 +102,17 @@ fn measure(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
 }
 
 /// Measures the checks per second of a fresh cluster.
-fn rate(fourth: Fourth, part: Part, items: u32) -> Result<f64, Box<dyn Error>> {
-    let folder = tempfile::tempdir()?;
-    let mut cluster = Cluster::start(folder.path())?;
+fn rate(fourth: FourthWorker, part: LoadKind, items: u32) -> Result<f64, Box<dyn Error>> {
+    let dir = tempfile::tempdir()?;
+    let mut cluster = BenchCluster::start(dir.path())?;
     for _ in 0..3 {
         cluster.add_worker(&[])?;
     }
     match fourth {
-        Fourth::Absent => {}
-        Fourth::Honest => drop(cluster.add_worker(&[])?),
-        Fourth::Slow => drop(cluster.add_worker(&["--misbehave", SLOW])?),
-        Fourth::Stopped => {
+        FourthWorker::Absent => {}
+        FourthWorker::Honest => drop(cluster.add_worker(&[])?),
+        FourthWorker::Slow => drop(cluster.add_worker(&["--misbehave", SLOW])?),
+        FourthWorker::Stopped => {
             let id = cluster.add_worker(&[])?;
             run(Command::new("kill").args(["-STOP", &id.to_string()]))?;
         }
@@ -119,19 +120,19 @@ fn rate(fourth: Fourth, part: Part, items: u32) -> Result<f64, Box<dyn Error>> {
     cluster.rate(part, items)
 }
 
-fn print(rows: &[Row], rounds: usize) {
+fn print(rows: &[IsolationResult], rounds: usize) {
     println!(
         "checks decided a second, ledger on the disk, medians of {rounds}; in brackets against three workers alone"
     );
     let baseline = rows.first();
     for row in rows {
         let name = match row.fourth {
-            Fourth::Absent => "three workers",
-            Fourth::Honest => "and a fourth, as good",
-            Fourth::Slow => "and one a hundred times slower",
-            Fourth::Stopped => "and one that stops reading",
+            FourthWorker::Absent => "three workers",
+            FourthWorker::Honest => "and a fourth, as good",
+            FourthWorker::Slow => "and one a hundred times slower",
+            FourthWorker::Stopped => "and one that stops reading",
         };
-        let shown = |of: fn(&Row) -> Option<f64>| {
+        let shown = |of: fn(&IsolationResult) -> Option<f64>| {
             let (rate, alone) = (of(row).unwrap_or(0.0), baseline.and_then(of).unwrap_or(0.0));
             format!("{rate:>9.0} ({:.2})", rate / alone)
         };

@@ -25,13 +25,13 @@ const ALONE: usize = 1;
 /// The number of replicas of the job's only task. All of them must vote.
 const REPLICAS: usize = 3;
 
-struct Arguments {
+struct OverheadBenchArgs {
     decimals: u64,
     rounds: usize,
     json: bool,
 }
 
-impl Arguments {
+impl OverheadBenchArgs {
     fn parse(mut words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed = Self { decimals: 2_000_000, rounds: 5, json: false };
         while let Some(word) = words.next() {
@@ -50,7 +50,7 @@ impl Arguments {
 }
 
 fn main() -> ExitCode {
-    match Arguments::parse(env::args().skip(1)).and_then(|arguments| compare(&arguments)) {
+    match OverheadBenchArgs::parse(env::args().skip(1)).and_then(|arguments| compare(&arguments)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error}");
@@ -60,7 +60,7 @@ fn main() -> ExitCode {
 }
 
 #[derive(Debug, Serialize)]
-struct Report {
+struct OverheadBenchReport {
     decimals: u64,
     rounds: usize,
     formulas: Vec<String>,
@@ -70,15 +70,15 @@ struct Report {
     promised: f64,
 }
 
-fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
+fn compare(arguments: &OverheadBenchArgs) -> Result<(), Box<dyn Error>> {
     build()?;
-    let folder = tempfile::tempdir()?;
-    let job = folder.path().join("pi.toml");
+    let dir = tempfile::tempdir()?;
+    let job = dir.path().join("pi.toml");
     fs::write(&job, job_text(arguments.decimals))?;
     let mut rounds = Rounds::default();
     let mut formulas = Vec::new();
     for round in 0..arguments.rounds {
-        let (replicas, cluster_s) = on_the_cluster(&job, &folder.path().join(format!("round-{round}")))?;
+        let (replicas, cluster_s) = on_the_cluster(&job, &dir.path().join(format!("round-{round}")))?;
         let mut alone_s = 0.0;
         for replica in &replicas {
             alone_s += alone(&job, replica)?;
@@ -86,7 +86,7 @@ fn compare(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         rounds.push(vec![Some(cluster_s), Some(alone_s)]);
         formulas = replicas.into_iter().map(|replica| replica.formula).collect();
     }
-    let report = Report {
+    let report = OverheadBenchReport {
         decimals: arguments.decimals,
         rounds: arguments.rounds,
         formulas,
@@ -151,7 +151,7 @@ fn alone(job: &Path, replica: &Replica) -> Result<f64, Box<dyn Error>> {
     Ok(seconds)
 }
 
-fn print(report: &Report) {
+fn print(report: &OverheadBenchReport) {
     let shown = |seconds: Option<f64>| seconds.map_or("-".to_owned(), |seconds| format!("{seconds:.3}"));
     println!("pi, {} decimals, CPU seconds, medians of {} rounds", report.decimals, report.rounds);
     println!("{:>9}  embedded cluster, whole process", shown(report.cluster_cpu_s));

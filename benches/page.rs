@@ -17,8 +17,8 @@ use std::{
 
 use quorate_benches::{
     arguments::measure_with,
-    cluster::{Cluster, Part},
-    program::{Background, build_with, command, cpu_s_of},
+    cluster::{BenchCluster, LoadKind},
+    program::{BackgroundProcess, build_with, command, cpu_s_of},
     timing::{Rounds, quantile},
 };
 use serde_json::Value;
@@ -27,34 +27,35 @@ use serde_json::Value;
 const WORKERS: (usize, usize) = (4, 250);
 const JOBS: usize = 10_000;
 /// The number of concurrent job submissions.
-const AT_ONCE: usize = 16;
+const CONCURRENT_SUBMITS: usize = 16;
 /// The routes that the page requests every second.
-const ASKED: [&str; 5] = ["jobs?limit=200", "workers", "members", "counts", "votes"];
-const LOOKS: usize = 20;
-const PAUSE: Duration = Duration::from_secs(1);
+const PAGE_ROUTES: [&str; 5] = ["jobs?limit=200", "workers", "members", "counts", "votes"];
+const REFRESHES: usize = 20;
+const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
     measure_with("page", 50_000, measure)
 }
 
-struct Gateway {
-    process: Background,
+struct GatewayProcess {
+    process: BackgroundProcess,
     address: String,
     key: String,
 }
 
-impl Gateway {
-    fn start(cluster: &Cluster) -> Result<Self, Box<dyn Error>> {
+impl GatewayProcess {
+    fn start(cluster: &BenchCluster) -> Result<Self, Box<dyn Error>> {
         let mut gateway = command("quorate-gateway")?;
-        gateway.args(["--listen", "127.0.0.1:0"]).env("XDG_STATE_HOME", cluster.folder().join("gateway"));
-        let (process, line) = Background::start(cluster.reached_by(&mut gateway), "the cluster at http://")?;
+        gateway.args(["--listen", "127.0.0.1:0"]).env("XDG_STATE_HOME", cluster.dir().join("gateway"));
+        let (process, line) =
+            BackgroundProcess::start(cluster.add_connection_args(&mut gateway), "the cluster at http://")?;
         let url = line.split_once("http://").and_then(|(_, url)| url.trim().split_once("/#"));
         let (address, key) = url.ok_or("the gateway did not print its address")?;
         Ok(Self { process, address: address.to_owned(), key: key.to_owned() })
     }
 
     /// Sends an HTTP request on a new connection and returns the response body.
-    fn ask(&self, request: &str, body: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
+    fn request(&self, request: &str, body: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
         let Self { address, key, .. } = self;
         let length = body.len();
         let mut stream = TcpStream::connect(address)?;
@@ -63,23 +64,23 @@ impl Gateway {
             "{request} HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {key}\r\nConnection: close\r\n\
              Content-Length: {length}\r\n\r\n{body}"
         )?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        let (head, body) = answer.split_once("\r\n\r\n").ok_or("the response headers are incomplete")?;
-        if head.starts_with("HTTP/1.1 2") { Ok(body.to_owned()) } else { Err(answer.into()) }
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        let (head, body) = response.split_once("\r\n\r\n").ok_or("the response headers are incomplete")?;
+        if head.starts_with("HTTP/1.1 2") { Ok(body.to_owned()) } else { Err(response.into()) }
     }
 
     fn get(&self, what: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
-        self.ask(&format!("GET /api/v1/{what}"), "")
+        self.request(&format!("GET /api/v1/{what}"), "")
     }
 
     /// Sends the page's requests concurrently, and returns the elapsed seconds.
-    fn look(&self) -> Result<f64, Box<dyn Error + Send + Sync>> {
+    fn refresh(&self) -> Result<f64, Box<dyn Error + Send + Sync>> {
         let began = Instant::now();
         thread::scope(|scope| {
-            let asked = ASKED.map(|what| scope.spawn(move || self.get(what)));
-            asked.into_iter().try_for_each(|answer| match answer.join() {
-                Ok(answer) => answer.map(drop),
+            let requests = PAGE_ROUTES.map(|what| scope.spawn(move || self.get(what)));
+            requests.into_iter().try_for_each(|response| match response.join() {
+                Ok(response) => response.map(drop),
                 Err(_) => Err("a request thread panicked".into()),
             })
         })?;
@@ -89,40 +90,40 @@ impl Gateway {
     /// Refreshes every second until the returned sender is dropped. The returned receiver yields the duration
     /// of each refresh in seconds.
     fn watch<'s>(&'s self, scope: &'s Scope<'s, '_>) -> (Receiver<f64>, SyncSender<()>) {
-        let ((told, looks), (open, closed)) = (sync_channel(LOOKS), sync_channel(1));
+        let ((sender, durations), (open, closed)) = (sync_channel(REFRESHES), sync_channel(1));
         scope.spawn(move || {
-            while let Err(RecvTimeoutError::Timeout) = closed.recv_timeout(PAUSE) {
+            while let Err(RecvTimeoutError::Timeout) = closed.recv_timeout(REFRESH_INTERVAL) {
                 // Ignore errors. A failed refresh still costs CPU time, and the caller may not read the
                 // durations.
-                let _ = self.look().map(|took_s| told.try_send(took_s));
+                let _ = self.refresh().map(|took_s| sender.try_send(took_s));
             }
         });
-        (looks, open)
+        (durations, open)
     }
 
     fn submit(&self, first: usize) -> Result<(), Box<dyn Error + Send + Sync>> {
-        (first..JOBS).step_by(AT_ONCE).try_for_each(|number| {
+        (first..JOBS).step_by(CONCURRENT_SUBMITS).try_for_each(|number| {
             let check = format!("{number} + 1 == {}", number + 1);
             let job = format!(
                 "name = \"job-{number}\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"{check}\"]\n"
             );
-            self.ask("POST /api/v1/jobs", &job).map(drop)
+            self.request("POST /api/v1/jobs", &job).map(drop)
         })
     }
 }
 
 fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build_with(&["quorate-gateway"])?;
-    let folder = tempfile::tempdir()?;
-    let mut cluster = Cluster::start(folder.path())?;
+    let dir = tempfile::tempdir()?;
+    let mut cluster = BenchCluster::start(dir.path())?;
     let (processes, copies) = WORKERS;
     for _ in 0..processes {
         cluster.add_worker(&["--copies", &copies.to_string()])?;
     }
-    let gateway = Gateway::start(&cluster)?;
-    let plainly = |error: Box<dyn Error + Send + Sync>| -> Box<dyn Error> { error };
+    let gateway = GatewayProcess::start(&cluster)?;
+    let boxed = |error: Box<dyn Error + Send + Sync>| -> Box<dyn Error> { error };
     loop {
-        let workers: Vec<Value> = serde_json::from_str(&gateway.get("workers").map_err(plainly)?)?;
+        let workers: Vec<Value> = serde_json::from_str(&gateway.get("workers").map_err(boxed)?)?;
         if workers.iter().filter(|worker| worker["connected"] == true).count() == processes * copies {
             break;
         }
@@ -130,19 +131,19 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     thread::scope(|scope| {
         let gateway = &gateway;
         let submitted: Vec<_> =
-            (0..AT_ONCE).map(|first| scope.spawn(move || gateway.submit(first))).collect();
+            (0..CONCURRENT_SUBMITS).map(|first| scope.spawn(move || gateway.submit(first))).collect();
         submitted
             .into_iter()
             .try_for_each(|ended| ended.join().unwrap_or_else(|_| Err("a submitting thread panicked".into())))
     })
-    .map_err(plainly)?;
+    .map_err(boxed)?;
 
-    let mut looks: Vec<f64> = thread::scope(|scope| {
-        let (looks, _open) = gateway.watch(scope);
-        looks.iter().take(LOOKS).collect()
+    let mut durations: Vec<f64> = thread::scope(|scope| {
+        let (durations, _open) = gateway.watch(scope);
+        durations.iter().take(REFRESHES).collect()
     });
-    looks.sort_by(f64::total_cmp);
-    let shown_ms = |fraction| 1e3 * quantile(&looks, fraction).unwrap_or(f64::NAN);
+    durations.sort_by(f64::total_cmp);
+    let shown_ms = |fraction| 1e3 * quantile(&durations, fraction).unwrap_or(f64::NAN);
     println!("{} workers, {JOBS} jobs", processes * copies);
     println!(
         "  what the page asks each second, all at once: p50 {:.0} ms, most {:.0} ms",
@@ -160,15 +161,12 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             let before_s = spent_s()?;
             thread::scope(|scope| {
                 let _page = is_watched.then(|| gateway.watch(scope));
-                cluster.rate(Part::Single, items)
+                cluster.rate(LoadKind::Single, items)
             })?;
             times.push(Some(spent_s()? - before_s));
         }
         cpu.push(times);
     }
-    println!(
-        "  CPU time per verdict, page open / page closed: {:.2}",
-        cpu.ratio(1, 0).unwrap_or(f64::NAN)
-    );
+    println!("  CPU time per verdict, page open / page closed: {:.2}", cpu.ratio(1, 0).unwrap_or(f64::NAN));
     Ok(())
 }

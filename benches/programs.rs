@@ -14,7 +14,7 @@ use std::{
     time::Instant,
 };
 
-use job::programs::{Bounds, Code, Input, Run};
+use job::programs::{Bounds, Code, Run, RunInput};
 use quorate_benches::{
     arguments::measure_with,
     program::{build_with, command, run},
@@ -35,17 +35,17 @@ fn main() -> ExitCode {
 fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build_with(&["quorate-sandbox"])?;
     let sandboxes = Sandboxes::of(command("quorate-sandbox")?.get_program().into())?;
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     println!("programs in the sandbox, medians of {rounds}");
     for (name, argument) in PROGRAMS {
-        let code = compile(name, folder.path())?;
-        let own = folder.path().join(name);
+        let code = compile(name, dir.path())?;
+        let native_path = dir.path().join(name);
         // The first run compiles the module, so it is not measured.
         in_sandbox(&sandboxes, &code, &[name, "1"], 1)?;
         let mut times = Rounds::default();
         for _ in 0..rounds {
             let began = Instant::now();
-            let expected = run(Command::new(&own).arg(argument))?;
+            let expected = run(Command::new(&native_path).arg(argument))?;
             let native = began.elapsed().as_secs_f64();
             let began = Instant::now();
             let runs = in_sandbox(&sandboxes, &code, &[argument], 1)?;
@@ -77,11 +77,11 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Compiles a program natively into `folder`, and returns its WebAssembly build.
-fn compile(name: &str, folder: &Path) -> Result<Code, Box<dyn Error>> {
+/// Compiles a program natively into `dir`, and returns its WebAssembly build.
+fn compile(name: &str, dir: &Path) -> Result<Code, Box<dyn Error>> {
     let source = format!("{}/peers/{name}.c", env!("CARGO_MANIFEST_DIR"));
-    let (own, portable) = (folder.join(name), folder.join("program.wasm"));
-    run(Command::new("cc").args(["-O2", "-o"]).arg(own).args([&source, "-lm"]))?;
+    let (native_path, portable) = (dir.join(name), dir.join("program.wasm"));
+    run(Command::new("cc").args(["-O2", "-o"]).arg(native_path).args([&source, "-lm"]))?;
     let target = ["--target=wasm32-wasi", "--sysroot=/usr", "-O2", "-o"];
     let compiled = run(Command::new("clang").args(target).arg(&portable).arg(&source));
     compiled.map_err(|error| {
@@ -97,7 +97,7 @@ fn in_sandbox(
     runs: u32,
 ) -> Result<Vec<Run>, Box<dyn Error>> {
     let arguments = arguments.iter().map(|text| (*text).to_owned()).collect();
-    let input = Input { arguments, input: Vec::new(), seed: [0; 32] };
-    let told = sandboxes.run(code, BOUNDS, vec![input; runs as usize], &|| true)?;
-    Ok(told.into_iter().map(|told| told.run).collect())
+    let input = RunInput { arguments, input: Vec::new(), seed: [0; 32] };
+    let report = sandboxes.run(code, BOUNDS, vec![input; runs as usize], &|| true)?;
+    Ok(report.into_iter().map(|report| report.run).collect())
 }

@@ -22,9 +22,9 @@ use std::{
 use job::{
     answers::Version,
     policy::Policy,
-    task::{Audits, Weight},
+    task::{AuditMethod, Weight},
 };
-use simulator::{Campaign, Options, options::Faults};
+use simulator::{Campaign, Options, options::FaultLevel};
 use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{Ballot, ReplicaId},
@@ -32,8 +32,8 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::{NodeId, SecretKey},
+    ids::{JobId, TaskId},
     message::EngineIntroduction,
-    names::{JobId, TaskId},
 };
 
 const USAGE: &str = "usage: votes [--ballots N] [--referendums N] [--workers N --tasks N]";
@@ -45,9 +45,9 @@ const JOB: JobId = JobId([7; 16]);
 const SLOTS: u32 = 64;
 const PAGE_BYTES: u64 = 4096;
 
-struct Light(u64);
+struct SyntheticTasks(u64);
 
-impl Tasks for Light {
+impl Tasks for SyntheticTasks {
     fn count(&self) -> u64 {
         self.0
     }
@@ -60,7 +60,7 @@ impl Tasks for Light {
             formulas: &[Formula::Direct],
             engines: &[Engine::Cpu],
             weight: Weight::Light,
-            audits: Audits::Nothing,
+            audits: AuditMethod::Nothing,
             answers: Version::First,
             rules: 0,
         }
@@ -68,7 +68,7 @@ impl Tasks for Light {
 }
 
 /// Builds a worker's signed ballot for a lease.
-fn answer(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Error>> {
+fn cast_ballot(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Error>> {
     let domain = FailureDomain {
         operator: "operator".into(),
         engine: Engine::Cpu,
@@ -83,20 +83,20 @@ fn answer(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Error>> 
 }
 
 /// Returns the resident memory of this process.
-fn held_bytes() -> Result<u64, Box<dyn Error>> {
+fn resident_bytes() -> Result<u64, Box<dyn Error>> {
     let counted = fs::read_to_string("/proc/self/statm")?;
     let pages = counted.split_whitespace().nth(1).ok_or("/proc/self/statm has an unexpected format")?;
     Ok(pages.parse::<u64>()? * PAGE_BYTES)
 }
 
-struct Cluster {
+struct VoteHarness {
     machine: Machine,
     leases: VecDeque<(NodeId, ReplicaId)>,
     now_ms: u64,
 }
 
-impl Cluster {
-    fn obey(&mut self) {
+impl VoteHarness {
+    fn drain_outputs(&mut self) {
         while let Some(output) = self.machine.poll_output() {
             if let Output::Lease { worker, replica, .. } = output {
                 self.leases.push_back((worker, replica));
@@ -104,29 +104,29 @@ impl Cluster {
         }
     }
 
-    fn tell(&mut self, input: Input) {
+    fn handle(&mut self, input: Input) {
         // A late ballot is rejected once its task has been dropped.
         let _ = self.machine.handle(input, self.now_ms);
-        self.obey();
+        self.drain_outputs();
         while self.machine.next_timeout_ms().is_some_and(|at_ms| at_ms <= self.now_ms) {
             self.machine.handle_timeout(self.now_ms);
-            self.obey();
+            self.drain_outputs();
         }
     }
 }
 
 fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>> {
     let machine = Machine::new(Config::default(), [1; 32]);
-    let mut cluster = Cluster { machine, leases: VecDeque::new(), now_ms: 0 };
+    let mut cluster = VoteHarness { machine, leases: VecDeque::new(), now_ms: 0 };
     let seed = |worker: u32| Digest::of(Domain::Values, &worker.to_le_bytes()).0;
     let keys: BTreeMap<NodeId, SecretKey> = (0..workers)
         .map(|worker| SecretKey::from_seed(&seed(worker)))
         .map(|key| (key.node_id(), key))
         .collect();
-    let empty_bytes = held_bytes()?;
+    let empty_bytes = resident_bytes()?;
     for worker in keys.keys() {
         let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: "processor".to_owned() }];
-        cluster.tell(Input::WorkerJoined {
+        cluster.handle(Input::WorkerJoined {
             worker: *worker,
             operator: "operator".to_owned(),
             engines,
@@ -135,13 +135,13 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
             resumes: Vec::new(),
         });
     }
-    let joined_bytes = held_bytes()?;
+    let joined_bytes = resident_bytes()?;
     // Every replica is needed for the verdict, which maximises the number of open tasks.
     let policy = Policy { replicas: 2, ..Policy::default() };
-    cluster.tell(Input::synthetic_job(JOB, policy, Box::new(Light(tasks))));
+    cluster.handle(Input::synthetic_job(JOB, policy, Box::new(SyntheticTasks(tasks))));
     let open = cluster.machine.sizes().tallies;
     let queue_bytes = cluster.leases.capacity() * size_of::<(NodeId, ReplicaId)>();
-    let leased_bytes = held_bytes()?.saturating_sub(queue_bytes as u64);
+    let leased_bytes = resident_bytes()?.saturating_sub(queue_bytes as u64);
     let (mut cast, mut took) = (0, Duration::ZERO);
     while cast < ballots {
         let Some((worker, replica)) = cluster.leases.pop_front() else { break };
@@ -150,9 +150,9 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
             cluster.now_ms += 1;
         }
         let key = keys.get(&worker).ok_or("a lease names an unknown worker")?;
-        let input = answer(key, replica)?;
+        let input = cast_ballot(key, replica)?;
         let began = Instant::now();
-        cluster.tell(input);
+        cluster.handle(input);
         took += began.elapsed();
     }
     let left = cluster.machine.sizes().tallies;
@@ -170,7 +170,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
 }
 
 fn campaign(referendums: u64) {
-    let options = Options { faults: Faults::None, ..Options::default() };
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     let mut campaign = Campaign::new(options, 1, referendums);
     let began = Instant::now();
     while campaign.run_next() {}

@@ -9,35 +9,35 @@ use std::{
 
 use serde_json::Value;
 
-use crate::program::{Background, command, run};
+use crate::program::{BackgroundProcess, command, run};
 
 /// The maximum number of polls for a new coordinator to become a voter.
 const TRIES_MAX: usize = 1000;
 
 #[derive(Debug)]
-pub struct Cluster {
+pub struct BenchCluster {
     address: String,
     state_dir: PathBuf,
     token: String,
-    folder: PathBuf,
+    dir: PathBuf,
     /// The coordinators that have not been killed.
-    coordinators: Vec<Background>,
-    workers: Vec<Background>,
+    coordinators: Vec<BackgroundProcess>,
+    workers: Vec<BackgroundProcess>,
 }
 
-impl Cluster {
-    /// Starts one coordinator without workers, with its state under `folder`.
+impl BenchCluster {
+    /// Starts one coordinator without workers, with its state under `dir`.
     ///
     /// # Errors
     /// Fails if the coordinator does not start.
-    pub fn start(folder: &Path) -> Result<Self, Box<dyn Error>> {
-        let state_dir = folder.join("coordinator");
+    pub fn start(dir: &Path) -> Result<Self, Box<dyn Error>> {
+        let state_dir = dir.join("coordinator");
         let (coordinator, address) = serve(&state_dir, &[])?;
         let mut token = command("coordinator")?;
         token.args(["token", "--operator", "bench", "--state-dir"]).arg(&state_dir);
         let token = String::from_utf8(run(&mut token)?)?.trim().to_owned();
-        let (folder, coordinators) = (folder.to_owned(), vec![coordinator]);
-        Ok(Self { address, state_dir, token, folder, coordinators, workers: Vec::new() })
+        let (dir, coordinators) = (dir.to_owned(), vec![coordinator]);
+        Ok(Self { address, state_dir, token, dir, coordinators, workers: Vec::new() })
     }
 
     /// Adds a coordinator to the group and waits until it is a voter.
@@ -49,15 +49,15 @@ impl Cluster {
         token.args(["token", "--coordinator", "--state-dir"]).arg(&self.state_dir);
         let token = String::from_utf8(run(&mut token)?)?;
         let number = self.coordinators.len() + 1;
-        let state_dir = self.folder.join(format!("coordinator-{number}"));
+        let state_dir = self.dir.join(format!("coordinator-{number}"));
         let (coordinator, address) = serve(&state_dir, &["--join", token.trim()])?;
         self.coordinators.push(coordinator);
         self.address = format!("{},{address}", self.address);
         for _ in 0..TRIES_MAX {
             // The request may fail while the group is being founded.
-            let Ok(told) = run(&mut self.client(&["members", "--json"])?) else { continue };
-            let told: Value = serde_json::from_slice(&told)?;
-            let members = told.as_array().map(Vec::as_slice).unwrap_or_default();
+            let Ok(output) = run(&mut self.client(&["members", "--json"])?) else { continue };
+            let output: Value = serde_json::from_slice(&output)?;
+            let members = output.as_array().map(Vec::as_slice).unwrap_or_default();
             if members.iter().filter(|member| member["votes"] == true).count() == number {
                 return Ok(());
             }
@@ -66,7 +66,7 @@ impl Cluster {
     }
 
     /// Kills the first coordinator, which is the leader unless one was killed before.
-    pub fn lose_coordinator(&mut self) {
+    pub fn kill_coordinator(&mut self) {
         self.coordinators.remove(0);
     }
 
@@ -91,8 +91,8 @@ impl Cluster {
         let name = format!("bench-{}", self.workers.len() + 1);
         let mut worker = command("worker")?;
         worker.args(["--threads", "1", "--name", &name, "--log", "info", "--join", &self.token]);
-        worker.arg("--state-dir").arg(self.folder.join(&name)).args(arguments);
-        let (worker, _) = Background::start(&mut worker, "joined")?;
+        worker.arg("--state-dir").arg(self.dir.join(&name)).args(arguments);
+        let (worker, _) = BackgroundProcess::start(&mut worker, "joined")?;
         let id = worker.id();
         self.workers.push(worker);
         Ok(id)
@@ -100,12 +100,12 @@ impl Cluster {
 
     /// Returns the directory with the state of all nodes.
     #[must_use]
-    pub fn folder(&self) -> &Path {
-        &self.folder
+    pub fn dir(&self) -> &Path {
+        &self.dir
     }
 
     /// Adds the arguments that connect `command` to this cluster.
-    pub fn reached_by<'c>(&self, command: &'c mut Command) -> &'c mut Command {
+    pub fn add_connection_args<'c>(&self, command: &'c mut Command) -> &'c mut Command {
         command.args(["--coordinator", &self.address, "--state-dir"]).arg(&self.state_dir)
     }
 
@@ -115,7 +115,7 @@ impl Cluster {
     /// Fails if the program is not built.
     pub fn client(&self, words: &[&str]) -> Result<Command, Box<dyn Error>> {
         let mut client = command("coordinator")?;
-        self.reached_by(client.args(words));
+        self.add_connection_args(client.args(words));
         Ok(client)
     }
 
@@ -123,13 +123,13 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if `coordinator bench agreement` fails.
-    pub fn rate(&self, part: Part, items: u32) -> Result<f64, Box<dyn Error>> {
+    pub fn rate(&self, part: LoadKind, items: u32) -> Result<f64, Box<dyn Error>> {
         let only = match part {
-            Part::Single => "single",
-            Part::Batched => "batched",
+            LoadKind::Single => "single",
+            LoadKind::Batched => "batched",
         };
-        let said = self.load(only, &["--items", &items.to_string()])?;
-        Ok(said["checks_per_s"].as_f64().ok_or("the benchmark reported no rate")?)
+        let result = self.load(only, &["--items", &items.to_string()])?;
+        Ok(result["checks_per_s"].as_f64().ok_or("the benchmark reported no rate")?)
     }
 
     /// Measures the median latency of a verdict on the idle cluster, in seconds.
@@ -137,30 +137,30 @@ impl Cluster {
     /// # Errors
     /// Fails if `coordinator bench agreement` fails.
     pub fn latency_s(&self) -> Result<f64, Box<dyn Error>> {
-        let said = self.load("latency", &[])?;
-        Ok(said["p50_ms"].as_f64().ok_or("the benchmark reported no latency")? / 1e3)
+        let result = self.load("latency", &[])?;
+        Ok(result["p50_ms"].as_f64().ok_or("the benchmark reported no latency")? / 1e3)
     }
 
     /// Runs one measurement of `coordinator bench agreement` and returns its JSON result.
     fn load(&self, only: &str, arguments: &[&str]) -> Result<Value, Box<dyn Error>> {
         let mut load = self.client(&["bench", "agreement", "--rounds", "1", "--json", "--only", only])?;
-        let mut said: Value = serde_json::from_slice(&run(load.args(arguments))?)?;
-        Ok(said[only].take())
+        let mut result: Value = serde_json::from_slice(&run(load.args(arguments))?)?;
+        Ok(result[only].take())
     }
 }
 
 /// Starts a coordinator and returns its process and listening address.
-fn serve(state_dir: &Path, arguments: &[&str]) -> Result<(Background, String), Box<dyn Error>> {
+fn serve(state_dir: &Path, arguments: &[&str]) -> Result<(BackgroundProcess, String), Box<dyn Error>> {
     let mut serve = command("coordinator")?;
     serve.args(["serve", "--listen", "127.0.0.1:0", "--state-dir"]).arg(state_dir).args(arguments);
-    let (coordinator, line) = Background::start(&mut serve, "listening on ")?;
+    let (coordinator, line) = BackgroundProcess::start(&mut serve, "listening on ")?;
     let address = line.split_once("listening on ").and_then(|(_, rest)| rest.split_whitespace().next());
     Ok((coordinator, address.ok_or("the coordinator did not print its address")?.to_owned()))
 }
 
 /// The kind of load for a throughput measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Part {
+pub enum LoadKind {
     /// One check per task.
     Single,
     /// 1,000 checks per task.

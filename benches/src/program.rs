@@ -48,8 +48,8 @@ pub fn build_with(packages: &[&str]) -> Result<(), Box<dyn Error>> {
 /// Fails if the executable is not built.
 pub fn command(name: &str) -> Result<Command, Box<dyn Error>> {
     let own = env::current_exe()?;
-    let folder = own.parent().and_then(Path::parent).ok_or("the benchmark has no parent directory")?;
-    let path: PathBuf = folder.join(name);
+    let dir = own.parent().and_then(Path::parent).ok_or("the benchmark has no parent directory")?;
+    let path: PathBuf = dir.join(name);
     if !path.exists() {
         return Err(format!("{} is missing; run this with `cargo bench`", path.display()).into());
     }
@@ -121,9 +121,9 @@ fn seconds(time: TimeVal) -> f64 {
 
 /// A child process that is killed when this handle is dropped.
 #[derive(Debug)]
-pub struct Background(Child);
+pub struct BackgroundProcess(Child);
 
-impl Background {
+impl BackgroundProcess {
     /// Starts a command, waits until it prints a line that contains `text`, and returns that line too.
     ///
     /// # Errors
@@ -132,10 +132,10 @@ impl Background {
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (sender, lines) = sync_channel(LINES_WAITING_MAX);
         if let Some(output) = child.stdout.take() {
-            listen(output, sender.clone());
+            forward_lines(output, sender.clone());
         }
         if let Some(errors) = child.stderr.take() {
-            listen(errors, sender);
+            forward_lines(errors, sender);
         }
         let program = Self(child);
         match lines.iter().find(|line| line.contains(text)) {
@@ -149,7 +149,7 @@ impl Background {
 
 /// Forwards lines to `lines`. Keeps reading after the receiver is dropped, so that the child never blocks on
 /// its pipe.
-fn listen(output: impl Read + Send + 'static, lines: SyncSender<String>) {
+fn forward_lines(output: impl Read + Send + 'static, lines: SyncSender<String>) {
     thread::spawn(move || {
         for line in BufReader::new(output).lines().map_while(Result::ok) {
             // The receiver is dropped once the awaited line has arrived.
@@ -158,7 +158,7 @@ fn listen(output: impl Read + Send + 'static, lines: SyncSender<String>) {
     });
 }
 
-impl Background {
+impl BackgroundProcess {
     /// Returns the process id.
     #[must_use]
     pub fn id(&self) -> u32 {
@@ -166,7 +166,7 @@ impl Background {
     }
 }
 
-impl Drop for Background {
+impl Drop for BackgroundProcess {
     fn drop(&mut self) {
         // The process may have exited already.
         let _ = self.0.kill();

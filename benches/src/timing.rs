@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ratio_compares_within_rounds_and_skips_who_did_not_run() {
+    fn a_ratio_compares_within_rounds_and_skips_missing_times() {
         let mut rounds = Rounds::default();
         rounds.push(vec![Some(1.0), Some(2.0), None]);
         rounds.push(vec![Some(10.0), Some(20.0), None]);

@@ -9,30 +9,30 @@ use std::{
 };
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use client::reach::WHICH;
+use client::reach::COORDINATOR_HEADING;
 pub use client::reach::{Reach, StateDir};
 use job::Priority;
 use program::{Address, parse_address, parse_name};
 use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
 
-use crate::room::Room;
+use crate::byte_size::ByteSize;
 
 /// Runs each computation on several workers and accepts the result that a majority signed
 #[derive(Debug, Parser)]
 #[command(name = "coordinator", version, max_term_width = 100)]
-pub struct Arguments {
+pub struct CoordinatorArgs {
     #[command(subcommand)]
-    pub command: Command,
+    pub command: CoordinatorCommand,
 }
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub enum CoordinatorCommand {
     /// Run a coordinator for workers and clients to connect to
     Serve(Serve),
     /// Run a job to completion and write its results
     Submit(Submit),
     /// Follow a running job and write its results, or follow agreed values
-    Watch(Watch),
+    Watch(WatchArgs),
     /// List the ready-made jobs, or print one
     Example(Example),
     /// Check that a job can run and estimate its memory and time; a job's program runs its first task twice
@@ -46,7 +46,7 @@ pub enum Command {
     /// List the clients that a coordinator admits
     Clients(Query),
     /// List or manage the coordinators that share the ledger
-    Members(Members),
+    Members(MembersArgs),
     /// Remove workers that are gone from the list; a worker that returns is listed again
     Remove(Remove),
     /// Let a worker finish its tasks, and give it no new ones until `readmit`
@@ -56,7 +56,7 @@ pub enum Command {
     /// Set a client's share of the workers' time
     Share(Share),
     /// Write the results of a finished job
-    Result(ResultOf),
+    Result(ResultArgs),
     /// Verify a job's certificate offline: exit code 0 if it is valid, 1 if not
     Verify(Verify),
     /// Stop a job
@@ -68,7 +68,7 @@ pub enum Command {
     /// Remove the value of a finished job; its report and certificate are kept
     Forget(Forget),
     /// Print a join token for a worker (or, with --client, for a client)
-    Token(TokenFor),
+    Token(TokenArgs),
     /// Permanently ban the key of a worker or client
     Revoke(Revoke),
     /// Have the cluster agree on a small value and store it under a key
@@ -76,11 +76,11 @@ pub enum Command {
     /// Print the value that the cluster agreed on for a key
     Get(Get),
     /// Verify, show or export a coordinator's ledger
-    Ledger(Ledger),
+    Ledger(LedgerArgs),
     /// Copy a coordinator's state to a new directory, even while it runs
     Backup(Backup),
     /// Run a benchmark
-    Bench(Bench),
+    Bench(BenchArgs),
     /// Simulate the vote with lying workers and a bad network: show rounds, or run a campaign
     Simulate(Simulate),
     /// Open the cluster's web page, served by `coordinator serve --http`, in the browser
@@ -111,7 +111,7 @@ pub struct Serve {
     pub suspicion: u8,
     /// The disk space for results, such as `500MB` or `2TB`; the oldest results are removed to stay below it
     #[arg(long, env = "QUORATE_KEEP", default_value = "20GB", value_name = "ROOM")]
-    pub keep: Room,
+    pub keep: ByteSize,
     /// Serve the cluster's web page and HTTP API at this address; needs `quorate-gateway` next to this
     /// program
     #[arg(long, value_name = "IP:PORT", conflicts_with = "standby_of")]
@@ -136,10 +136,7 @@ pub struct Serve {
     pub state: StateDir,
 }
 
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "the bools are independent command-line flags"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "the bools are independent command-line flags")]
 #[derive(Debug, Args)]
 pub struct Submit {
     /// The job file, a list of expressions, `-` for standard input, or the name of a ready-made job (`coordinator example` lists them)
@@ -227,10 +224,10 @@ pub struct Query {
 }
 
 #[derive(Debug, Args)]
-pub struct Members {
+pub struct MembersArgs {
     /// The action; by default the members are listed
     #[command(subcommand)]
-    pub what: Option<MembersWhat>,
+    pub what: Option<MembersCommand>,
     /// Print JSON
     #[arg(long)]
     pub json: bool,
@@ -239,7 +236,7 @@ pub struct Members {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum MembersWhat {
+pub enum MembersCommand {
     /// Permanently remove a member, whether it is running or lost
     Remove {
         /// The member's address, as `coordinator members` lists it
@@ -298,7 +295,7 @@ pub struct Get {
 }
 
 #[derive(Debug, Args)]
-pub struct Watch {
+pub struct WatchArgs {
     /// The job's name, id or id prefix; an argument that contains `/` is a key prefix of agreed values
     #[arg(value_name = "JOB|PREFIX", required_unless_present = "keys")]
     pub job: Option<String>,
@@ -316,7 +313,7 @@ pub struct Watch {
 }
 
 #[derive(Debug, Args)]
-pub struct ResultOf {
+pub struct ResultArgs {
     /// The job's name, id or id prefix
     pub job: String,
     /// Where to write the results [default: results/NAME-OF-THE-JOB]
@@ -377,7 +374,7 @@ pub struct Forget {
 }
 
 #[derive(Debug, Args)]
-pub struct TokenFor {
+pub struct TokenArgs {
     /// The operator of the workers that join with this token; workers of one operator may fail together
     #[arg(long, value_name = "NAME", value_parser = parse_name, required_unless_present_any = ["list", "coordinator"])]
     pub operator: Option<String>,
@@ -442,13 +439,13 @@ pub struct Backup {
 }
 
 #[derive(Debug, Args)]
-pub struct Ledger {
+pub struct LedgerArgs {
     #[command(subcommand)]
-    pub what: LedgerWhat,
+    pub what: LedgerCommand,
 }
 
 #[derive(Debug, Subcommand)]
-pub enum LedgerWhat {
+pub enum LedgerCommand {
     /// Recheck every hash, signature and rule: exit code 0 if the ledger is sound, 1 if not
     Verify(LedgerVerify),
     /// Print entries, one per line
@@ -534,13 +531,13 @@ pub struct LedgerConsistency {
 }
 
 #[derive(Debug, Args)]
-pub struct Bench {
+pub struct BenchArgs {
     #[command(subcommand)]
-    pub what: BenchWhat,
+    pub what: BenchCommand,
 }
 
 #[derive(Debug, Subcommand)]
-pub enum BenchWhat {
+pub enum BenchCommand {
     /// Measure verdicts per second and the latency of one verdict, over real QUIC on loopback
     Agreement(BenchAgreement),
 }
@@ -560,7 +557,7 @@ pub struct BenchAgreement {
     pub durable: bool,
     /// Measure a running cluster: give a client token (@FILE, or -), or the coordinator's address if its
     /// state directory is on this machine
-    #[arg(long, value_name = "HOST:PORT|@FILE|-|TOKEN", conflicts_with = "workers", help_heading = WHICH)]
+    #[arg(long, value_name = "HOST:PORT|@FILE|-|TOKEN", conflicts_with = "workers", help_heading = COORDINATOR_HEADING)]
     pub coordinator: Option<String>,
     /// The state directory of the coordinator given by `--coordinator`.
     #[command(flatten)]

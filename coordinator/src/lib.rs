@@ -12,11 +12,11 @@
 extern crate program as _;
 
 pub mod arguments;
+pub mod byte_size;
 pub mod commands;
 pub mod embedded;
 pub mod group;
 pub mod ledger;
-pub mod room;
 pub mod server;
 
 use client::{self, exit, nonce};

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use coordinator::{
-    arguments::Arguments,
+    arguments::CoordinatorArgs,
     commands::{self, PROGRAM},
 };
 
@@ -14,7 +14,7 @@ use coordinator::{
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    program::run(&PROGRAM, |arguments: Arguments| {
+    program::run(&PROGRAM, |arguments: CoordinatorArgs| {
         commands::block_on(arguments.command).unwrap_or_else(|error| {
             program::eprintln!("error: {error}");
             error.exit_code()

@@ -1,7 +1,7 @@
 //! Defines fuzz targets for every decoder and parser that reads untrusted input from a peer, a file or a
 //! user.
 //!
-//! A [`Target`] is a function of bytes, with seeds from the project's encoders and a memory bound. The same
+//! A [`FuzzTarget`] is a function of bytes, with seeds from the project's encoders and a memory bound. The same
 //! targets run as ordinary tests (`fuzz/tests/`), which mutate the seeds with [`mutation::Mutator`], and
 //! under libFuzzer (`fuzz/libfuzzer/`). A target panics if an invariant is violated. For example, a canonical
 //! encoding must decode and encode to the same bytes.
@@ -21,7 +21,7 @@ pub const INPUT_BYTES_MAX: usize = wire::limits::FRAME_BYTES_MAX + transport::fr
 
 /// The result of feeding an input to a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reading {
+pub enum FuzzResult {
     /// The input is valid.
     Value,
     /// The input was rejected with a displayable error.
@@ -30,11 +30,11 @@ pub enum Reading {
 
 /// A decoder or parser to fuzz.
 #[derive(Debug, Clone, Copy)]
-pub struct Target {
+pub struct FuzzTarget {
     /// Also the name of the target's libFuzzer binary.
     pub name: &'static str,
     /// Processes one input, and panics if an invariant is violated.
-    pub read: fn(&[u8]) -> Reading,
+    pub read: fn(&[u8]) -> FuzzResult,
     /// Returns the seed inputs, all of which are valid.
     pub seeds: fn() -> Vec<Vec<u8>>,
     /// The peak memory that one input may use.
@@ -42,6 +42,6 @@ pub struct Target {
 }
 
 #[must_use]
-pub fn target(name: &str) -> Option<&'static Target> {
+pub fn target(name: &str) -> Option<&'static FuzzTarget> {
     targets::ALL.iter().find(|target| target.name == name)
 }

@@ -5,7 +5,7 @@
 //! other memory is proportional to the input: a full list doubles its capacity, and both buffers exist during
 //! the move.
 
-use expression::{Formula, Step};
+use expression::{LogicFormula, PostfixStep};
 
 /// Allows `fixed_bytes`, plus `bytes_per_byte` for each byte of input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,27 +15,27 @@ pub struct MemoryBound {
 }
 
 /// The most that serde preallocates for a declared length.
-const CLAIM_BYTES: usize = 1 << 20;
+const PREALLOCATION_BYTES: usize = 1 << 20;
 /// The deepest nesting of lists in any message: the path digests of the ballots of a pair in a verdict.
-const LISTS_DEEP: usize = 3;
+const LIST_DEPTH_MAX: usize = 3;
 /// A growing list briefly holds its old buffer and a new one of twice the size.
 const GROWTH: usize = 3;
 /// The worst case per input byte: an empty string takes one byte on the wire and a `String` in memory.
-const ELEMENT: usize = size_of::<String>();
+const ELEMENT_BYTES: usize = size_of::<String>();
 /// For buffers, error messages and the like.
 const SLACK_BYTES: usize = 256 * 1024;
 
 impl MemoryBound {
     /// For decoding `MessagePack`.
     pub(crate) const MESSAGE_PACK: Self = Self {
-        fixed_bytes: LISTS_DEEP * CLAIM_BYTES + SLACK_BYTES,
-        bytes_per_byte: GROWTH * ELEMENT + GROWTH,
+        fixed_bytes: LIST_DEPTH_MAX * PREALLOCATION_BYTES + SLACK_BYTES,
+        bytes_per_byte: GROWTH * ELEMENT_BYTES + GROWTH,
     };
 
     /// For parsing an expression. Each byte yields at most one step and one formula.
     pub(crate) const EXPRESSION: Self = Self {
         fixed_bytes: SLACK_BYTES,
-        bytes_per_byte: GROWTH * (size_of::<Step>() + size_of::<Formula>()),
+        bytes_per_byte: GROWTH * (size_of::<PostfixStep>() + size_of::<LogicFormula>()),
     };
 
     /// For parsing TOML. In the worst case, the parser collects one error per byte.

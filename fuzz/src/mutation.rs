@@ -5,13 +5,13 @@
 //! faulty peer or disk might: it flips bits, truncates, splices two inputs, inflates lengths, and nests
 //! values deeply enough to overflow a recursive parser.
 
-use vote::lots::Lots;
+use vote::rng::ScheduleRng;
 
 use crate::INPUT_BYTES_MAX;
 
 /// `MessagePack` headers that declare a maximal length: 2^32 - 1 for strings, bytes, arrays, maps and
 /// extensions, and 2^16 - 1 for arrays and strings. The last two entries are frame lengths.
-const CLAIMS: [&[u8]; 9] = [
+const HUGE_LENGTHS: [&[u8]; 9] = [
     b"\xdb\xff\xff\xff\xff",
     b"\xc6\xff\xff\xff\xff",
     b"\xdd\xff\xff\xff\xff",
@@ -39,7 +39,7 @@ const OPENINGS: [&[u8]; 12] = [
     b"{\"a\":",
 ];
 /// Fragments that are significant to at least one parser.
-const WORDS: [&[u8]; 24] = [
+const DICTIONARY: [&[u8]; 24] = [
     b"for n in 1..=",
     b"10^30",
     b"99999999999999999999",
@@ -70,7 +70,7 @@ const NESTING_MAX: u64 = 20_000;
 #[derive(Debug)]
 pub struct Mutator {
     seeds: Vec<Vec<u8>>,
-    lots: Lots,
+    rng: ScheduleRng,
 }
 
 impl Mutator {
@@ -79,17 +79,17 @@ impl Mutator {
     pub fn new(seeds: Vec<Vec<u8>>, number: u64) -> Self {
         let mut seed = [0; 32];
         seed[..8].copy_from_slice(&number.to_le_bytes());
-        Self { seeds, lots: Lots::new(seed) }
+        Self { seeds, rng: ScheduleRng::new(seed) }
     }
 
     /// Returns the next input, of at most [`INPUT_BYTES_MAX`] bytes.
     pub fn next_input(&mut self) -> Vec<u8> {
-        if self.lots.below(64) == 0 {
+        if self.rng.below(64) == 0 {
             return self.noise();
         }
         let mut input = self.seed();
-        for _ in 0..=self.lots.below(4) {
-            self.hurt(&mut input);
+        for _ in 0..=self.rng.below(4) {
+            self.mutate(&mut input);
         }
         input.truncate(INPUT_BYTES_MAX);
         input
@@ -105,14 +105,14 @@ impl Mutator {
         (0..length).map(|_| self.byte()).collect()
     }
 
-    fn hurt(&mut self, input: &mut Vec<u8>) {
-        let (from, to) = self.stretch(input.len());
-        match self.lots.below(160) {
+    fn mutate(&mut self, input: &mut Vec<u8>) {
+        let (from, to) = self.random_range(input.len());
+        match self.rng.below(160) {
             0..40 => self.flip_a_bit(input),
             40..60 => {
                 let byte = self.byte();
-                if let Some(place) = input.get_mut(from) {
-                    *place = byte;
+                if let Some(position) = input.get_mut(from) {
+                    *position = byte;
                 }
             }
             60..72 => input.truncate(from),
@@ -121,65 +121,65 @@ impl Mutator {
                 let again = input[from..to].to_vec();
                 splice(input, to, to, &again);
             }
-            96..108 => self.join_another(input, from, to),
-            108..126 => self.write_one_of(input, &CLAIMS),
-            126..150 => self.write_one_of(input, &WORDS),
-            150..158 => self.add_to_a_number(input),
+            96..108 => self.splice_from_seed(input, from, to),
+            108..126 => self.write_one_of(input, &HUGE_LENGTHS),
+            126..150 => self.write_one_of(input, &DICTIONARY),
+            150..158 => self.off_by_one(input),
             158 => self.nest(input, from),
             _ => repeat(input, from, to),
         }
     }
 
     fn flip_a_bit(&mut self, input: &mut [u8]) {
-        let place = self.below(input.len());
-        let bit = self.lots.below(8);
-        if let Some(byte) = input.get_mut(place) {
+        let position = self.below(input.len());
+        let bit = self.rng.below(8);
+        if let Some(byte) = input.get_mut(position) {
             *byte ^= 1 << bit;
         }
     }
 
-    fn join_another(&mut self, input: &mut Vec<u8>, from: usize, to: usize) {
+    fn splice_from_seed(&mut self, input: &mut Vec<u8>, from: usize, to: usize) {
         let other = self.seed();
-        let (first, last) = self.stretch(other.len());
+        let (first, last) = self.random_range(other.len());
         splice(input, from, to, &other[first..last]);
     }
 
     /// Inserts one of `words`, or overwrites the input with it.
     fn write_one_of(&mut self, input: &mut Vec<u8>, words: &[&[u8]]) {
         let word = words[self.below(words.len())];
-        let place = self.below(input.len() + 1);
-        let over = if self.lots.below(2) == 0 { word.len() } else { 0 };
-        splice(input, place, place + over, word);
+        let position = self.below(input.len() + 1);
+        let over = if self.rng.below(2) == 0 { word.len() } else { 0 };
+        splice(input, position, position + over, word);
     }
 
     /// Makes a count or length off by one.
-    fn add_to_a_number(&mut self, input: &mut [u8]) {
-        let place = self.below(input.len());
-        let difference = if self.lots.below(2) == 0 { 1 } else { 255 };
-        if let Some(byte) = input.get_mut(place) {
+    fn off_by_one(&mut self, input: &mut [u8]) {
+        let position = self.below(input.len());
+        let difference = if self.rng.below(2) == 0 { 1 } else { 255 };
+        if let Some(byte) = input.get_mut(position) {
             *byte = byte.wrapping_add(difference);
         }
     }
 
-    fn nest(&mut self, input: &mut Vec<u8>, place: usize) {
+    fn nest(&mut self, input: &mut Vec<u8>, position: usize) {
         let opening = OPENINGS[self.below(OPENINGS.len())];
         let depth = self.below(NESTING_MAX.try_into().unwrap_or(usize::MAX));
-        splice(input, place, place, &opening.repeat(depth.min(INPUT_BYTES_MAX / opening.len())));
+        splice(input, position, position, &opening.repeat(depth.min(INPUT_BYTES_MAX / opening.len())));
     }
 
     fn byte(&mut self) -> u8 {
-        self.lots.draw().to_le_bytes()[0]
+        self.rng.draw().to_le_bytes()[0]
     }
 
     fn below(&mut self, bound: usize) -> usize {
-        usize::try_from(self.lots.below(bound as u64)).unwrap_or(0)
+        usize::try_from(self.rng.below(bound as u64)).unwrap_or(0)
     }
 
     /// Picks a random subrange of `0..length`, usually a short one.
-    fn stretch(&mut self, length: usize) -> (usize, usize) {
+    fn random_range(&mut self, length: usize) -> (usize, usize) {
         let from = self.below(length);
         let rest = length - from;
-        let span = if self.lots.below(4) == 0 { rest } else { rest.min(16) };
+        let span = if self.rng.below(4) == 0 { rest } else { rest.min(16) };
         (from, from + self.below(span + 1))
     }
 }
@@ -193,8 +193,8 @@ fn splice(input: &mut Vec<u8>, from: usize, to: usize, bytes: &[u8]) {
 
 /// Repeats `from..to` until the input reaches its maximum size.
 fn repeat(input: &mut Vec<u8>, from: usize, to: usize) {
-    let stretch = input[from..to].to_vec();
-    if let Some(times) = INPUT_BYTES_MAX.saturating_sub(input.len()).checked_div(stretch.len()) {
-        splice(input, to, to, &stretch.repeat(times));
+    let segment = input[from..to].to_vec();
+    if let Some(times) = INPUT_BYTES_MAX.saturating_sub(input.len()).checked_div(segment.len()) {
+        splice(input, to, to, &segment.repeat(times));
     }
 }

@@ -26,7 +26,7 @@ use futures_util::{
     future::{Either, select},
     stream,
 };
-use job::{Beside, Contents};
+use job::{Attachment, AttachmentData};
 use program::job_file::{CheckedJob, UnusableJob};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -40,38 +40,38 @@ use wire::{
 };
 
 use crate::{
-    cluster::Cluster,
-    counts::{Count, Counts},
-    fault::Fault,
-    gate::{Gate, User, guard_key, guard_names},
-    metrics::{self, Rest},
+    auth::{GatewayAuth, User, check_origin, require_key},
+    cluster::ClusterHandle,
+    counts::{ActivityHistory, ActivitySample},
+    error::ApiError,
+    metrics::{self, ExtraMetrics},
     page,
-    questions::Questions,
-    results::{FILES, Results},
-    votes::{Vote, Votes},
+    questions::QuestionLimiter,
+    results::{FILES, ResultCache},
+    votes::{RecentVote, RecentVotes},
 };
 
 /// The maximum time that the coordinator may take to respond to a readiness check.
-const READY_WITHIN: Duration = Duration::from_secs(5);
+const READY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a followed job is polled.
-const LOOK_EVERY: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// Twice the size of the files, to allow for JSON escapes, which take up to six bytes per character.
 const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 
 /// The state that all handlers share.
 #[derive(Clone)]
-pub(crate) struct Shared {
-    pub(crate) cluster: Arc<Cluster>,
-    pub(crate) results: Arc<Results>,
-    pub(crate) counts: Arc<Counts>,
-    pub(crate) votes: Arc<Votes>,
-    pub(crate) questions: Arc<Questions>,
-    pub(crate) gate: Gate,
+pub(crate) struct ApiState {
+    pub(crate) cluster: Arc<ClusterHandle>,
+    pub(crate) results: Arc<ResultCache>,
+    pub(crate) counts: Arc<ActivityHistory>,
+    pub(crate) votes: Arc<RecentVotes>,
+    pub(crate) questions: Arc<QuestionLimiter>,
+    pub(crate) gate: GatewayAuth,
 }
 
-type Answer<T> = Result<T, Fault>;
+type ApiResult<T> = Result<T, ApiError>;
 
-pub(crate) fn routes(shared: Shared) -> Router {
+pub(crate) fn routes(shared: ApiState) -> Router {
     let gate = shared.gate.clone();
     let with_key = Router::new()
         .route("/session", post(session))
@@ -90,7 +90,7 @@ pub(crate) fn routes(shared: Shared) -> Router {
         .route("/api/v1/members", get(members))
         .route("/api/v1/openapi.json", get(openapi))
         .layer(DefaultBodyLimit::max(usize::try_from(BODY_BYTES_MAX).unwrap_or(usize::MAX)))
-        .layer(from_fn_with_state(gate.clone(), guard_key));
+        .layer(from_fn_with_state(gate.clone(), require_key));
     Router::new()
         .route("/", get(page::html))
         .route("/page.css", get(page::style))
@@ -98,44 +98,44 @@ pub(crate) fn routes(shared: Shared) -> Router {
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(ready))
         .merge(with_key)
-        .fallback(async || Fault::new(StatusCode::NOT_FOUND, "there is nothing here"))
-        .layer(from_fn_with_state(gate, guard_names))
+        .fallback(async || ApiError::new(StatusCode::NOT_FOUND, "there is nothing here"))
+        .layer(from_fn_with_state(gate, check_origin))
         .with_state(shared)
 }
 
 /// Gives a browser a session cookie in exchange for the key.
-async fn session(State(shared): State<Shared>) -> Answer<impl IntoResponse> {
+async fn session(State(shared): State<ApiState>) -> ApiResult<impl IntoResponse> {
     // The file exists only if `coordinator open` launched the browser.
     let _ = std::fs::remove_file(program::folders::sign_in_file());
     Ok(([(header::SET_COOKIE, shared.gate.cookie()?)], StatusCode::NO_CONTENT))
 }
 
-async fn ready(State(shared): State<Shared>) -> Answer<&'static str> {
-    let seen = tokio::time::timeout(READY_WITHIN, shared.cluster.seen()).await;
-    let late = |_| Fault::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
-    seen.map_err(late)??;
+async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static str> {
+    let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.view()).await;
+    let late = |_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
+    view.map_err(late)??;
     Ok("ready\n")
 }
 
-async fn metrics(State(shared): State<Shared>) -> Answer<impl IntoResponse> {
-    let (mut all, mut survivor) =
+async fn metrics(State(shared): State<ApiState>) -> ApiResult<impl IntoResponse> {
+    let (mut all, mut minority_health) =
         (pin!(all_metrics(&shared)), pin!(shared.cluster.health_without_majority()));
-    let text = match select(&mut all, &mut survivor).await {
+    let text = match select(&mut all, &mut minority_health).await {
         Either::Left((Ok(text), _)) => text,
-        Either::Left((Err(fault), _)) => metrics::health_text(&survivor.await.ok_or(fault)?),
+        Either::Left((Err(fault), _)) => metrics::health_text(&minority_health.await.ok_or(fault)?),
         Either::Right((Some(health), _)) => metrics::health_text(&health),
         Either::Right((None, _)) => all.await?,
     };
     Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text))
 }
 
-async fn all_metrics(shared: &Shared) -> Answer<String> {
-    let (seen, client) = (shared.cluster.seen().await?, shared.cluster.client().await?);
+async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
+    let (view, client) = (shared.cluster.view().await?, shared.cluster.client().await?);
     let began = Instant::now();
     let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
-    let rest = Rest { entries, answered_after: began.elapsed(), room: client.room().await.ok() };
+    let rest = ExtraMetrics { entries, response_time: began.elapsed(), room: client.disk_usage().await.ok() };
     let health = client.health().await.map(|health| metrics::health_text(&health));
-    Ok(metrics::text(&seen, &rest) + &health.unwrap_or_default())
+    Ok(metrics::text(&view, &rest) + &health.unwrap_or_default())
 }
 
 /// The query parameters of the job list.
@@ -148,14 +148,17 @@ struct Filter {
     limit: Option<usize>,
 }
 
-async fn jobs(State(shared): State<Shared>, Query(filter): Query<Filter>) -> Answer<Json<Vec<JobStatus>>> {
-    let seen = shared.cluster.seen().await?;
+async fn jobs(
+    State(shared): State<ApiState>,
+    Query(filter): Query<Filter>,
+) -> ApiResult<Json<Vec<JobStatus>>> {
+    let view = shared.cluster.view().await?;
     let is_asked_for = |job: &&JobStatus| {
         let state = serde_json::to_value(job.progress.state).ok();
         filter.name.as_ref().is_none_or(|name| *name == job.name)
             && filter.state.as_ref().is_none_or(|asked| state.as_ref().and_then(Value::as_str) == Some(asked))
     };
-    let mut jobs: Vec<&JobStatus> = seen.jobs.iter().filter(is_asked_for).collect();
+    let mut jobs: Vec<&JobStatus> = view.jobs.iter().filter(is_asked_for).collect();
     if let Some(limit) = filter.limit {
         jobs.sort_by_key(|job| job.age_ms);
         jobs.truncate(limit);
@@ -167,11 +170,11 @@ async fn jobs(State(shared): State<Shared>, Query(filter): Query<Filter>) -> Ans
 /// with the files that it references: the expression file as text, and other files in base64, keyed by path.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, untagged)]
-enum Submitted {
+enum SubmitBody {
     ReadyMade {
         name: String,
     },
-    Own {
+    Custom {
         job: String,
         expressions: Option<String>,
         #[serde(default)]
@@ -180,12 +183,12 @@ enum Submitted {
 }
 
 async fn submit(
-    State(shared): State<Shared>,
+    State(shared): State<ApiState>,
     Extension(user): Extension<User>,
     headers: HeaderMap,
     body: Bytes,
-) -> Answer<Response> {
-    let wrong = |error: String| Fault::new(StatusCode::BAD_REQUEST, error);
+) -> ApiResult<Response> {
+    let wrong = |error: String| ApiError::new(StatusCode::BAD_REQUEST, error);
     let is_json = headers
         .get(header::CONTENT_TYPE)
         .is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"));
@@ -196,15 +199,15 @@ async fn submit(
     } else {
         let job = String::from_utf8(body.into())
             .map_err(|_| wrong("the job file is not valid UTF-8".to_owned()))?;
-        Submitted::Own { job, expressions: None, files: BTreeMap::new() }
+        SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() }
     };
     let checked = match submitted {
-        Submitted::ReadyMade { name } => ready_made::checked(&name)
+        SubmitBody::ReadyMade { name } => ready_made::checked(&name)
             .unwrap_or_else(|| Err(CommandError::Input(format!("no ready-made job is named `{name}`"))))?,
-        Submitted::Own { job, mut expressions, files } => {
-            let read = |wanted: Beside<'_>| match (wanted, expressions.take()) {
-                (Beside::Text(_), Some(text)) => Ok(Contents::Text(text)),
-                _ => came_along(&files, wanted),
+        SubmitBody::Custom { job, mut expressions, files } => {
+            let read = |wanted: Attachment<'_>| match (wanted, expressions.take()) {
+                (Attachment::Text(_), Some(text)) => Ok(AttachmentData::Text(text)),
+                _ => uploaded_contents(&files, wanted),
             };
             CheckedJob::check(&job, "the job", read).map_err(CommandError::from)?
         }
@@ -212,100 +215,102 @@ async fn submit(
     let nonce = nonce().map_err(CommandError::Runtime)?;
     let file = checked.file.as_deref().map(|file| Bytes::copy_from_slice(file.as_bytes()));
     let id = shared.cluster.client().await?.submit_for(user.0, &checked.text, file, nonce).await?;
-    shared.cluster.has_changed();
+    shared.cluster.invalidate();
     Ok((StatusCode::CREATED, Json(json!({ "job": id }))).into_response())
 }
 
 /// Looks up a file or directory that the job references among the uploaded `files`.
-fn came_along(files: &BTreeMap<String, String>, wanted: Beside<'_>) -> Result<Contents, UnusableJob> {
-    let wrong = UnusableJob::Wrong;
+fn uploaded_contents(
+    files: &BTreeMap<String, String>,
+    wanted: Attachment<'_>,
+) -> Result<AttachmentData, UnusableJob> {
+    let wrong = UnusableJob::Invalid;
     let decode = |(name, text): (&String, &String)| {
         BASE64
             .decode(text.as_bytes())
             .map_err(|error| wrong(format!("the file {name} is not valid base64: {error}")))
     };
     let file = |name: &str| {
-        let missing =
-            || wrong(format!("the job names the file {name}, which is missing from `files`"));
+        let missing = || wrong(format!("the job names the file {name}, which is missing from `files`"));
         files.get_key_value(name).ok_or_else(missing).and_then(decode)
     };
     Ok(match wanted {
-        Beside::Text(name) => {
+        Attachment::Text(name) => {
             let text = String::from_utf8(file(name)?);
-            Contents::Text(text.map_err(|_| wrong(format!("the file {name} is not valid UTF-8")))?)
+            AttachmentData::Text(text.map_err(|_| wrong(format!("the file {name} is not valid UTF-8")))?)
         }
-        Beside::Bytes(name) => Contents::Bytes(file(name)?),
-        Beside::Folder(name) => {
+        Attachment::Bytes(name) => AttachmentData::Bytes(file(name)?),
+        Attachment::Directory(name) => {
             let is_within = |path: &str| path.strip_prefix(name).is_some_and(|rest| rest.starts_with('/'));
             let within = files.iter().filter(|(path, _)| is_within(path));
-            Contents::Folder(within.map(decode).collect::<Result<_, _>>()?)
+            AttachmentData::Directory(within.map(decode).collect::<Result<_, _>>()?)
         }
     })
 }
 
-async fn job(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<Json<JobStatus>> {
+async fn job(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<Json<JobStatus>> {
     Ok(Json(shared.cluster.job(&job).await?))
 }
 
 /// Streams a job's progress until the job is finished. All subscribers share the same cached status requests.
-async fn events(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<impl IntoResponse> {
+async fn events(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<impl IntoResponse> {
     let status = shared.cluster.job(&job).await?;
-    let followed = Followed { cluster: shared.cluster, status, is_told: false };
-    let events = Sse::new(stream::unfold(followed, next_news)).keep_alive(KeepAlive::default());
+    let followed = JobEventStream { cluster: shared.cluster, status, is_sent: false };
+    let events = Sse::new(stream::unfold(followed, next_event)).keep_alive(KeepAlive::default());
     // Without this header, nginx holds events back until its buffer is full.
     Ok(([("x-accel-buffering", "no")], events))
 }
 
 /// The state of one progress stream.
-struct Followed {
-    cluster: Arc<Cluster>,
+struct JobEventStream {
+    cluster: Arc<ClusterHandle>,
     status: JobStatus,
     /// Whether `status` has been sent.
-    is_told: bool,
+    is_sent: bool,
 }
 
-async fn next_news(mut followed: Followed) -> Option<(Result<Event, axum::Error>, Followed)> {
-    while followed.is_told {
+async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum::Error>, JobEventStream)> {
+    while followed.is_sent {
         if followed.status.progress.state.is_over() {
             return None;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         // Send nothing while no coordinator responds.
-        let Ok(seen) = followed.cluster.seen().await else { continue };
-        let now = seen.jobs.iter().find(|status| status.job == followed.status.job);
+        let Ok(view) = followed.cluster.view().await else { continue };
+        let now = view.jobs.iter().find(|status| status.job == followed.status.job);
         if let Some(now) = now.filter(|now| now.progress != followed.status.progress) {
-            (followed.status, followed.is_told) = (now.clone(), false);
+            (followed.status, followed.is_sent) = (now.clone(), false);
         }
     }
-    followed.is_told = true;
+    followed.is_sent = true;
     Some((Event::default().json_data(&followed.status.progress), followed))
 }
 
-async fn stop(State(shared): State<Shared>, Path(job): Path<String>) -> Answer<StatusCode> {
+async fn stop(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<StatusCode> {
     let JobStatus { job, .. } = shared.cluster.job_to_stop(&job).await?;
     shared.cluster.client().await?.ask(Asked::Abandon(job)).await?;
-    shared.cluster.has_changed();
+    shared.cluster.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Serves a result file of a finished job, or a byte range of it.
 async fn file(
-    State(shared): State<Shared>,
+    State(shared): State<ApiState>,
     Path((job, file)): Path<(String, String)>,
     request: Request,
-) -> Answer<Response> {
+) -> ApiResult<Response> {
     if !FILES.contains(&&*file) {
         let error = format!("there is no file `{file}`; there are {}", FILES.join(", "));
-        return Err(Fault::new(StatusCode::NOT_FOUND, error));
+        return Err(ApiError::new(StatusCode::NOT_FOUND, error));
     }
     let status = shared.cluster.job(&job).await?;
     if !status.progress.state.is_over() {
-        return Err(Fault::new(StatusCode::CONFLICT, format!("the job `{job}` is not finished")));
+        return Err(ApiError::new(StatusCode::CONFLICT, format!("the job `{job}` is not finished")));
     }
     let client = shared.cluster.client().await?;
     let path = shared.results.of(&client, status.job).await?.join(&file);
     if !path.exists() {
-        return Err(Fault::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
+        return Err(ApiError::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
     }
     let Ok(served) = ServeFile::new(path).oneshot(request).await;
     Ok(served.into_response())
@@ -318,24 +323,24 @@ async fn ready_made_jobs() -> Json<Vec<&'static str>> {
 /// The body of a request to `/api/v1/ask`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Question {
+struct AskBody {
     expression: String,
 }
 
 async fn ask(
-    State(shared): State<Shared>,
+    State(shared): State<ApiState>,
     Extension(user): Extension<User>,
     body: Bytes,
-) -> Answer<Json<Value>> {
+) -> ApiResult<Json<Value>> {
     let wrong = |error| {
-        Fault::new(
+        ApiError::new(
             StatusCode::BAD_REQUEST,
             format!("the body is not {{\"expression\": \"2 + 2 == 4\"}}: {error}"),
         )
     };
-    let Question { expression } = serde_json::from_slice(&body).map_err(wrong)?;
+    let AskBody { expression } = serde_json::from_slice(&body).map_err(wrong)?;
     let (expression, notes) = question::read(&expression)?;
-    let _place = shared.questions.admit(user)?;
+    let _permit = shared.questions.admit(user)?;
     let (client, began) = (shared.cluster.client_for_questions().await?, Instant::now());
     let answered = match question::ask(&client, user.0, &expression, |_| {}).await {
         // The connection may predate a restart of the coordinator, so retry once.
@@ -350,13 +355,16 @@ async fn ask(
 }
 
 /// Returns the ledger entry at a position, or the `last` one, with its inclusion proof.
-async fn ledger_entry(State(shared): State<Shared>, Path(position): Path<String>) -> Answer<Json<Value>> {
+async fn ledger_entry(
+    State(shared): State<ApiState>,
+    Path(position): Path<String>,
+) -> ApiResult<Json<Value>> {
     let position = match &*position {
         "last" => None,
         number => {
             let unknown = |_| {
                 let error = format!("`{number}` is not a position; give a number from 0, or `last`");
-                Fault::new(StatusCode::BAD_REQUEST, error)
+                ApiError::new(StatusCode::BAD_REQUEST, error)
             };
             Some(number.parse().map_err(unknown)?)
         }
@@ -372,21 +380,21 @@ async fn ledger_entry(State(shared): State<Shared>, Path(position): Path<String>
     })))
 }
 
-async fn counts(State(shared): State<Shared>) -> Answer<Json<Vec<Count>>> {
-    Ok(Json(shared.counts.until(&*shared.cluster.seen().await?)))
+async fn counts(State(shared): State<ApiState>) -> ApiResult<Json<Vec<ActivitySample>>> {
+    Ok(Json(shared.counts.until(&*shared.cluster.view().await?)))
 }
 
-async fn votes(State(shared): State<Shared>) -> Answer<Json<Vec<Vote>>> {
-    let (client, seen) = (shared.cluster.client().await?, shared.cluster.seen().await?);
-    Ok(Json(shared.votes.now(&client, &seen).await?))
+async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {
+    let (client, view) = (shared.cluster.client().await?, shared.cluster.view().await?);
+    Ok(Json(shared.votes.latest(&client, &view).await?))
 }
 
-async fn workers(State(shared): State<Shared>) -> Answer<Response> {
-    Ok(Json(&shared.cluster.seen().await?.workers).into_response())
+async fn workers(State(shared): State<ApiState>) -> ApiResult<Response> {
+    Ok(Json(&shared.cluster.view().await?.workers).into_response())
 }
 
-async fn members(State(shared): State<Shared>) -> Answer<Response> {
-    Ok(Json(&shared.cluster.seen().await?.members).into_response())
+async fn members(State(shared): State<ApiState>) -> ApiResult<Response> {
+    Ok(Json(&shared.cluster.view().await?.members).into_response())
 }
 
 async fn openapi() -> impl IntoResponse {

@@ -13,54 +13,54 @@ use wire::{
     status::{JobStatus, MemberStatus, WorkerStatus},
 };
 
-use crate::fault::Fault;
+use crate::error::ApiError;
 
 /// A cached view is fresh for this long, so any number of viewers cause one request to the coordinator.
-const SEEN_FOR: Duration = Duration::from_millis(400);
+const FRESH_FOR: Duration = Duration::from_millis(400);
 /// A stale view is served up to this age while it is refreshed in the background. With many jobs and workers
 /// a refresh takes about 100 ms, which the page need not wait for.
-const SHOWN_FOR: Duration = Duration::from_millis(1500);
+const STALE_AGE_MAX: Duration = Duration::from_millis(1500);
 
 /// The cluster's status at one moment.
 #[derive(Debug)]
-pub(crate) struct Seen {
+pub(crate) struct ClusterView {
     pub(crate) jobs: Vec<JobStatus>,
     pub(crate) workers: Vec<WorkerStatus>,
     pub(crate) members: Vec<MemberStatus>,
 }
 
 /// A handle to the cluster that connects on demand.
-pub(crate) struct Cluster {
+pub(crate) struct ClusterHandle {
     target: Target,
     client: Mutex<Option<Arc<Client>>>,
     questions: Mutex<Option<Arc<Client>>>,
-    last: RwLock<Last>,
+    cache: RwLock<ViewCache>,
     /// Allows only one refresh at a time.
-    looks: Mutex<()>,
+    refresh_lock: Mutex<()>,
 }
 
 /// The cached view, and when it was last invalidated. A refresh that began before that is not cached.
 #[derive(Default)]
-struct Last {
-    look: Option<Look>,
-    changed: Option<Instant>,
+struct ViewCache {
+    cached: Option<CachedView>,
+    invalidated: Option<Instant>,
 }
 
 /// The result of one refresh. Errors are cached too.
 #[derive(Clone)]
-struct Look {
+struct CachedView {
     at: Instant,
-    seen: Result<Arc<Seen>, Fault>,
+    view: Result<Arc<ClusterView>, ApiError>,
 }
 
-impl Cluster {
+impl ClusterHandle {
     pub(crate) fn new(target: Target) -> Self {
         Self {
             target,
             client: Mutex::default(),
             questions: Mutex::default(),
-            last: RwLock::default(),
-            looks: Mutex::default(),
+            cache: RwLock::default(),
+            refresh_lock: Mutex::default(),
         }
     }
 
@@ -96,82 +96,85 @@ impl Cluster {
     }
 
     /// Returns a recent view of the cluster.
-    pub(crate) async fn seen(self: &Arc<Self>) -> Result<Arc<Seen>, Fault> {
-        match self.last(SHOWN_FOR) {
-            Some(look) if look.seen.is_ok() => {
-                if look.at.elapsed() >= SEEN_FOR {
-                    let here = Arc::clone(self);
-                    tokio::spawn(async move { here.look_again().await });
+    pub(crate) async fn view(self: &Arc<Self>) -> Result<Arc<ClusterView>, ApiError> {
+        match self.cached(STALE_AGE_MAX) {
+            Some(cached) if cached.view.is_ok() => {
+                if cached.at.elapsed() >= FRESH_FOR {
+                    let cluster = Arc::clone(self);
+                    tokio::spawn(async move { cluster.refresh().await });
                 }
-                look.seen
+                cached.view
             }
-            _ => self.look_again().await,
+            _ => self.refresh().await,
         }
     }
 
     /// Invalidates the cache after the gateway has changed something in the cluster.
-    pub(crate) fn has_changed(&self) {
-        *self.last.write().unwrap_or_else(PoisonError::into_inner) =
-            Last { look: None, changed: Some(Instant::now()) };
+    pub(crate) fn invalidate(&self) {
+        *self.cache.write().unwrap_or_else(PoisonError::into_inner) =
+            ViewCache { cached: None, invalidated: Some(Instant::now()) };
     }
 
-    fn last(&self, shown_for: Duration) -> Option<Look> {
-        let last = self.last.read().unwrap_or_else(PoisonError::into_inner);
-        last.look.as_ref().filter(|look| look.at.elapsed() < shown_for).cloned()
+    fn cached(&self, age_max: Duration) -> Option<CachedView> {
+        let cache = self.cache.read().unwrap_or_else(PoisonError::into_inner);
+        cache.cached.as_ref().filter(|cached| cached.at.elapsed() < age_max).cloned()
     }
 
-    async fn look_again(&self) -> Result<Arc<Seen>, Fault> {
+    async fn refresh(&self) -> Result<Arc<ClusterView>, ApiError> {
         // Concurrent callers wait here and then share the result.
-        let _one_at_a_time = self.looks.lock().await;
-        if let Some(look) = self.last(SEEN_FOR) {
-            return look.seen;
+        let _one_at_a_time = self.refresh_lock.lock().await;
+        if let Some(cached) = self.cached(FRESH_FOR) {
+            return cached.view;
         }
         let began = Instant::now();
-        let seen = self.look().await.map(Arc::new).map_err(Fault::from);
-        let mut last = self.last.write().unwrap_or_else(PoisonError::into_inner);
-        if last.changed.is_none_or(|changed| changed < began) {
-            last.look = Some(Look { at: Instant::now(), seen: seen.clone() });
+        let view = self.fetch_view().await.map(Arc::new).map_err(ApiError::from);
+        let mut cache = self.cache.write().unwrap_or_else(PoisonError::into_inner);
+        if cache.invalidated.is_none_or(|changed| changed < began) {
+            cache.cached = Some(CachedView { at: Instant::now(), view: view.clone() });
         }
-        seen
+        view
     }
 
-    async fn look(&self) -> Result<Seen, CommandError> {
+    async fn fetch_view(&self) -> Result<ClusterView, CommandError> {
         let client = self.client().await?;
         let members = async { Ok(client.members().await.unwrap_or_default()) };
         let (jobs, workers, members) = tokio::try_join!(client.jobs(), client.workers(), members)?;
-        Ok(Seen { jobs, workers, members })
+        Ok(ClusterView { jobs, workers, members })
     }
 
     /// Finds a job by its name, its id or a prefix of its id. Of several jobs with the same name, returns the
     /// newest.
-    pub(crate) async fn job(&self, text: &str) -> Result<JobStatus, Fault> {
+    pub(crate) async fn job(&self, text: &str) -> Result<JobStatus, ApiError> {
         // Bypass the cache, which may lack a job that was just submitted.
         let jobs = self.client().await?.jobs().await?;
         let named = jobs.iter().filter(|job| job.name == text).min_by_key(|job| job.age_ms);
         match named {
             Some(job) => Ok(job.clone()),
-            None => the_only(text, jobs.iter().filter(|job| job.job.to_string().starts_with(text))),
+            None => unique_match(text, jobs.iter().filter(|job| job.job.to_string().starts_with(text))),
         }
     }
 
     /// Finds the job to stop. Unlike `job`, it fails if the name matches several running jobs.
-    pub(crate) async fn job_to_stop(&self, text: &str) -> Result<JobStatus, Fault> {
+    pub(crate) async fn job_to_stop(&self, text: &str) -> Result<JobStatus, ApiError> {
         let jobs = self.client().await?.jobs().await?;
-        let is_meant = |job: &&JobStatus| {
+        let is_match = |job: &&JobStatus| {
             let is_running = !job.progress.state.is_over() && job.name == text;
             is_running || job.job.to_string().starts_with(text)
         };
-        the_only(text, jobs.iter().filter(is_meant))
+        unique_match(text, jobs.iter().filter(is_match))
     }
 }
 
-fn the_only<'j>(text: &str, mut jobs: impl Iterator<Item = &'j JobStatus>) -> Result<JobStatus, Fault> {
+fn unique_match<'j>(
+    text: &str,
+    mut jobs: impl Iterator<Item = &'j JobStatus>,
+) -> Result<JobStatus, ApiError> {
     match (jobs.next().filter(|_| !text.is_empty()), jobs.next()) {
-        (None, _) => Err(Fault::new(StatusCode::NOT_FOUND, format!("there is no job `{text}`"))),
+        (None, _) => Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no job `{text}`"))),
         (Some(job), None) => Ok(job.clone()),
         (Some(_), Some(_)) => {
             let error = format!("several jobs match `{text}`; name one by its id");
-            Err(Fault::new(StatusCode::CONFLICT, error))
+            Err(ApiError::new(StatusCode::CONFLICT, error))
         }
     }
 }

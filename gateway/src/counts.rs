@@ -8,15 +8,15 @@ use std::{
 
 use serde::Serialize;
 
-use crate::cluster::{Cluster, Seen};
+use crate::cluster::{ClusterHandle, ClusterView};
 
-const COUNT_EVERY: Duration = Duration::from_secs(10);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 /// One hour of samples.
-const COUNTS: usize = 361;
+const SAMPLES_MAX: usize = 361;
 
 /// The totals at one moment. They decrease when the coordinator drops a job or a worker.
 #[derive(Debug, Clone, Serialize)]
-pub(crate) struct Count {
+pub(crate) struct ActivitySample {
     age_ms: u64,
     /// The number of unfinished jobs.
     running: usize,
@@ -24,13 +24,13 @@ pub(crate) struct Count {
     verdicts: u64,
 }
 
-impl Count {
-    fn of(seen: &Seen) -> Self {
-        let progress = || seen.jobs.iter().map(|job| &job.progress);
+impl ActivitySample {
+    fn of(view: &ClusterView) -> Self {
+        let progress = || view.jobs.iter().map(|job| &job.progress);
         Self {
             age_ms: 0,
             running: progress().filter(|progress| !progress.state.is_over()).count(),
-            votes: seen.workers.iter().map(|worker| worker.ballots).sum(),
+            votes: view.workers.iter().map(|worker| worker.ballots).sum(),
             verdicts: progress().map(|progress| progress.accepted + progress.unaccepted).sum(),
         }
     }
@@ -38,30 +38,30 @@ impl Count {
 
 /// The samples of the last hour, oldest first.
 #[derive(Debug, Default)]
-pub(crate) struct Counts(Mutex<VecDeque<(Instant, Count)>>);
+pub(crate) struct ActivityHistory(Mutex<VecDeque<(Instant, ActivitySample)>>);
 
-impl Counts {
+impl ActivityHistory {
     /// Takes samples forever.
-    pub(crate) async fn keep(&self, cluster: &Arc<Cluster>) {
+    pub(crate) async fn run(&self, cluster: &Arc<ClusterHandle>) {
         loop {
-            if let Ok(seen) = cluster.seen().await {
+            if let Ok(view) = cluster.view().await {
                 let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-                if counts.len() == COUNTS {
+                if counts.len() == SAMPLES_MAX {
                     counts.pop_front();
                 }
-                counts.push_back((Instant::now(), Count::of(&seen)));
+                counts.push_back((Instant::now(), ActivitySample::of(&view)));
             }
-            tokio::time::sleep(COUNT_EVERY).await;
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
     }
 
     /// Returns all samples, followed by one for `now`.
-    pub(crate) fn until(&self, now: &Seen) -> Vec<Count> {
+    pub(crate) fn until(&self, now: &ClusterView) -> Vec<ActivitySample> {
         let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let aged = counts.iter().map(|(at, count)| {
             let age_ms = u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX);
-            Count { age_ms, ..count.clone() }
+            ActivitySample { age_ms, ..count.clone() }
         });
-        aged.chain([Count::of(now)]).collect()
+        aged.chain([ActivitySample::of(now)]).collect()
     }
 }

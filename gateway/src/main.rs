@@ -8,12 +8,12 @@
 #[macro_use]
 extern crate program;
 
+mod acceptor;
 mod api;
+mod auth;
 mod cluster;
 mod counts;
-mod doors;
-mod fault;
-mod gate;
+mod error;
 mod metrics;
 mod notices;
 mod page;
@@ -35,24 +35,24 @@ use program::{folders, interrupted};
 use tokio::sync::oneshot;
 use transport::CertificateFiles;
 
-use api::Shared;
-use cluster::Cluster;
-use counts::Counts;
-use gate::Gate;
+use api::ApiState;
+use auth::GatewayAuth;
+use cluster::ClusterHandle;
+use counts::ActivityHistory;
 use notices::Listeners;
-use results::Results;
+use results::ResultCache;
 use traces::Traces;
 
 /// How long in-flight responses may take at shutdown.
-const FAREWELL: Duration = Duration::from_secs(2);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(2);
 
 /// Serve the cluster over HTTP: a dashboard, an API for scripts, and metrics
 #[derive(Debug, Parser)]
 #[command(name = "quorate-gateway", version, args_conflicts_with_subcommands = true)]
-struct Arguments {
+struct GatewayArguments {
     /// Without a subcommand, the gateway serves HTTP.
     #[command(subcommand)]
-    what: Option<What>,
+    what: Option<GatewayCommand>,
     /// The address to listen on
     #[arg(long, default_value = "127.0.0.1:7680", value_name = "IP:PORT")]
     listen: SocketAddr,
@@ -74,7 +74,7 @@ struct Arguments {
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum GatewayCommand {
     /// Show a live view of the cluster in this terminal
     Top {
         /// How to reach the coordinator.
@@ -84,7 +84,7 @@ enum What {
 }
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let arguments = GatewayArguments::parse();
     folders::keep_temporary_files_on_disk();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let served =
@@ -98,18 +98,18 @@ fn main() -> ExitCode {
     }
 }
 
-async fn serve(arguments: Arguments) -> Result<(), CommandError> {
-    let Arguments { what, listen, host, notify, attached, reach } = arguments;
-    if let Some(What::Top { reach }) = what {
-        return top::run(Arc::new(Cluster::new(reach::target(&reach)?)));
+async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
+    let GatewayArguments { what: command, listen, host, notify, attached, reach } = arguments;
+    if let Some(GatewayCommand::Top { reach }) = command {
+        return top::run(Arc::new(ClusterHandle::new(reach::target(&reach)?)));
     }
     let certificates = reach.state.certificates.files()?.map(CertificateFiles::from);
     if let Some(files) = &certificates {
         files.web_config().map_err(|error| CommandError::Input(error.to_string()))?;
     }
-    let cluster = Arc::new(Cluster::new(reach::target(&reach)?));
-    doors::open_wide();
-    let listener = doors::listen(listen, if attached { 5 * FAREWELL } else { FAREWELL }).await;
+    let cluster = Arc::new(ClusterHandle::new(reach::target(&reach)?));
+    acceptor::raise_file_limit();
+    let listener = acceptor::listen(listen, if attached { 5 * SHUTDOWN_GRACE } else { SHUTDOWN_GRACE }).await;
     let listener =
         listener.map_err(|error| CommandError::Input(format!("cannot listen on {listen}: {error}")))?;
     let address = listener.local_addr().map_err(CommandError::Runtime)?;
@@ -122,7 +122,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
         (Some(_), _) => ("https", address.to_string()),
         (None, _) => ("http", address.to_string()),
     };
-    let gate = Gate::open(&folder, host, address.port())?;
+    let gate = GatewayAuth::open(&folder, host, address.port())?;
     let page = format!("{scheme}://{shown}/#{}", gate.key());
     // `coordinator open` reads the URL from this file. Only the owner can access the directory.
     let path = folder.join(GATEWAY_ADDRESS_FILE);
@@ -135,24 +135,24 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
     if notify.is_some() || traces.is_some() {
         let (cluster, listeners) =
             (Arc::clone(&cluster), Listeners { program: notify, traces: traces.clone() });
-        tokio::spawn(async move { notices::tell(&cluster, listeners).await });
+        tokio::spawn(async move { notices::report_events(&cluster, listeners).await });
     }
-    let counts = Arc::new(Counts::default());
-    let (kept, counted) = (Arc::clone(&counts), Arc::clone(&cluster));
-    tokio::spawn(async move { kept.keep(&counted).await });
-    let routes = api::routes(Shared {
+    let counts = Arc::new(ActivityHistory::default());
+    let (sampler, sampled_cluster) = (Arc::clone(&counts), Arc::clone(&cluster));
+    tokio::spawn(async move { sampler.run(&sampled_cluster).await });
+    let routes = api::routes(ApiState {
         cluster,
-        results: Results::new()?,
+        results: ResultCache::new()?,
         counts,
         votes: Arc::default(),
         questions: Arc::default(),
         gate,
     });
-    let ended = ended(attached).boxed().shared();
+    let shutdown = shutdown_requested(attached).boxed().shared();
     tokio::select! {
-        () = doors::serve(listener, certificates, routes, ended.clone()) => {}
+        () = acceptor::serve(listener, certificates, routes, shutdown.clone()) => {}
         // Without this limit, a client that follows a job would delay the shutdown until the job ends.
-        () = async { ended.await; tokio::time::sleep(FAREWELL).await } => {}
+        () = async { shutdown.await; tokio::time::sleep(SHUTDOWN_GRACE).await } => {}
     }
     if let Some(traces) = traces {
         tokio::task::block_in_place(|| traces.finish());
@@ -161,7 +161,7 @@ async fn serve(arguments: Arguments) -> Result<(), CommandError> {
 }
 
 /// Waits for a signal or, if `attached`, for standard input to close.
-async fn ended(attached: bool) {
+async fn shutdown_requested(attached: bool) {
     let (gone, is_gone) = oneshot::channel::<()>();
     if attached {
         // A plain thread, because the read may block until the process exits and must not delay the runtime's

@@ -4,22 +4,22 @@ use std::{fmt::Write as _, time::Duration};
 
 use wire::{
     health::Health,
-    status::{JobState, Liveness, ResultsRoom},
+    status::{JobState, Liveness, ResultsUsage},
 };
 
-use crate::cluster::Seen;
+use crate::cluster::ClusterView;
 
 /// Figures that are not part of the cluster view. An older coordinator does not report all of them.
-pub(crate) struct Rest {
+pub(crate) struct ExtraMetrics {
     /// The number of ledger entries.
     pub(crate) entries: Option<u64>,
-    pub(crate) room: Option<ResultsRoom>,
+    pub(crate) room: Option<ResultsUsage>,
     /// The coordinator's response time.
-    pub(crate) answered_after: Duration,
+    pub(crate) response_time: Duration,
 }
 
 /// Renders the metrics in Prometheus's text format.
-pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
+pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
     let mut text = String::new();
     let mut metric = |name: &str, kind: &str, help: &str, values: Vec<(String, u64)>| {
         if kind == "counter" {
@@ -31,7 +31,7 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
             write_metric(&mut text, name, kind, help, &values);
         }
     };
-    let Seen { jobs, workers, members } = seen;
+    let ClusterView { jobs, workers, members } = view;
     let states = [
         JobState::Running,
         JobState::Correcting,
@@ -89,7 +89,12 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
         of_workers(|worker| worker.dissents),
     );
     metric("worker_leases", "gauge", "Replicas under lease.", of_workers(|worker| worker.leases));
-    metric("worker_sent_bytes", "counter", "Bytes sent to the worker.", of_workers(|worker| worker.sent_bytes));
+    metric(
+        "worker_sent_bytes",
+        "counter",
+        "Bytes sent to the worker.",
+        of_workers(|worker| worker.sent_bytes),
+    );
     metric(
         "worker_received_bytes",
         "counter",
@@ -99,19 +104,24 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
     let of_members = |value: fn(&wire::status::MemberStatus) -> u64| {
         members.iter().map(|member| (address_label(&member.address), value(member))).collect::<Vec<_>>()
     };
-    let alone =
+    let unlabelled =
         |value: Option<u64>| value.map(|value| (String::new(), value)).into_iter().collect::<Vec<_>>();
-    metric("ledger_entries", "counter", "Entries of the ledger.", alone(rest.entries));
-    let room = rest.room.as_ref();
-    metric("results_bytes", "gauge", "Bytes of the results.", alone(room.map(|room| room.held_bytes)));
+    metric("ledger_entries", "counter", "Entries of the ledger.", unlabelled(extra.entries));
+    let room = extra.room.as_ref();
+    metric("results_bytes", "gauge", "Bytes of the results.", unlabelled(room.map(|room| room.held_bytes)));
     metric(
         "results_bytes_max",
         "gauge",
         "Size above which the oldest results are evicted.",
-        alone(room.map(|room| room.keep_bytes)),
+        unlabelled(room.map(|room| room.keep_bytes)),
     );
-    let answered_us = u64::try_from(rest.answered_after.as_micros()).ok();
-    metric("answer_microseconds", "gauge", "How long the coordinator took to answer.", alone(answered_us));
+    let answered_us = u64::try_from(extra.response_time.as_micros()).ok();
+    metric(
+        "answer_microseconds",
+        "gauge",
+        "How long the coordinator took to answer.",
+        unlabelled(answered_us),
+    );
     metric("member_leads", "gauge", "Whether a coordinator leads.", of_members(|member| member.leads.into()));
     metric(
         "member_reached",
@@ -119,8 +129,18 @@ pub(crate) fn text(seen: &Seen, rest: &Rest) -> String {
         "Whether the leader reaches a coordinator.",
         of_members(|member| member.reached.into()),
     );
-    metric("member_behind", "gauge", "Log entries that a coordinator lacks.", of_members(|member| member.behind));
-    metric("member_term", "gauge", "The latest term that a coordinator knows.", of_members(|member| member.term));
+    metric(
+        "member_behind",
+        "gauge",
+        "Log entries that a coordinator lacks.",
+        of_members(|member| member.behind),
+    );
+    metric(
+        "member_term",
+        "gauge",
+        "The latest term that a coordinator knows.",
+        of_members(|member| member.term),
+    );
     text
 }
 
@@ -184,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_a_name() {
+    fn a_name_cannot_break_out_of_its_label() {
         assert_eq!(escaped("a\"} 1\nquorate_jobs 7\\"), "a\\\"} 1\\nquorate_jobs 7\\\\");
     }
 }

@@ -10,29 +10,29 @@ use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
 };
-use wire::{names::JobId, status::JobStatus};
+use wire::{ids::JobId, status::JobStatus};
 
 use crate::{
-    cluster::{Cluster, Seen},
+    cluster::{ClusterHandle, ClusterView},
     traces::Traces,
 };
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The program is killed after this long, and the next notification is delivered.
 const PROGRAM_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The maximum number of queued notifications.
-const NOTICES: usize = 1024;
+const QUEUE_MAX: usize = 1024;
 
 /// The events that have been reported for a job.
 #[derive(Debug, Clone, Copy, Default)]
-struct Told {
+struct ReportedEvents {
     is_over: bool,
     is_disputed: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Event {
+enum NoticeKind {
     Disputed,
     Ended,
 }
@@ -44,9 +44,9 @@ pub(crate) struct Listeners {
 }
 
 /// Polls the cluster forever and reports new events.
-pub(crate) async fn tell(cluster: &Arc<Cluster>, Listeners { program, traces }: Listeners) {
-    let (began, mut told) = (Instant::now(), None);
-    let (queue, mut notices) = mpsc::channel::<(Event, JobStatus)>(NOTICES);
+pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, Listeners { program, traces }: Listeners) {
+    let (began, mut reported) = (Instant::now(), None);
+    let (queue, mut notices) = mpsc::channel::<(NoticeKind, JobStatus)>(QUEUE_MAX);
     if let Some(program) = program {
         tokio::spawn(async move {
             while let Some((event, job)) = notices.recv().await {
@@ -55,51 +55,52 @@ pub(crate) async fn tell(cluster: &Arc<Cluster>, Listeners { program, traces }: 
         });
     }
     loop {
-        if let Ok(seen) = cluster.seen().await {
-            for (event, job) in news(&mut told, &seen, began.elapsed()) {
-                if let Some(traces) = traces.as_ref().filter(|_| event == Event::Ended) {
-                    traces.tell(job);
+        if let Ok(view) = cluster.view().await {
+            for (event, job) in new_events(&mut reported, &view, began.elapsed()) {
+                if let Some(traces) = traces.as_ref().filter(|_| event == NoticeKind::Ended) {
+                    traces.export(job);
                 }
                 // If the program cannot keep up, further notifications are dropped.
                 let _ = queue.try_send((event, job.clone()));
             }
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Returns the events since the previous poll. On the first poll, jobs older than `since` yield no events.
-fn news<'s>(
-    told: &mut Option<BTreeMap<JobId, Told>>,
-    seen: &'s Seen,
+fn new_events<'s>(
+    reported: &mut Option<BTreeMap<JobId, ReportedEvents>>,
+    view: &'s ClusterView,
     since: Duration,
-) -> Vec<(Event, &'s JobStatus)> {
+) -> Vec<(NoticeKind, &'s JobStatus)> {
     let mut events = Vec::new();
     // Questions are skipped, because their answers go directly to the client.
-    let now = seen.jobs.iter().filter(|job| job.name != "ask").map(|job| {
-        let now = Told { is_over: job.progress.state.is_over(), is_disputed: job.progress.disputes > 0 };
-        let before = match &*told {
-            Some(told) => told.get(&job.job).copied().unwrap_or_default(),
+    let now = view.jobs.iter().filter(|job| job.name != "ask").map(|job| {
+        let now =
+            ReportedEvents { is_over: job.progress.state.is_over(), is_disputed: job.progress.disputes > 0 };
+        let before = match &*reported {
+            Some(reported) => reported.get(&job.job).copied().unwrap_or_default(),
             None if u128::from(job.age_ms) > since.as_millis() => now,
-            None => Told::default(),
+            None => ReportedEvents::default(),
         };
         if now.is_disputed && !before.is_disputed {
-            events.push((Event::Disputed, job));
+            events.push((NoticeKind::Disputed, job));
         }
         if now.is_over && !before.is_over {
-            events.push((Event::Ended, job));
+            events.push((NoticeKind::Ended, job));
         }
         (job.job, now)
     });
     let now = now.collect();
-    *told = Some(now);
+    *reported = Some(now);
     events
 }
 
-async fn run(program: &PathBuf, event: Event, job: &JobStatus) {
+async fn run(program: &PathBuf, event: NoticeKind, job: &JobStatus) {
     let event = match event {
-        Event::Disputed => "disputed",
-        Event::Ended => "ended",
+        NoticeKind::Disputed => "disputed",
+        NoticeKind::Ended => "ended",
     };
     let state = serde_json::to_value(job.progress.state).unwrap_or_default();
     let mut command = Command::new(program);

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use axum::http::StatusCode;
 
-use crate::{fault::Fault, gate::User};
+use crate::{auth::User, error::ApiError};
 
 /// The number of slots that any user may take.
 const SHARED: usize = 32;
@@ -14,25 +14,25 @@ const RESERVED: usize = 12;
 
 /// The user of each pending question.
 #[derive(Default)]
-pub(crate) struct Questions(Mutex<Vec<User>>);
+pub(crate) struct QuestionLimiter(Mutex<Vec<User>>);
 
 /// A question's slot, which is freed on drop.
-pub(crate) struct Place<'q>(&'q Questions, User);
+pub(crate) struct QuestionPermit<'q>(&'q QuestionLimiter, User);
 
-impl Questions {
-    pub(crate) fn admit(&self, user: User) -> Result<Place<'_>, Fault> {
+impl QuestionLimiter {
+    pub(crate) fn admit(&self, user: User) -> Result<QuestionPermit<'_>, ApiError> {
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= if waiting.contains(&user) { SHARED } else { SHARED + RESERVED } {
             let error =
                 format!("{} questions wait for their answers already; try again later", waiting.len());
-            return Err(Fault::new(StatusCode::SERVICE_UNAVAILABLE, error));
+            return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error));
         }
         waiting.push(user);
-        Ok(Place(self, user))
+        Ok(QuestionPermit(self, user))
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for QuestionPermit<'_> {
     fn drop(&mut self) {
         let mut waiting = self.0.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(at) = waiting.iter().position(|user| *user == self.1) {

@@ -14,95 +14,96 @@ use futures_util::{
     future::{BoxFuture, Shared},
 };
 use tempfile::TempDir;
-use wire::names::JobId;
+use wire::ids::JobId;
 
-use crate::fault::Fault;
+use crate::error::ApiError;
 
 /// The maximum number of cached jobs.
-const KEPT: usize = 256;
+const JOBS_MAX: usize = 256;
 /// The maximum total size of the cache. The most recently used job is retained even if it is larger.
-const KEPT_BYTES: u64 = 4 << 30;
+const BYTES_MAX: u64 = 4 << 30;
 /// The files that clients may request.
 pub(crate) const FILES: [&str; 4] = ["value.txt", "report.json", "ballots.json", "certificate.quorate"];
 
 /// A fetch, in progress or complete, that all requests for the job share. It continues even if they all
 /// disconnect.
-type Fetched = Shared<BoxFuture<'static, Result<PathBuf, Fault>>>;
+type SharedFetch = Shared<BoxFuture<'static, Result<PathBuf, ApiError>>>;
 
 /// An LRU cache of result files.
-pub(crate) struct Results {
+pub(crate) struct ResultCache {
     folder: TempDir,
-    kept: Mutex<Kept>,
+    index: Mutex<ResultCacheIndex>,
 }
 
 /// The cached jobs, and a request counter that serves as the LRU clock.
 #[derive(Default)]
-struct Kept {
-    questions: u64,
+struct ResultCacheIndex {
+    requests: u64,
     /// Each entry holds the number of the job's most recent request.
-    jobs: BTreeMap<JobId, (u64, Fetched)>,
+    jobs: BTreeMap<JobId, (u64, SharedFetch)>,
 }
 
-impl Results {
+impl ResultCache {
     pub(crate) fn new() -> Result<Arc<Self>, CommandError> {
         let folder = tempfile::Builder::new().prefix("quorate-gateway-").tempdir().map_err(|source| {
             CommandError::File { action: "make a folder in", path: tempfile::env::temp_dir(), source }
         })?;
-        Ok(Arc::new(Self { folder, kept: Mutex::default() }))
+        Ok(Arc::new(Self { folder, index: Mutex::default() }))
     }
 
     /// Returns the directory with a finished job's files, fetching them if they are not cached.
-    pub(crate) async fn of(&self, client: &Arc<Client>, job: JobId) -> Result<PathBuf, Fault> {
+    pub(crate) async fn of(&self, client: &Arc<Client>, job: JobId) -> Result<PathBuf, ApiError> {
         let fetched = {
-            let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-            kept.questions += 1;
-            let now = kept.questions;
-            let entry = kept.jobs.entry(job).or_insert_with(|| (now, self.fetch(client, job)));
+            let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+            index.requests += 1;
+            let now = index.requests;
+            let entry = index.jobs.entry(job).or_insert_with(|| (now, self.fetch(client, job)));
             entry.0 = now;
             entry.1.clone()
         };
         let found = fetched.await.and_then(|folder| {
             // A cleaner of temporary files may have removed the directory.
-            let gone = || Fault::new(StatusCode::SERVICE_UNAVAILABLE, "the files are gone; ask again");
+            let gone = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the files are gone; ask again");
             if folder.exists() { Ok(folder) } else { Err(gone()) }
         });
         if found.is_err() {
-            self.kept.lock().unwrap_or_else(PoisonError::into_inner).jobs.remove(&job);
+            self.index.lock().unwrap_or_else(PoisonError::into_inner).jobs.remove(&job);
         }
-        self.tidy();
+        self.evict();
         found
     }
 
-    fn fetch(&self, client: &Arc<Client>, job: JobId) -> Fetched {
+    fn fetch(&self, client: &Arc<Client>, job: JobId) -> SharedFetch {
         let (client, folder) = (Arc::clone(client), self.folder.path().join(job.to_string()));
         let fetching = tokio::spawn(async move {
             client.results_into(job, &folder).await?;
             Ok(folder)
         });
         let fetched = async move {
-            let broken = |_| Fault::new(StatusCode::INTERNAL_SERVER_ERROR, "the files could not be fetched");
+            let broken =
+                |_| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "the files could not be fetched");
             fetching.await.map_err(broken)?
         };
         fetched.boxed().shared()
     }
 
     /// Evicts the least recently used jobs beyond the limits.
-    fn tidy(&self) {
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_there = |(_, fetched): &(u64, Fetched)| fetched.peek().is_some();
-        let mut by_age: Vec<(u64, JobId)> = kept
+    fn evict(&self) {
+        let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_complete = |(_, fetched): &(u64, SharedFetch)| fetched.peek().is_some();
+        let mut by_age: Vec<(u64, JobId)> = index
             .jobs
             .iter()
-            .filter(|(_, entry)| is_there(entry))
+            .filter(|(_, entry)| is_complete(entry))
             .map(|(job, entry)| (entry.0, *job))
             .collect();
         by_age.sort_unstable_by(|one, other| other.cmp(one));
         let mut bytes = 0;
-        for (place, (_, job)) in by_age.into_iter().enumerate() {
+        for (rank, (_, job)) in by_age.into_iter().enumerate() {
             let folder = self.folder.path().join(job.to_string());
             bytes += length_bytes(&folder);
-            if place > 0 && (place >= KEPT || bytes > KEPT_BYTES) {
-                kept.jobs.remove(&job);
+            if rank > 0 && (rank >= JOBS_MAX || bytes > BYTES_MAX) {
+                index.jobs.remove(&job);
                 // A download in progress has its file open, and is not affected.
                 let _ = std::fs::remove_dir_all(folder);
             }

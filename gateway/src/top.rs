@@ -19,17 +19,17 @@ use tokio::sync::watch;
 use wire::status::{JobStatus, Liveness, MemberStatus, WorkerStatus};
 
 use crate::{
-    cluster::{Cluster, Seen},
-    fault::Fault,
+    cluster::{ClusterHandle, ClusterView},
+    error::ApiError,
 };
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-const DRAW_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const DRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of rows that Page Up and Page Down scroll.
 const PAGE_ROWS: u16 = 10;
 
 /// Shows the cluster until `q` is pressed.
-pub(crate) fn run(cluster: Arc<Cluster>) -> Result<(), CommandError> {
+pub(crate) fn run(cluster: Arc<ClusterHandle>) -> Result<(), CommandError> {
     let reason = |error: io::Error| {
         CommandError::Input(format!(
             "this needs a terminal ({error}); `coordinator status` prints the current status"
@@ -38,20 +38,20 @@ pub(crate) fn run(cluster: Arc<Cluster>) -> Result<(), CommandError> {
     let mut terminal = ratatui::try_init().map_err(reason)?;
     let mut jobs = TableState::default().with_selected(0);
     // Poll in a separate task, so that keys still work while the coordinator does not respond.
-    let (told, latest) =
-        watch::channel(Err(Fault::new(StatusCode::SERVICE_UNAVAILABLE, "asking the coordinator")));
+    let (sender, latest) =
+        watch::channel(Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "asking the coordinator")));
     tokio::spawn(async move {
         loop {
-            drop(told.send_replace(cluster.seen().await));
-            tokio::time::sleep(LOOK_EVERY).await;
+            drop(sender.send_replace(cluster.view().await));
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     });
     let ended = loop {
-        let seen = latest.borrow().clone();
-        if let Err(error) = terminal.draw(|frame| draw(frame, seen.as_deref(), &mut jobs)) {
+        let view = latest.borrow().clone();
+        if let Err(error) = terminal.draw(|frame| draw(frame, view.as_deref(), &mut jobs)) {
             break Err(CommandError::Runtime(error));
         }
-        match is_left(&mut jobs) {
+        match handle_input(&mut jobs) {
             Ok(true) => break Ok(()),
             Ok(false) => {}
             Err(error) => break Err(CommandError::Runtime(error)),
@@ -62,8 +62,8 @@ pub(crate) fn run(cluster: Arc<Cluster>) -> Result<(), CommandError> {
 }
 
 /// Handles input for up to one frame. Returns whether the user asked to quit.
-fn is_left(jobs: &mut TableState) -> io::Result<bool> {
-    if !event::poll(DRAW_EVERY)? {
+fn handle_input(jobs: &mut TableState) -> io::Result<bool> {
+    if !event::poll(DRAW_INTERVAL)? {
         return Ok(false);
     }
     let Event::Key(key) = event::read()? else { return Ok(false) };
@@ -82,12 +82,12 @@ fn is_left(jobs: &mut TableState) -> io::Result<bool> {
     Ok(false)
 }
 
-fn draw(frame: &mut Frame<'_>, seen: Result<&Seen, &Fault>, selected: &mut TableState) {
-    let seen = match seen {
-        Ok(seen) => seen,
+fn draw(frame: &mut Frame<'_>, view: Result<&ClusterView, &ApiError>, selected: &mut TableState) {
+    let view = match view {
+        Ok(view) => view,
         Err(fault) => return frame.render_widget(Line::from(fault.to_string()).red(), frame.area()),
     };
-    let Seen { jobs, workers, members } = seen;
+    let ClusterView { jobs, workers, members } = view;
     let rows = |count: usize| Constraint::Max(u16::try_from(count).unwrap_or(u16::MAX).saturating_add(3));
     let [above, middle, below, keys] = Layout::vertical([
         Constraint::Fill(1),
@@ -187,7 +187,7 @@ fn members_table(members: &[MemberStatus]) -> Table<'_> {
 #[cfg(test)]
 mod tests {
     use ratatui::{Terminal, backend::TestBackend};
-    use wire::{names::JobId, status::JobProgress};
+    use wire::{ids::JobId, status::JobProgress};
 
     use super::*;
 
@@ -201,9 +201,9 @@ mod tests {
             age_ms: 5,
             outvoted: vec!["liar".to_owned()],
         };
-        let seen = Seen { jobs: vec![job], workers: Vec::new(), members: Vec::new() };
+        let view = ClusterView { jobs: vec![job], workers: Vec::new(), members: Vec::new() };
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).expect("a terminal");
-        terminal.draw(|frame| draw(frame, Ok(&seen), &mut TableState::default())).expect("a frame");
+        terminal.draw(|frame| draw(frame, Ok(&view), &mut TableState::default())).expect("a frame");
         let screen = terminal.backend().to_string();
         assert!([&name, "running", "liar"].iter().all(|text| screen.contains(text)), "{screen}");
     }

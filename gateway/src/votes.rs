@@ -13,24 +13,24 @@ use record::{
 };
 use serde::Serialize;
 use tokio::sync::Mutex;
-use wire::{ballot::CountedBallot, digest::Digest, names::JobId};
+use wire::{ballot::CountedBallot, digest::Digest, ids::JobId};
 
-use crate::cluster::Seen;
+use crate::cluster::ClusterView;
 
 /// The ledger is read backwards until this many verdicts are found. After a new dissent, it is read further.
-const ENTRIES: usize = 24;
+const VERDICTS_WANTED: usize = 24;
 /// The maximum number of entries in one refresh.
 const ENTRIES_MAX: u64 = 512;
 /// The maximum number of retained votes.
-const VOTES: usize = 60;
+const VOTES_MAX: usize = 60;
 /// Up to this many dissents are retained in preference to newer agreeing votes.
-const DISSENTS: usize = 20;
+const DISSENTS_RETAINED: usize = 20;
 /// The votes are cached for this long, so any number of viewers cause one read of the ledger.
-const SEEN_FOR: Duration = Duration::from_millis(900);
+const FRESH_FOR: Duration = Duration::from_millis(900);
 
 /// One worker's ballot on a task.
 #[derive(Debug, Clone, Serialize)]
-pub(crate) struct Vote {
+pub(crate) struct RecentVote {
     job: JobId,
     /// The task's index in the job, from 0.
     task: u64,
@@ -46,30 +46,34 @@ pub(crate) struct Vote {
 
 /// The most recent votes, and the ledger position up to which they were read.
 #[derive(Default)]
-pub(crate) struct Votes(Mutex<Read>);
+pub(crate) struct RecentVotes(Mutex<RecentVotesState>);
 
 #[derive(Default)]
-struct Read {
+struct RecentVotesState {
     at: Option<Instant>,
     next: u64,
     /// The total dissents of all workers at the last refresh.
     dissents: u64,
-    votes: VecDeque<Vote>,
+    votes: VecDeque<RecentVote>,
     /// The accepted digests of recent tasks, needed for ballots that arrive after the verdict.
     accepted: VecDeque<((JobId, u64), Digest)>,
 }
 
-impl Votes {
+impl RecentVotes {
     /// Returns the recent votes, newest first.
-    pub(crate) async fn now(&self, client: &Client, seen: &Seen) -> Result<Vec<Vote>, CommandError> {
-        let mut read = self.0.lock().await;
-        if read.at.is_none_or(|at| at.elapsed() >= SEEN_FOR) {
+    pub(crate) async fn latest(
+        &self,
+        client: &Client,
+        view: &ClusterView,
+    ) -> Result<Vec<RecentVote>, CommandError> {
+        let mut state = self.0.lock().await;
+        if state.at.is_none_or(|at| at.elapsed() >= FRESH_FOR) {
             let (_, last) = client.ledger_entry(None).await?;
             let end = last.path.position + 1;
             // The ledger may have been replaced by a shorter one.
-            let next = if read.next > end { 0 } else { read.next };
-            let dissents = seen.workers.iter().map(|worker| worker.dissents).sum();
-            let has_new_dissent = std::mem::replace(&mut read.dissents, dissents) < dissents;
+            let next = if state.next > end { 0 } else { state.next };
+            let dissents = view.workers.iter().map(|worker| worker.dissents).sum();
+            let has_new_dissent = std::mem::replace(&mut state.dissents, dissents) < dissents;
             // The worker list may lag behind the ledger, so the previous refresh may have skipped the
             // dissent.
             let next = if has_new_dissent { 0 } else { next };
@@ -80,52 +84,52 @@ impl Votes {
                     entries.push(entry);
                 }
                 let verdicts = entries.iter().filter(|entry| matches!(entry.record, Record::Decided(_)));
-                if !has_new_dissent && verdicts.count() >= ENTRIES {
+                if !has_new_dissent && verdicts.count() >= VERDICTS_WANTED {
                     break;
                 }
             }
             if has_new_dissent && let Some(oldest) = entries.last() {
-                read.votes.retain(|vote| vote.at_ms < oldest.at_ms);
+                state.votes.retain(|vote| vote.at_ms < oldest.at_ms);
             }
             for entry in entries.into_iter().rev() {
-                read.take(entry.record, entry.at_ms, seen);
+                state.apply(entry.record, entry.at_ms, view);
             }
-            (read.next, read.at) = (end, Some(Instant::now()));
+            (state.next, state.at) = (end, Some(Instant::now()));
         }
-        Ok(read.votes.iter().rev().cloned().collect())
+        Ok(state.votes.iter().rev().cloned().collect())
     }
 }
 
-impl Read {
-    fn take(&mut self, record: Record, at_ms: u64, seen: &Seen) {
+impl RecentVotesState {
+    fn apply(&mut self, record: Record, at_ms: u64, view: &ClusterView) {
         match record {
             Record::Decided(Decided { job, index, verdict, ballots, .. }) => {
                 if let Verdict::Accepted(accepted) = verdict {
                     self.accepted.push_back(((job, index), accepted));
                 }
                 for counted in &ballots {
-                    self.push(counted, at_ms, seen);
+                    self.push(counted, at_ms, view);
                 }
                 if self.accepted.len() as u64 > ENTRIES_MAX {
                     self.accepted.pop_front();
                 }
             }
-            Record::Late(counted) => self.push(&counted, at_ms, seen),
+            Record::Late(counted) => self.push(&counted, at_ms, view),
             _ => {}
         }
     }
 
-    fn push(&mut self, counted: &CountedBallot, at_ms: u64, seen: &Seen) {
+    fn push(&mut self, counted: &CountedBallot, at_ms: u64, view: &ClusterView) {
         let ballot = &counted.ballot.ballot;
         let (job, task) = (ballot.replica.job, ballot.replica.index);
-        let known = seen.workers.iter().find(|worker| worker.worker == ballot.worker);
-        if self.votes.len() == VOTES {
-            let dissents = |vote: &Vote| vote.agrees == Some(false);
-            let keeps_dissents = self.votes.iter().filter(|vote| dissents(vote)).count() <= DISSENTS;
+        let known = view.workers.iter().find(|worker| worker.worker == ballot.worker);
+        if self.votes.len() == VOTES_MAX {
+            let dissents = |vote: &RecentVote| vote.agrees == Some(false);
+            let keeps_dissents = self.votes.iter().filter(|vote| dissents(vote)).count() <= DISSENTS_RETAINED;
             self.votes
                 .remove(self.votes.iter().position(|vote| !(keeps_dissents && dissents(vote))).unwrap_or(0));
         }
-        self.votes.push_back(Vote {
+        self.votes.push_back(RecentVote {
             job,
             task,
             worker: known.map_or_else(|| ballot.worker.short(), |worker| worker.name.clone()),

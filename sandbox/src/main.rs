@@ -6,9 +6,9 @@
 //! that no program can crash the worker. The worker kills the sandbox when a run is no longer needed.
 #![deny(unsafe_code)]
 
-mod canonical;
+mod nan_canonicalization;
 mod sandbox;
-mod world;
+mod wasi;
 
 use std::{
     io::{self, Read, Write},
@@ -17,20 +17,20 @@ use std::{
     thread,
 };
 
-use job::programs::{Answer, Order};
+use job::programs::{SandboxRequest, SandboxResponse};
 use wire::codec;
 
-use sandbox::{Instructions, Sandbox};
+use sandbox::{CodegenTarget, Sandbox};
 
 /// The program's stack limit, plus room for the sandbox's own frames.
 const STACK_BYTES: usize = sandbox::STACK_BYTES + 8 * 1024 * 1024;
 /// The maximum size of a request: a program and the inputs of one task.
-const ORDER_BYTES_MAX: u32 = 1 << 30;
+const REQUEST_BYTES_MAX: u32 = 1 << 30;
 
 fn main() -> ExitCode {
-    let instructions = match std::env::args().nth(1).as_deref() {
-        None => Instructions::OfThisProcessor,
-        Some("--plain") => Instructions::OfAll,
+    let target = match std::env::args().nth(1).as_deref() {
+        None => CodegenTarget::Native,
+        Some("--plain") => CodegenTarget::Baseline,
         Some("--version" | "-V") => {
             println!("quorate-sandbox {}", env!("CARGO_PKG_VERSION"));
             return ExitCode::SUCCESS;
@@ -42,22 +42,22 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let (orders, received) = mpsc::sync_channel(1);
+    let (requests, received) = mpsc::sync_channel(1);
     let runner = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
         // The panic hook has already printed any panic.
-        let served = std::panic::catch_unwind(|| serve(instructions, &received));
+        let served = std::panic::catch_unwind(|| serve(target, &received));
         std::process::exit(served.map_or(101, exit_code).into())
     });
     // Standard input closes when the worker exits for any reason. Returning from `main` then stops any
     // running program.
     let read = runner.and_then(|_| {
-        while let Some(order) = next(&mut io::stdin().lock())? {
-            orders.send(order).map_err(io::Error::other)?;
+        while let Some(request) = read_request(&mut io::stdin().lock())? {
+            requests.send(request).map_err(io::Error::other)?;
         }
         Ok(())
     });
     // Keeps the runner thread waiting, so that only this thread ends the process.
-    std::mem::forget(orders);
+    std::mem::forget(requests);
     ExitCode::from(exit_code(read))
 }
 
@@ -68,30 +68,30 @@ fn exit_code(result: io::Result<()>) -> u8 {
 }
 
 /// Serves requests until the sandbox is poisoned.
-fn serve(instructions: Instructions, orders: &Receiver<Order>) -> io::Result<()> {
-    let mut answers = io::stdout().lock();
-    let mut sandbox = Sandbox::new(instructions).map_err(io::Error::other)?;
-    for order in orders {
-        let answer = codec::encode(&sandbox.carry_out(order).unwrap_or_else(Answer::Failed));
-        let length = u32::try_from(answer.len()).map_err(io::Error::other)?;
-        answers.write_all(&length.to_be_bytes())?;
-        answers.write_all(&answer)?;
-        answers.flush()?;
-        if sandbox.is_spoilt() {
+fn serve(target: CodegenTarget, requests: &Receiver<SandboxRequest>) -> io::Result<()> {
+    let mut responses = io::stdout().lock();
+    let mut sandbox = Sandbox::new(target).map_err(io::Error::other)?;
+    for request in requests {
+        let response = codec::encode(&sandbox.execute(request).unwrap_or_else(SandboxResponse::Failed));
+        let length = u32::try_from(response.len()).map_err(io::Error::other)?;
+        responses.write_all(&length.to_be_bytes())?;
+        responses.write_all(&response)?;
+        responses.flush()?;
+        if sandbox.is_poisoned() {
             break;
         }
     }
     Ok(())
 }
 
-fn next(orders: &mut impl Read) -> io::Result<Option<Order>> {
+fn read_request(requests: &mut impl Read) -> io::Result<Option<SandboxRequest>> {
     let mut length = [0; 4];
-    match orders.read_exact(&mut length) {
+    match requests.read_exact(&mut length) {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         read => read?,
     }
     let length = u32::from_be_bytes(length);
     let mut bytes = Vec::new();
-    orders.take(length.min(ORDER_BYTES_MAX).into()).read_to_end(&mut bytes)?;
-    codec::decode("order", &bytes, ORDER_BYTES_MAX as usize).map(Some).map_err(io::Error::other)
+    requests.take(length.min(REQUEST_BYTES_MAX).into()).read_to_end(&mut bytes)?;
+    codec::decode("order", &bytes, REQUEST_BYTES_MAX as usize).map(Some).map_err(io::Error::other)
 }

@@ -14,13 +14,14 @@ fn refused(output: &Output) -> String {
 }
 
 #[test]
-fn a_value_has_versions_and_a_proof_and_whoever_follows_it_hears_of_each_change() {
+fn a_value_has_versions_and_a_proof_and_a_watcher_sees_each_change() {
     let mut cluster = Cluster::start();
     let propose = |cluster: &Cluster, value: &str, more: &[&str]| {
-        cluster.ask(&[&["propose", "team/budget", value], more].concat())
+        cluster.run_client(&[&["propose", "team/budget", value], more].concat())
     };
     assert!(
-        refused(&cluster.ask(&["get", "team/budget"])).contains("nothing was agreed on for `team/budget`")
+        refused(&cluster.run_client(&["get", "team/budget"]))
+            .contains("nothing was agreed on for `team/budget`")
     );
     assert_eq!(succeeds(&propose(&cluster, "12", &["--if-version", "0"])), "team/budget has version 1");
     let mut follower = Process::start(&mut cluster.client(&["watch", "team/", "--json"]));
@@ -32,11 +33,12 @@ fn a_value_has_versions_and_a_proof_and_whoever_follows_it_hears_of_each_change(
             .contains("has version 2, and not version 1")
     );
     cluster.crash_coordinator();
-    assert_eq!(succeeds(&cluster.ask(&["get", "team/budget"])), "13 \u{20ac}");
-    let told: Value =
-        serde_json::from_str(&succeeds(&cluster.ask(&["get", "team/budget", "--json"]))).expect("JSON");
-    assert_eq!((&told["version"], &told["value"]), (&2.into(), &"13 \u{20ac}".into()));
-    assert_eq!(told["proof"]["head"]["head"]["coordinator"].as_str().map(str::len), Some(64));
+    assert_eq!(succeeds(&cluster.run_client(&["get", "team/budget"])), "13 \u{20ac}");
+    let reply: Value =
+        serde_json::from_str(&succeeds(&cluster.run_client(&["get", "team/budget", "--json"])))
+            .expect("JSON");
+    assert_eq!((&reply["version"], &reply["value"]), (&2.into(), &"13 \u{20ac}".into()));
+    assert_eq!(reply["proof"]["head"]["head"]["coordinator"].as_str().map(str::len), Some(64));
     succeeds(&propose(&cluster, "15", &["--if-version", "2"]));
     follower.wait_for("\"version\":3");
     let mut verify = command("coordinator");
@@ -45,16 +47,18 @@ fn a_value_has_versions_and_a_proof_and_whoever_follows_it_hears_of_each_change(
 }
 
 #[test]
-fn how_much_room_results_may_take_is_a_setting_that_only_the_operator_changes() {
+fn only_the_operator_changes_the_storage_limit_for_results() {
     let mut cluster = Cluster::start();
-    let room = |cluster: &Cluster| succeeds(&cluster.ask(&["status"]));
-    assert!(room(&cluster).contains("of 20.0 GB"));
-    succeeds(&cluster.ask(&["propose", "cluster/keep", "5GB"]));
-    assert!(room(&cluster).contains("of 5.0 GB"));
+    let status = |cluster: &Cluster| succeeds(&cluster.run_client(&["status"]));
+    assert!(status(&cluster).contains("of 20.0 GB"));
+    succeeds(&cluster.run_client(&["propose", "cluster/keep", "5GB"]));
+    assert!(status(&cluster).contains("of 5.0 GB"));
     cluster.crash_coordinator();
-    assert!(room(&cluster).contains("of 5.0 GB"));
-    assert!(refused(&cluster.ask(&["propose", "cluster/keep", "much"])).contains("as 100GB"));
-    assert!(refused(&cluster.ask(&["propose", "cluster/kept", "5GB"])).contains("it has `cluster/keep`"));
+    assert!(status(&cluster).contains("of 5.0 GB"));
+    assert!(refused(&cluster.run_client(&["propose", "cluster/keep", "much"])).contains("as 100GB"));
+    assert!(
+        refused(&cluster.run_client(&["propose", "cluster/kept", "5GB"])).contains("it has `cluster/keep`")
+    );
     let token = cluster.token("carol", &["--client"]);
     let mut carol = command("coordinator");
     let home = cluster.folder().join("carol");

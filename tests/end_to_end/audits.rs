@@ -25,10 +25,10 @@ fn misbehaving(cluster: &mut Cluster, name: &str, misbehave: &str) -> Process {
 fn assert_verified(folder: &Path, sentence: &str) {
     let (certificate, value) = (folder.join("certificate.quorate"), folder.join("value.txt"));
     let verified = run(command("coordinator").arg("verify").arg(&certificate).arg("--value").arg(&value));
-    let (told, errors) =
+    let (stdout, errors) =
         (String::from_utf8_lossy(&verified.stdout), String::from_utf8_lossy(&verified.stderr));
     assert!(verified.status.success(), "{errors}");
-    assert!(told.contains(sentence), "{told}");
+    assert!(stdout.contains(sentence), "{stdout}");
 }
 
 /// Returns the worker name and standing of each ballot on the job's only task.
@@ -59,9 +59,10 @@ fn one_worker_computes_two_audit_it_and_the_certificate_says_so() {
     assert_eq!(code, Some(0), "{printed}");
     let results = cluster.results();
     assert_eq!(results.value.trim(), value_of_e());
-    let mut said: Vec<&str> = standings(&results.report).into_iter().map(|(_, standing)| standing).collect();
-    said.sort_unstable();
-    assert_eq!(said, ["agrees", "passes", "passes"]);
+    let mut reported: Vec<&str> =
+        standings(&results.report).into_iter().map(|(_, standing)| standing).collect();
+    reported.sort_unstable();
+    assert_eq!(reported, ["agrees", "passes", "passes"]);
     assert_eq!(results.report["audits"]["passes"], 2);
     let seeds = results.report["verdicts"][0]["ballots"].as_array().into_iter().flatten();
     let seeds: Vec<&str> = seeds.filter_map(|ballot| ballot["audit"]["seed"].as_str()).collect();
@@ -71,7 +72,7 @@ fn one_worker_computes_two_audit_it_and_the_certificate_says_so() {
 }
 
 #[test]
-fn a_gpu_audits_beside_processors_and_its_ballot_says_so() {
+fn a_gpu_audits_alongside_cpus_and_its_ballot_names_the_gpu() {
     if no_adapter() {
         return;
     }
@@ -104,12 +105,12 @@ fn three_workers_with_one_wrong_engine_are_overturned_by_audits_and_a_fourth_is_
     assert_eq!(code, Some(0), "{printed}");
     let results = cluster.results();
     assert_eq!(results.value.trim(), value_of_e());
-    let said = standings(&results.report);
-    assert!(said.contains(&("dan", "agrees")), "{said:?}");
+    let reported = standings(&results.report);
+    assert!(reported.contains(&("dan", "agrees")), "{reported:?}");
     for name in ["ada", "bea", "cai"] {
-        assert!(said.contains(&(name, "dissents")), "{said:?}");
+        assert!(reported.contains(&(name, "dissents")), "{reported:?}");
     }
-    assert!(said.iter().filter(|(_, standing)| *standing == "rejects").count() >= 6, "{said:?}");
+    assert!(reported.iter().filter(|(_, standing)| *standing == "rejects").count() >= 6, "{reported:?}");
     let dissenters = results.report["dissenters"].as_array().expect("a list");
     assert_eq!(dissenters.len(), 3);
     assert!(dissenters.iter().all(|dissenter| dissenter["corrected"] == 1), "{dissenters:?}");
@@ -142,7 +143,7 @@ fn expressions_and_ranges_are_audited_by_computing_some_members_again() {
     let value = cluster.results().value;
     let answers: Vec<&str> = value.lines().filter_map(|line| line.split('\t').next()).collect();
     assert!(
-        answers.iter().zip(["true", "true", "false", "true"]).all(|(said, is)| said.starts_with(is)),
+        answers.iter().zip(["true", "true", "false", "true"]).all(|(reported, is)| reported.starts_with(is)),
         "{value}"
     );
 }

@@ -5,7 +5,7 @@ use std::{process::Output, time::Instant};
 
 use quorate_tests::{
     cluster::{Cluster, STATE},
-    process::{PATIENCE, Process, command, run, succeeds},
+    process::{Process, TIMEOUT, command, run, succeeds},
 };
 
 /// Runs a command on the coordinator's state directory.
@@ -15,12 +15,12 @@ fn on_state(cluster: &Cluster, arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn a_copy_that_was_made_while_a_coordinator_ran_takes_its_place() {
+fn a_backup_of_a_running_coordinator_can_replace_it() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     let text = "name = \"few\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 500_000\n[policy]\nreplicas = 2\n";
     let job = cluster.job_file("few", text);
-    succeeds(&cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--out", "first"]));
+    succeeds(&cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--out", "first"]));
 
     let verified = succeeds(&on_state(&cluster, &["ledger", "verify"]));
     assert!(verified.contains("sound: everything is as it was written"), "{verified}");
@@ -43,7 +43,7 @@ fn a_copy_that_was_made_while_a_coordinator_ran_takes_its_place() {
     for name in ["ada", "bea"] {
         cluster.wait_for_worker(name, |worker| worker["connected"] == true);
     }
-    succeeds(&cluster.ask(&["result", "few", "--out", "again"]));
+    succeeds(&cluster.run_client(&["result", "few", "--out", "again"]));
     let value = |out: &str| std::fs::read_to_string(cluster.folder().join(out).join("value.txt")).ok();
     assert!(value("first").is_some_and(|value| value.starts_with("3.1415")));
     assert_eq!(value("again"), value("first"));
@@ -59,7 +59,7 @@ fn entries(cluster: &Cluster, state: &str) -> u64 {
 
 /// Waits until the standby has as many entries as the coordinator.
 fn wait_until_current(cluster: &Cluster) {
-    let (deadline, wanted) = (Instant::now() + PATIENCE, entries(cluster, STATE));
+    let (deadline, wanted) = (Instant::now() + TIMEOUT, entries(cluster, STATE));
     while entries(cluster, "copy") < wanted {
         assert!(Instant::now() < deadline, "the copy never had {wanted} entries");
     }
@@ -75,13 +75,18 @@ fn stand_by(cluster: &Cluster) -> Process {
 }
 
 #[test]
-fn a_standing_backup_has_whatever_came_and_takes_the_place_of_a_coordinator_that_is_lost() {
+fn a_standby_stays_up_to_date_and_replaces_a_lost_coordinator() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     let submit = |cluster: &Cluster, name: &str, text: &str| {
         let text = format!("name = \"{name}\"\n{text}[policy]\nreplicas = 2\n");
         let job = cluster.job_file(name, &text);
-        succeeds(&cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--out", &format!("{name}-first")]));
+        succeeds(&cluster.run_client(&[
+            "submit",
+            job.to_str().expect("UTF-8"),
+            "--out",
+            &format!("{name}-first"),
+        ]));
     };
     let digits = |count: u32| format!("kind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = {count}\n");
     submit(&cluster, "before", &digits(300_000));
@@ -98,8 +103,8 @@ fn a_standing_backup_has_whatever_came_and_takes_the_place_of_a_coordinator_that
     // The standby catches up on changes made while it was stopped.
     std::fs::write(cluster.folder().join("list.txt"), "2 + 2 == 4\n10^20 + 1 == 7\n").expect("writable");
     submit(&cluster, "listed", "kind = \"expressions\"\n[expressions]\nfile = \"list.txt\"\n");
-    succeeds(&cluster.ask(&["forget", "before"]));
-    succeeds(&cluster.ask(&["propose", "team/leader", "ada"]));
+    succeeds(&cluster.run_client(&["forget", "before"]));
+    succeeds(&cluster.run_client(&["propose", "team/leader", "ada"]));
     let mut standby = stand_by(&cluster);
     wait_until_current(&cluster);
 
@@ -112,14 +117,14 @@ fn a_standing_backup_has_whatever_came_and_takes_the_place_of_a_coordinator_that
         cluster.wait_for_worker(name, |worker| worker["connected"] == true);
     }
     for name in ["long", "middle", "listed"] {
-        succeeds(&cluster.ask(&["result", name, "--out", &format!("{name}-again")]));
+        succeeds(&cluster.run_client(&["result", name, "--out", &format!("{name}-again")]));
         let value = |out: &str| std::fs::read(cluster.folder().join(format!("{name}-{out}/value.txt")));
         assert!(value("again").expect("a value") == value("first").expect("a value"), "{name}");
         let mut verify = command("coordinator");
         let certificate = format!("{name}-again/certificate.quorate");
         succeeds(&run(verify.args(["verify", &certificate]).current_dir(cluster.folder())));
     }
-    assert_eq!(succeeds(&cluster.ask(&["get", "team/leader"])), "ada");
+    assert_eq!(succeeds(&cluster.run_client(&["get", "team/leader"])), "ada");
     let mut verify = command("coordinator");
     let verified =
         run(verify.args(["ledger", "verify", "--state-dir", "copy"]).current_dir(cluster.folder()));
@@ -127,7 +132,7 @@ fn a_standing_backup_has_whatever_came_and_takes_the_place_of_a_coordinator_that
 }
 
 #[test]
-fn only_a_copy_of_the_coordinators_own_ledger_stands_by() {
+fn a_standby_needs_a_copy_of_the_coordinators_own_ledger() {
     let mut cluster = Cluster::start();
     let stand_by = |cluster: &Cluster| {
         let mut serve = command("coordinator");
@@ -135,16 +140,16 @@ fn only_a_copy_of_the_coordinators_own_ledger_stands_by() {
         run(serve.current_dir(cluster.folder()))
     };
     let refused = stand_by(&cluster);
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(2) && said.contains("coordinator backup"), "{said}");
+    let stderr = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(2) && stderr.contains("coordinator backup"), "{stderr}");
 
     // Two ledgers that diverged from the same copy cannot be synchronised.
     succeeds(&on_state(&cluster, &["backup", "copy"]));
-    succeeds(&cluster.ask(&["propose", "team/leader", "ada"]));
+    succeeds(&cluster.run_client(&["propose", "team/leader", "ada"]));
     cluster.replace_coordinator("copy");
-    succeeds(&cluster.ask(&["propose", "team/leader", "bea"]));
+    succeeds(&cluster.run_client(&["propose", "team/leader", "bea"]));
     cluster.replace_coordinator(STATE);
     let refused = stand_by(&cluster);
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(5) && said.contains("does not continue that copy"), "{said}");
+    let stderr = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(5) && stderr.contains("does not continue that copy"), "{stderr}");
 }

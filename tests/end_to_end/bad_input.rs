@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
-    process::{PATIENCE, command, run},
+    process::{TIMEOUT, command, run},
 };
 
 fn printed(output: &std::process::Output) -> String {
@@ -13,18 +13,18 @@ fn printed(output: &std::process::Output) -> String {
 }
 
 #[test]
-fn everything_wrong_in_a_job_file_is_said_at_once_and_nothing_starts() {
+fn all_errors_in_a_job_file_are_reported_at_once_and_nothing_starts() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let job = folder.path().join("bad.toml");
     let text = "name = \"bad\"\nkind = \"digits\"\n[digits]\nconstant = \"tau\"\ndecimal = 5\n[policy]\nquorum = 0\n";
     std::fs::write(&job, text).expect("writable");
     let output = run(command("coordinator").arg("submit").arg(&job).current_dir(folder.path()));
-    let said = printed(&output);
-    assert_eq!(output.status.code(), Some(2), "{said}");
+    let messages = printed(&output);
+    assert_eq!(output.status.code(), Some(2), "{messages}");
     for part in ["bad.toml:4:", "tau", "bad.toml:5:", "decimal", "decimals", "bad.toml:7:", "quorum"] {
-        assert!(said.contains(part), "`{part}` is missing in:\n{said}");
+        assert!(messages.contains(part), "`{part}` is missing in:\n{messages}");
     }
-    assert!(!said.contains("embedded cluster"), "nothing was started: {said}");
+    assert!(!messages.contains("embedded cluster"), "nothing was started: {messages}");
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn a_missing_job_file_is_named() {
 }
 
 #[test]
-fn results_do_not_overwrite_what_is_not_a_result() {
+fn results_do_not_overwrite_other_files() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let job = folder.path().join("e.toml");
     let text = "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 100\n";
@@ -64,13 +64,13 @@ fn a_worker_without_a_token_is_told_how_to_get_one() {
 }
 
 #[test]
-fn a_damaged_token_is_refused_before_anybody_is_contacted() {
+fn a_damaged_token_is_refused_before_connecting() {
     let cluster = Cluster::start();
     let token = cluster.token("alice", &[]);
     let mut damaged = token.clone();
     let last = damaged.pop();
     damaged.push(if last == Some('a') { 'b' } else { 'a' });
-    for (token, says) in [
+    for (token, expected) in [
         (damaged, "damaged"),
         ("hello".to_owned(), "not a join token"),
         (token.repeat(20), "pasted twice"),
@@ -78,7 +78,7 @@ fn a_damaged_token_is_refused_before_anybody_is_contacted() {
     ] {
         let output = run(command("worker").args(["--join", &token]));
         assert_eq!(output.status.code(), Some(2), "{}", printed(&output));
-        assert!(printed(&output).contains(says), "{}", printed(&output));
+        assert!(printed(&output).contains(expected), "{}", printed(&output));
     }
 }
 
@@ -92,14 +92,14 @@ fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_
         worker.args(["--join", token, "--state-dir"]).arg(cluster.worker_dir(name));
         quorate_tests::process::Process::start(&mut worker)
     };
-    let (code, said) = join(&foreign, "foreign").wait();
-    assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains("shows the key"), "{said}");
+    let (code, messages) = join(&foreign, "foreign").wait();
+    assert_eq!(code, Some(5), "{messages}");
+    assert!(messages.contains("shows the key"), "{messages}");
     // A token is still valid during its last second, so a worker may join. Retry with new workers until one
     // is refused.
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     let mut names = (0..).map(|number| format!("late-{number}"));
-    let (code, said) = loop {
+    let (code, messages) = loop {
         assert!(Instant::now() < deadline, "a token that has expired lets workers in");
         let mut late = join(&expired, &names.next().expect("numbers do not end"));
         if late.wait_for_any(&["joined", "error:"]).contains("error:") {
@@ -107,13 +107,16 @@ fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_
         }
         late.kill();
     };
-    assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains("expired"), "{said}");
+    assert_eq!(code, Some(5), "{messages}");
+    assert!(messages.contains("expired"), "{messages}");
     let forged = forge_expiry(&expired);
-    let (code, said) = join(&forged, "forged").wait();
-    assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains("expired") || said.contains("not issued by this coordinator"), "{said}");
-    let workers = cluster.ask(&["workers"]);
+    let (code, messages) = join(&forged, "forged").wait();
+    assert_eq!(code, Some(5), "{messages}");
+    assert!(
+        messages.contains("expired") || messages.contains("not issued by this coordinator"),
+        "{messages}"
+    );
+    let workers = cluster.run_client(&["workers"]);
     assert!(!printed(&workers).contains("foreign"), "{}", printed(&workers));
 }
 
@@ -125,20 +128,20 @@ fn forge_expiry(token: &str) -> String {
 }
 
 #[test]
-fn a_revoked_key_is_dropped_at_once_and_never_let_in_again() {
+fn a_revoked_key_is_dropped_at_once_and_never_admitted_again() {
     let mut cluster = Cluster::start();
     let spec = WorkerSpec { name: "ada", operator: "alice", ..WorkerSpec::default() };
     let worker = cluster.worker(&spec);
-    let workers = cluster.ask(&["workers", "--json"]);
+    let workers = cluster.run_client(&["workers", "--json"]);
     let workers: serde_json::Value = serde_json::from_slice(&workers.stdout).expect("JSON");
     let key = workers[0]["worker"].as_str().expect("a key").to_owned();
-    assert!(cluster.ask(&["revoke", &key]).status.success());
-    let (code, said) = worker.wait();
-    assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains("revoked"), "{said}");
-    let (code, said) = cluster.spawn_worker(&spec).wait();
-    assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains(&format!("the key {key} is revoked")), "{said}");
+    assert!(cluster.run_client(&["revoke", &key]).status.success());
+    let (code, messages) = worker.wait();
+    assert_eq!(code, Some(5), "{messages}");
+    assert!(messages.contains("revoked"), "{messages}");
+    let (code, messages) = cluster.spawn_worker(&spec).wait();
+    assert_eq!(code, Some(5), "{messages}");
+    assert!(messages.contains(&format!("the key {key} is revoked")), "{messages}");
 }
 
 #[test]

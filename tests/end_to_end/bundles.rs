@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use job::answers::Version;
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
-    process::{PATIENCE, command, run},
+    process::{TIMEOUT, command, run},
 };
 use serde_json::Value;
 use transport::Opening;
@@ -49,7 +49,7 @@ fn ballots_that_were_signed_together_are_each_proven_by_the_certificate() {
 }
 
 #[test]
-fn a_slow_worker_and_one_that_reads_nothing_hold_up_nobody() {
+fn a_slow_worker_and_one_that_reads_nothing_do_not_block_a_job() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let slow =
@@ -57,11 +57,11 @@ fn a_slow_worker_and_one_that_reads_nothing_hold_up_nobody() {
     let _slow = cluster.worker(&slow);
     let token = Token::from_text(&cluster.token("eve", &[])).expect("our coordinator's own token");
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
-    let deaf = runtime.block_on(join_and_read_nothing(&token, 77, vec![cpu("a CPU")]));
+    let unresponsive = runtime.block_on(join_and_read_nothing(&token, 77, vec![cpu("a CPU")]));
     let (code, printed) = cluster.submit(&cluster.job_file("many", &job_text(TASKS))).wait();
     assert_eq!(code, Some(0), "{printed}");
     assert_eq!(last_json(&printed)["accepted"], TASKS);
-    drop(deaf);
+    drop(unresponsive);
 }
 
 #[test]
@@ -95,7 +95,7 @@ async fn join_and_read_nothing(
 ) -> (transport::Connection, transport::Stream) {
     let key = wire::identity::SecretKey::from_seed(&[seed; 32]);
     let connection =
-        transport::connect(&key, token.coordinator, &token.address, PATIENCE).await.expect("it listens");
+        transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await.expect("it listens");
     let hello = Hello {
         protocol_version: PROTOCOL_VERSION,
         credential: Some(Credential::from(token)),
@@ -111,7 +111,7 @@ async fn join_and_read_nothing(
         }),
     };
     let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");
-    let welcome: Welcome = control.reader.require_within(PATIENCE).await.expect("an answer");
+    let welcome: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
     assert!(matches!(welcome, Welcome::Accepted { .. }), "{welcome:?}");
     (connection, control)
 }

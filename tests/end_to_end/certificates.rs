@@ -26,7 +26,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-fn a_job_leaves_a_certificate_that_holds_together_with_its_value() {
+fn a_job_produces_a_certificate_that_matches_its_value() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let job = folder.path().join("mixed.toml");
     let lines = "name = \"mixed\"\nkind = \"expressions\"\n[expressions]\nbatch = 2\n\
@@ -37,26 +37,26 @@ fn a_job_leaves_a_certificate_that_holds_together_with_its_value() {
         run(command("coordinator").arg("submit").arg(&job).arg("--out").arg(&out).arg("--no-gpu"));
     assert!(submitted.status.success(), "{}", String::from_utf8_lossy(&submitted.stderr));
     let (certificate, value) = (out.join("certificate.quorate"), out.join("value.txt"));
-    let (code, said) = verify(&[text(&certificate)]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, messages) = verify(&[text(&certificate)]);
+    assert_eq!(code, Some(0), "{messages}");
     for part in
         ["accepted: 3 of 3 tasks", "not proven", "--trust", "--value", "of embedded: agreed on 3 tasks"]
     {
-        assert!(said.contains(part), "`{part}` is missing in:\n{said}");
+        assert!(messages.contains(part), "`{part}` is missing in:\n{messages}");
     }
-    let (code, said) = verify(&[text(&certificate), "--value", text(&value), "--recheck"]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("is the accepted value") && said.contains("computed again"), "{said}");
+    let (code, messages) = verify(&[text(&certificate), "--value", text(&value), "--recheck"]);
+    assert_eq!(code, Some(0), "{messages}");
+    assert!(messages.contains("is the accepted value") && messages.contains("computed again"), "{messages}");
     let mut changed = std::fs::read(&value).expect("written");
     changed[0] ^= 1;
     std::fs::write(&value, changed).expect("writable");
-    let (code, said) = verify(&[text(&certificate), "--value", text(&value)]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("they part at byte 0, in line 1"), "{said}");
+    let (code, messages) = verify(&[text(&certificate), "--value", text(&value)]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("they part at byte 0, in line 1"), "{messages}");
 }
 
 #[test]
-fn a_certificate_of_a_cluster_names_its_operators_and_holds_against_their_keys() {
+fn a_certificate_names_its_operators_and_verifies_against_their_keys() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bob"]);
     let lines = "name = \"claims\"\nkind = \"expressions\"\n[expressions]\nbatch = 1\n\
@@ -68,29 +68,30 @@ fn a_certificate_of_a_cluster_names_its_operators_and_holds_against_their_keys()
     let (certificate, value) = (out.join("certificate.quorate"), out.join("value.txt"));
     let keys = ["ada", "bob"]
         .map(|name| cluster.worker_status(name)["worker"].as_str().expect("its key").to_owned());
-    let (code, said) = verify(&[text(&certificate), "--value", text(&value), "--trust", &keys[0], &keys[1]]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, messages) =
+        verify(&[text(&certificate), "--value", text(&value), "--trust", &keys[0], &keys[1]]);
+    assert_eq!(code, Some(0), "{messages}");
     for part in ["of ada, which you trust", "of bob, which you trust", "is the accepted value"] {
-        assert!(said.contains(part), "`{part}` is missing in:\n{said}");
+        assert!(messages.contains(part), "`{part}` is missing in:\n{messages}");
     }
     std::fs::write(&value, "true\t1 + 1 == 3\n").expect("writable");
-    let (code, said) = verify(&[text(&certificate), "--value", text(&value)]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("is not the accepted value"), "{said}");
+    let (code, messages) = verify(&[text(&certificate), "--value", text(&value)]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("is not the accepted value"), "{messages}");
 }
 
 #[test]
 fn an_old_certificate_is_checked_by_its_own_answers_and_compared_with_newer_ones() {
     let certificate = vector("old-answer.quorate");
-    let (code, said) = verify(&[text(&certificate), "--recheck"]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, messages) = verify(&[text(&certificate), "--recheck"]);
+    assert_eq!(code, Some(0), "{messages}");
     assert!(
-        said.contains("were compared with version 2, which says otherwise in 1 task, at first in expression 1: `exp(-231) > 0`"),
-        "{said}"
+        messages.contains("were compared with version 2, which says otherwise in 1 task, at first in expression 1: `exp(-231) > 0`"),
+        "{messages}"
     );
-    let (code, said) = verify(&[text(&certificate), "--recheck", "--json"]);
-    assert_eq!(code, Some(0), "{said}");
-    let found: serde_json::Value = serde_json::from_str(said.trim()).expect("JSON");
+    let (code, messages) = verify(&[text(&certificate), "--recheck", "--json"]);
+    assert_eq!(code, Some(0), "{messages}");
+    let found: serde_json::Value = serde_json::from_str(messages.trim()).expect("JSON");
     assert_eq!(found["newer_answers"]["changed_tasks"], 1);
 }
 
@@ -102,22 +103,25 @@ fn a_changed_certificate_is_refused_with_the_reason() {
     bytes[last] ^= 1;
     let changed = folder.path().join("changed.quorate");
     std::fs::write(&changed, bytes).expect("writable");
-    let (code, said) = verify(&[text(&changed), "--json"]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("\"holds\":false") && said.contains("has not signed this certificate"), "{said}");
-    let (code, said) = verify(&[text(&vector("digits-value.txt"))]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("QUORCERT"), "{said}");
-    let (code, said) = verify(&["no-such-file"]);
-    assert_eq!(code, Some(6), "{said}");
+    let (code, messages) = verify(&[text(&changed), "--json"]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(
+        messages.contains("\"holds\":false") && messages.contains("has not signed this certificate"),
+        "{messages}"
+    );
+    let (code, messages) = verify(&[text(&vector("digits-value.txt"))]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("QUORCERT"), "{messages}");
+    let (code, messages) = verify(&["no-such-file"]);
+    assert_eq!(code, Some(6), "{messages}");
 }
 
 #[test]
-fn digits_are_held_against_the_accepted_digest_and_against_known_keys() {
+fn digits_are_checked_against_the_accepted_digest_and_trusted_keys() {
     let (certificate, value) = (vector("digits.quorate"), vector("digits-value.txt"));
-    let (code, said) = verify(&[text(&certificate), "--value", text(&value), "--recheck", "--json"]);
-    assert_eq!(code, Some(0), "{said}");
-    let found: serde_json::Value = serde_json::from_str(said.trim()).expect("JSON");
+    let (code, messages) = verify(&[text(&certificate), "--value", text(&value), "--recheck", "--json"]);
+    assert_eq!(code, Some(0), "{messages}");
+    let found: serde_json::Value = serde_json::from_str(messages.trim()).expect("JSON");
     assert_eq!(found["value"]["bytes"], 12);
     assert_eq!(found["rechecked_tasks"], 1);
     assert_eq!(found["findings"]["wrong_together_min"], 2);
@@ -127,22 +131,22 @@ fn digits_are_held_against_the_accepted_digest_and_against_known_keys() {
         .flatten()
         .filter_map(|worker| Some(worker["worker"].as_str()?.to_owned()))
         .collect();
-    let (code, said) = verify(&[text(&certificate), "--trust", &keys[0], &keys[1]]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("which you trust"), "{said}");
-    let (code, said) = verify(&[text(&certificate), "--trust", &keys[0]]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("are among the keys that you trust"), "{said}");
-    let (code, said) = verify(&[text(&certificate), "--value", text(&certificate)]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("is not the accepted value"), "{said}");
+    let (code, messages) = verify(&[text(&certificate), "--trust", &keys[0], &keys[1]]);
+    assert_eq!(code, Some(0), "{messages}");
+    assert!(messages.contains("which you trust"), "{messages}");
+    let (code, messages) = verify(&[text(&certificate), "--trust", &keys[0]]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("are among the keys that you trust"), "{messages}");
+    let (code, messages) = verify(&[text(&certificate), "--value", text(&certificate)]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("is not the accepted value"), "{messages}");
     let folder = tempfile::tempdir().expect("a temporary folder");
     let empty = folder.path().join("empty.txt");
     std::fs::write(&empty, "").expect("writable");
-    let (code, said) = verify(&[text(&certificate), "--value", text(&empty)]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("is not the accepted value: it is empty"), "{said}");
-    let (code, said) = verify(&[text(folder.path())]);
-    assert_eq!(code, Some(6), "{said}");
-    assert!(said.contains("it is a folder; name the file in it"), "{said}");
+    let (code, messages) = verify(&[text(&certificate), "--value", text(&empty)]);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("is not the accepted value: it is empty"), "{messages}");
+    let (code, messages) = verify(&[text(folder.path())]);
+    assert_eq!(code, Some(6), "{messages}");
+    assert!(messages.contains("it is a folder; name the file in it"), "{messages}");
 }

@@ -63,7 +63,7 @@ fn assert_pi(cluster: &Cluster, submitted: Process) {
 }
 
 #[test]
-fn a_worker_killed_in_the_middle_of_a_computation_goes_on_from_its_checkpoint() {
+fn a_worker_killed_during_a_computation_resumes_from_its_checkpoint() {
     let (mut cluster, submitted) = killed_in_the_middle();
     assert!(!pieces(&cluster.worker_dir("ada").join("checkpoints")).is_empty());
     let mut worker = cluster.worker(&ADA);
@@ -74,7 +74,7 @@ fn a_worker_killed_in_the_middle_of_a_computation_goes_on_from_its_checkpoint() 
 }
 
 #[test]
-fn a_checkpoint_that_was_damaged_is_told_of_and_computed_again() {
+fn a_damaged_checkpoint_is_reported_and_recomputed() {
     let (mut cluster, submitted) = killed_in_the_middle();
     for piece in pieces(&cluster.worker_dir("ada").join("checkpoints")) {
         let mut bytes = fs::read(&piece).expect("readable");
@@ -90,14 +90,14 @@ fn a_checkpoint_that_was_damaged_is_told_of_and_computed_again() {
 }
 
 #[test]
-fn a_job_computed_alone_goes_on_from_its_checkpoint_as_well() {
+fn a_job_computed_alone_resumes_from_its_checkpoint() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let job = folder.path().join("pi.toml");
     fs::write(&job, PI).expect("writable");
-    let kept = folder.path().join("kept");
+    let checkpoint_dir = folder.path().join("kept");
     let start = || {
         let mut command = command("worker");
-        command.arg("compute").arg(&job).arg("--checkpoints").arg(&kept);
+        command.arg("compute").arg(&job).arg("--checkpoints").arg(&checkpoint_dir);
         command.args(["--checkpoint-every", "0s", "--log", "worker=debug"]);
         Process::start(&mut command)
     };
@@ -107,11 +107,11 @@ fn a_job_computed_alone_goes_on_from_its_checkpoint_as_well() {
     let (code, printed) = start().wait();
     assert_eq!(code, Some(0), "{printed}");
     assert!(printed.contains("resumed from a checkpoint"), "{printed}");
-    assert_eq!(pieces(&kept.join("checkpoints")), Vec::<PathBuf>::new());
+    assert_eq!(pieces(&checkpoint_dir.join("checkpoints")), Vec::<PathBuf>::new());
 }
 
 #[test]
-fn a_folder_that_takes_no_checkpoints_is_refused_before_anything_is_computed() {
+fn an_unwritable_checkpoint_directory_is_refused_before_computing() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let (job, out) = (folder.path().join("pi.toml"), folder.path().join("pi.txt"));
     fs::write(&job, PI).expect("writable");

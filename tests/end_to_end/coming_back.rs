@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use quorate_tests::{
     cluster::{Cluster, STATE, WorkerSpec, last_json},
-    process::{PATIENCE, Process, command},
+    process::{Process, TIMEOUT, command},
     relay::Relay,
 };
 use transport::{Connection, Listener, ListenerConfig, Opening, Stream};
@@ -19,13 +19,13 @@ use wire::{
 fn submit_detached(cluster: &Cluster) -> String {
     let text = "name = \"squares\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"2 * 2 == 4\"]\n";
     let job = cluster.job_file("squares", text);
-    let detached = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
+    let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));
     printed["job_id"].as_str().expect("an id").to_owned()
 }
 
 #[test]
-fn workers_wait_while_another_coordinator_stands_at_their_address_and_come_back() {
+fn workers_wait_while_another_coordinator_uses_the_address_and_then_rejoin() {
     let mut cluster = Cluster::start();
     let mut workers = cluster.honest_workers(&["ada", "bea"]);
     cluster.replace_coordinator("another");
@@ -36,12 +36,12 @@ fn workers_wait_while_another_coordinator_stands_at_their_address_and_come_back(
     for worker in &mut workers {
         worker.wait_for("joined");
     }
-    let asked = cluster.ask(&["ask", "2 + 2 == 4"]);
+    let asked = cluster.run_client(&["ask", "2 + 2 == 4"]);
     assert_eq!(asked.status.code(), Some(0), "{}", String::from_utf8_lossy(&asked.stderr));
 }
 
 #[test]
-fn after_a_crash_of_the_coordinator_workers_are_told_at_once_and_a_question_gets_its_answer() {
+fn after_a_coordinator_crash_workers_notice_at_once_and_a_question_is_answered() {
     let mut cluster = Cluster::start();
     let mut workers = ["ada", "bea"].map(|name| {
         let misbehave = Some("slow=2s");
@@ -58,17 +58,17 @@ fn after_a_crash_of_the_coordinator_workers_are_told_at_once_and_a_question_gets
         assert!(gone.contains("restarted"), "{gone}");
         worker.wait_for("joined");
     }
-    let (code, said) = asked.wait();
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("asking again") && said.lines().any(|line| line == "true"), "{said}");
+    let (code, messages) = asked.wait();
+    assert_eq!(code, Some(0), "{messages}");
+    assert!(messages.contains("asking again") && messages.lines().any(|line| line == "true"), "{messages}");
 }
 
 #[tokio::test]
-async fn a_node_of_another_version_is_told_what_to_install_and_that_it_may_come_back() {
+async fn a_node_of_another_version_is_refused_temporarily_with_what_to_install() {
     let cluster = Cluster::start();
     let token = Token::from_text(&cluster.token("ada", &["--client"])).expect("a token");
     for protocol_version in [1, PROTOCOL_VERSION + 1] {
-        let (_connection, welcome) = enter(&token, protocol_version).await;
+        let (_connection, welcome) = connect_client(&token, protocol_version).await;
         let Welcome::Refused { reason, temporary: true, .. } = welcome else { panic!("{welcome:?}") };
         let install = format!("install quorate {} on both sides", env!("CARGO_PKG_VERSION"));
         assert!(reason.contains(&install), "{reason}");
@@ -76,9 +76,9 @@ async fn a_node_of_another_version_is_told_what_to_install_and_that_it_may_come_
 }
 
 /// Connects as a mock client, and returns the coordinator's response to its hello.
-async fn enter(token: &Token, protocol_version: u32) -> (Connection, Welcome) {
+async fn connect_client(token: &Token, protocol_version: u32) -> (Connection, Welcome) {
     let key = SecretKey::from_seed(&[2; 32]);
-    let connection = transport::connect(&key, token.coordinator, &token.address, PATIENCE).await;
+    let connection = transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await;
     let connection = connection.expect("it listens");
     let hello = Hello {
         protocol_version,
@@ -86,19 +86,19 @@ async fn enter(token: &Token, protocol_version: u32) -> (Connection, Welcome) {
         introduction: Introduction::Client,
     };
     let opened = connection.open_stream(&Opening::Control(hello)).await;
-    let welcome = opened.expect("a stream").reader.require_within(PATIENCE).await.expect("an answer");
+    let welcome = opened.expect("a stream").reader.require_within(TIMEOUT).await.expect("an answer");
     (connection, welcome)
 }
 
 /// Submits a job. Returns all responses until the job is finished if `follow` is set, and otherwise only the
 /// first.
-async fn submitted(connection: &Connection, text: &str, nonce: [u8; 16], follow: bool) -> Vec<Response> {
+async fn submit(connection: &Connection, text: &str, nonce: [u8; 16], follow: bool) -> Vec<Response> {
     let submit = Request::Submit { user: 0, job_bytes: text.len() as u64, file_bytes: None, follow, nonce };
     let mut stream = connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
     stream.writer.send_bytes(text.to_owned().into()).await.expect("it is sent");
     let mut answers = Vec::new();
     loop {
-        answers.push(stream.reader.require_within(PATIENCE).await.expect("an answer"));
+        answers.push(stream.reader.require_within(TIMEOUT).await.expect("an answer"));
         if !follow || matches!(answers.last(), Some(Response::Result { .. } | Response::Error(_))) {
             return answers;
         }
@@ -112,32 +112,32 @@ async fn a_submission_that_is_sent_again_is_the_same_job_also_after_a_crash() {
     let text = "name = \"sum\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"2 + 2 == 4\"]\n";
     let mut jobs = Vec::new();
     for nonce in [[1; 16], [1; 16], [2; 16]] {
-        let (connection, _) = enter(&token, PROTOCOL_VERSION).await;
-        jobs.extend(submitted(&connection, text, nonce, false).await);
+        let (connection, _) = connect_client(&token, PROTOCOL_VERSION).await;
+        jobs.extend(submit(&connection, text, nonce, false).await);
     }
     assert!(jobs[0] == jobs[1] && jobs[0] != jobs[2], "{jobs:?}");
     // Questions are not deduplicated. They are dropped after a while, so a repeated one could otherwise be
     // recorded twice under one id.
-    let (connection, _) = enter(&token, PROTOCOL_VERSION).await;
+    let (connection, _) = connect_client(&token, PROTOCOL_VERSION).await;
     let question = job::ask_job_text("2 + 2 == 4");
-    let first = submitted(&connection, &question, [1; 16], false).await;
-    assert_ne!(first, submitted(&connection, &question, [1; 16], false).await);
+    let first = submit(&connection, &question, [1; 16], false).await;
+    assert_ne!(first, submit(&connection, &question, [1; 16], false).await);
     cluster.crash_coordinator();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     // In the second round, the job is already finished.
     for _ in 0..2 {
-        let (connection, _) = enter(&token, PROTOCOL_VERSION).await;
-        let answers = submitted(&connection, text, [1; 16], true).await;
+        let (connection, _) = connect_client(&token, PROTOCOL_VERSION).await;
+        let answers = submit(&connection, text, [1; 16], true).await;
         assert_eq!(answers[0], jobs[0]);
         assert!(matches!(answers.last(), Some(Response::Result { tasks: 1, .. })), "{answers:?}");
     }
-    let status = cluster.ask(&["status", "--json"]).stdout;
+    let status = cluster.run_client(&["status", "--json"]).stdout;
     let jobs: serde_json::Value = serde_json::from_slice(&status).expect("JSON");
     assert_eq!(jobs.as_array().map(Vec::len), Some(4), "{jobs}");
 }
 
 #[test]
-fn what_has_begun_goes_on_when_the_coordinator_was_started_again() {
+fn a_running_computation_survives_a_coordinator_restart() {
     let mut cluster = Cluster::start();
     let spec =
         WorkerSpec { name: "ada", operator: "ada", misbehave: Some("slow=1h"), ..WorkerSpec::default() };
@@ -160,11 +160,11 @@ async fn next_hello(listener: &mut Listener) -> (Connection, Stream) {
         assert!(matches!(opening, Opening::Control(_)), "{opening:?}");
         (connection, stream)
     };
-    tokio::time::timeout(PATIENCE, hello).await.expect("the worker comes")
+    tokio::time::timeout(TIMEOUT, hello).await.expect("the worker comes")
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refusal_that_can_end_is_said_once_and_ends_by_itself() {
+async fn a_temporary_refusal_is_logged_once_and_retried() {
     let key = SecretKey::from_seed(&[1; 32]);
     let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
     let mut listener = Listener::bind(&key, loopback, ListenerConfig::default()).expect("a free port");
@@ -180,7 +180,7 @@ async fn a_refusal_that_can_end_is_said_once_and_ends_by_itself() {
         let refusal =
             Welcome::Refused { reason: reason.to_owned(), temporary: true, coordinators: Vec::new() };
         stream.writer.send(&refusal).await.expect("the worker listens");
-        tokio::time::timeout(PATIENCE, connection.closed()).await.expect("the worker leaves");
+        tokio::time::timeout(TIMEOUT, connection.closed()).await.expect("the worker leaves");
     }
     let (_connection, mut stream) = next_hello(&mut listener).await;
     let welcome =
@@ -188,13 +188,13 @@ async fn a_refusal_that_can_end_is_said_once_and_ends_by_itself() {
     stream.writer.send(&welcome).await.expect("the worker listens");
     worker.wait_for("joined");
     worker.interrupt();
-    let (code, said) = worker.wait();
-    assert_eq!(code, Some(0), "{said}");
-    assert_eq!(said.matches(reason).count(), 1, "{said}");
+    let (code, messages) = worker.wait();
+    assert_eq!(code, Some(0), "{messages}");
+    assert_eq!(messages.matches(reason).count(), 1, "{messages}");
 }
 
 #[test]
-fn what_nobody_wants_any_more_is_stopped_when_its_worker_comes_back() {
+fn an_abandoned_task_is_cancelled_when_its_worker_rejoins() {
     let mut cluster = Cluster::start();
     let relay = Relay::to(cluster.address());
     let mut far = cluster.worker(&WorkerSpec {
@@ -208,7 +208,7 @@ fn what_nobody_wants_any_more_is_stopped_when_its_worker_comes_back() {
     far.wait_for("leased");
     // Long enough for both sides to time the connection out.
     relay.cut_for(Duration::from_secs(13));
-    assert!(cluster.ask(&["abandon", &job]).status.success());
+    assert!(cluster.run_client(&["abandon", &job]).status.success());
     far.wait_for("the connection to the coordinator is gone");
     far.wait_for("joined");
     far.wait_for("the replica was cancelled");
@@ -222,8 +222,11 @@ fn a_state_directory_in_use_is_refused_with_its_holder_and_the_remedy() {
     let mut serve = command("coordinator");
     serve.args(["serve", "--listen", cluster.address(), "--state-dir"]).arg(cluster.folder().join(STATE));
     for second in [cluster.spawn_worker(&spec), Process::start(&mut serve)] {
-        let (code, said) = second.wait();
-        assert_eq!(code, Some(6), "{said}");
-        assert!(said.contains("is in use by the process ") && said.contains("--state-dir"), "{said}");
+        let (code, messages) = second.wait();
+        assert_eq!(code, Some(6), "{messages}");
+        assert!(
+            messages.contains("is in use by the process ") && messages.contains("--state-dir"),
+            "{messages}"
+        );
     }
 }

@@ -23,14 +23,14 @@ fn slow_workers(cluster: &mut Cluster, delay: &str) -> Vec<Process> {
 }
 
 fn detach(cluster: &Cluster, job: &Path) -> String {
-    let detached = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
+    let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));
     printed["job_id"].as_str().expect("an id").to_owned()
 }
 
 /// Returns the number of accepted tasks of the only job, as reported to a client.
 fn accepted(cluster: &Cluster) -> u64 {
-    let status = cluster.ask(&["status", "--json"]);
+    let status = cluster.run_client(&["status", "--json"]);
     let status: Value = serde_json::from_slice(&status.stdout).expect("JSON");
     status[0]["progress"]["accepted"].as_u64().expect("a number")
 }
@@ -38,13 +38,16 @@ fn accepted(cluster: &Cluster) -> u64 {
 /// Polls until at least `least` tasks are accepted. Each poll takes a round trip, and the number of polls is
 /// bounded.
 fn wait_until_accepted(cluster: &Cluster, least: u64) -> u64 {
-    (0..100_000).map(|_| accepted(cluster)).find(|accepted| *accepted >= least).expect("the job makes progress")
+    (0..100_000)
+        .map(|_| accepted(cluster))
+        .find(|accepted| *accepted >= least)
+        .expect("the job makes progress")
 }
 
 fn fetch(cluster: &Cluster, id: &str) {
     let out = cluster.folder().join("out");
     let fetched = (0..100_000)
-        .map(|_| cluster.ask(&["result", &id[..8], "--out", out.to_str().expect("UTF-8")]))
+        .map(|_| cluster.run_client(&["result", &id[..8], "--out", out.to_str().expect("UTF-8")]))
         .find(|fetched| !String::from_utf8_lossy(&fetched.stderr).contains("still running"))
         .expect("the job ends");
     assert!(fetched.status.success(), "{}", String::from_utf8_lossy(&fetched.stderr));
@@ -52,7 +55,7 @@ fn fetch(cluster: &Cluster, id: &str) {
 
 /// Kills the coordinator `kills` times during a job of `tasks` checks. Verifies that reported progress is
 /// never lost and that no decided task runs again.
-fn kill_again_and_again(tasks: u64, kills: u64) {
+fn kill_repeatedly(tasks: u64, kills: u64) {
     let mut cluster = Cluster::start();
     let workers = slow_workers(&mut cluster, "slow=50ms");
     let checks: Vec<String> = (0..tasks).map(|n| format!("\"{n} * {n} == {}\"", n * n)).collect();
@@ -63,12 +66,12 @@ fn kill_again_and_again(tasks: u64, kills: u64) {
     let id = detach(&cluster, &cluster.job_file("squares", &text));
     let mut leases_allowed = 3 * tasks;
     for kill in 1..=kills {
-        let told = wait_until_accepted(&cluster, kill * tasks * 4 / 5 / kills);
+        let reported = wait_until_accepted(&cluster, kill * tasks * 4 / 5 / kills);
         cluster.crash_coordinator();
         let remembered = accepted(&cluster);
-        assert!(remembered >= told, "{told} tasks were reported accepted, but {remembered} survived");
+        assert!(remembered >= reported, "{reported} tasks were reported accepted, but {remembered} survived");
         // Every undecided task may be leased again.
-        leases_allowed += 3 * (tasks - told);
+        leases_allowed += 3 * (tasks - reported);
     }
     fetch(&cluster, &id);
     let results = cluster.results();
@@ -88,14 +91,14 @@ fn kill_again_and_again(tasks: u64, kills: u64) {
 }
 
 #[test]
-fn a_coordinator_killed_twenty_times_among_a_thousand_tasks_goes_on_and_runs_no_decided_task_again() {
-    kill_again_and_again(1000, 20);
+fn a_coordinator_killed_twenty_times_resumes_and_reruns_no_decided_task() {
+    kill_repeatedly(1000, 20);
 }
 
 #[test]
 #[ignore = "long: ten minutes"]
-fn a_coordinator_killed_two_hundred_times_loses_nothing_that_it_said() {
-    kill_again_and_again(10_000, 200);
+fn a_coordinator_killed_two_hundred_times_loses_nothing_that_it_reported() {
+    kill_repeatedly(10_000, 200);
 }
 
 #[test]

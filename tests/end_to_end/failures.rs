@@ -53,24 +53,24 @@ fn ctrl_c_twice_stops_the_job_writes_nothing_and_has_its_own_exit_code() {
     let (code, printed) = submitted.wait();
     assert_eq!(code, Some(130), "{printed}");
     assert!(!cluster.folder().join("out").exists());
-    let status = cluster.ask(&["status", "--json"]);
+    let status = cluster.run_client(&["status", "--json"]);
     let status: serde_json::Value = serde_json::from_slice(&status.stdout).expect("JSON");
     assert_eq!(status[0]["progress"]["state"], "abandoned");
 }
 
 #[test]
-fn a_detached_job_goes_on_and_its_results_are_fetched_later() {
+fn a_detached_job_keeps_running_and_its_results_are_fetched_later() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let job = cluster.job_file("e", E);
-    let detached = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
+    let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));
     let id = printed["job_id"].as_str().expect("an id").to_owned();
     let out = cluster.folder().join("out");
     // `result` fails while the job runs. Each poll takes one round trip, so the loop ends soon after the job
     // does.
     let fetched = (0..10_000)
-        .map(|_| cluster.ask(&["result", &id[..8], "--out", out.to_str().expect("UTF-8")]))
+        .map(|_| cluster.run_client(&["result", &id[..8], "--out", out.to_str().expect("UTF-8")]))
         .find(|fetched| !String::from_utf8_lossy(&fetched.stderr).contains("still running"))
         .expect("the job ends");
     assert!(fetched.status.success(), "{}", String::from_utf8_lossy(&fetched.stderr));
@@ -92,7 +92,7 @@ fn a_killed_worker_that_starts_again_with_its_state_finishes_the_job() {
     let (code, printed) = submitted.wait();
     assert_eq!(code, Some(0), "{printed}");
     assert!(cluster.results().value.starts_with(E_BEGINS));
-    let workers = cluster.ask(&["workers", "--json"]);
+    let workers = cluster.run_client(&["workers", "--json"]);
     let workers: serde_json::Value = serde_json::from_slice(&workers.stdout).expect("JSON");
     assert_eq!(workers.as_array().map(Vec::len), Some(3), "it came back under its own key");
 }
@@ -130,7 +130,7 @@ fn a_connection_cut_for_ten_seconds_delays_the_job_and_changes_nothing_else() {
 
 #[test]
 #[cfg(unix)]
-fn a_worker_that_stops_goes_on_standby_and_catches_up_when_it_goes_on() {
+fn a_suspended_worker_is_put_on_standby_and_catches_up_when_resumed() {
     let mut cluster = Cluster::start();
     let _ada = cluster.honest_workers(&["ada"]);
     let mut mallory = cluster.worker(&WorkerSpec {
@@ -143,7 +143,7 @@ fn a_worker_that_stops_goes_on_standby_and_catches_up_when_it_goes_on() {
     // suspended.
     let first = cluster.submit(&cluster.job_file("e", E));
     cluster.wait_for_worker("mallory", |status| status["ballots"] == 1);
-    mallory.stop();
+    mallory.suspend();
     let two_of_two = E.replace("quorum = 3", "quorum = 2\nreplicas = 2");
     let (job, out) = (cluster.job_file("e-again", &two_of_two), cluster.folder().join("out-again"));
     let [job, out] = [&job, &out].map(|path| path.to_str().expect("UTF-8"));
@@ -159,7 +159,7 @@ fn a_worker_that_stops_goes_on_standby_and_catches_up_when_it_goes_on() {
         assert_eq!(last_json(&printed)["status"], "reconciled");
     }
     assert!(cluster.results().value.starts_with(E_BEGINS));
-    mallory.go_on();
+    mallory.resume();
     mallory.wait_for("corrected");
     cluster.wait_for_worker("mallory", |status| status["liveness"] == "alive");
 }

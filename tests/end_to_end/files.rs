@@ -8,7 +8,7 @@ use quorate_tests::process::{command, run};
 const JOB: &str = "name = \"a\"\nkind = \"expressions\"\n[expressions]\nfile = \"list.txt\"\n";
 const LIST: &str = "# café\n2 + 2 == 5\n3 + 3 == 6\n";
 
-fn wide(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
     format!("\u{feff}{text}").encode_utf16().flat_map(bytes).collect()
 }
 
@@ -35,13 +35,13 @@ fn a_job_is_the_same_whichever_program_saved_its_files() {
             text.replace('\n', "\r").into_bytes(),
             text.replacen('\n', "\r", 1).into_bytes(),
             text.replace(' ', "\u{a0}").into_bytes(),
-            wide(text, u16::to_le_bytes),
-            wide(text, u16::to_be_bytes),
+            utf16(text, u16::to_le_bytes),
+            utf16(text, u16::to_be_bytes),
         ]
     };
     for (job, list) in saved(JOB).into_iter().zip(saved(LIST)) {
-        let (code, said, value) = computed(folder.path(), &job, &list);
-        assert_eq!(code, Some(0), "{said}");
+        let (code, messages, value) = computed(folder.path(), &job, &list);
+        assert_eq!(code, Some(0), "{messages}");
         assert_eq!(value, "false\t2 + 2 == 5\ntrue\t3 + 3 == 6\n");
     }
 }
@@ -49,13 +49,13 @@ fn a_job_is_the_same_whichever_program_saved_its_files() {
 #[test]
 fn a_file_in_another_encoding_and_one_over_the_limit_are_refused_by_both_programs_alike() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let refused = |says: &str| {
+    let refused = |expected: &str| {
         for (program, arguments) in [("worker", &["compute"][..]), ("coordinator", &["submit", "--embedded"])]
         {
             let output = run(command(program).args(arguments).arg(folder.path().join("job.toml")));
-            let said = String::from_utf8_lossy(&output.stderr).into_owned();
-            assert_eq!(output.status.code(), Some(2), "{said}");
-            assert!(said.contains(says), "{program}: {said}");
+            let messages = String::from_utf8_lossy(&output.stderr).into_owned();
+            assert_eq!(output.status.code(), Some(2), "{messages}");
+            assert!(messages.contains(expected), "{program}: {messages}");
         }
     };
     computed(folder.path(), JOB.as_bytes(), b"2 + 2 == 4\n# caf\xe9\n");
@@ -69,11 +69,11 @@ fn a_file_in_another_encoding_and_one_over_the_limit_are_refused_by_both_program
 }
 
 #[test]
-fn a_value_in_another_layout_is_accepted_and_of_other_digits_the_first_place_is_named() {
+fn a_value_in_another_layout_is_accepted_and_the_first_wrong_digit_is_named() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let certificate =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/record/tests/vectors/digits.quorate");
-    for (value, code, says) in [
+    for (value, code, expected) in [
         ("2.7182818284", 0, "all 12 bytes of it"),
         ("2.7182818284\r\n", 0, "in another layout"),
         ("e = 2.\n71828 18284 : 10\n", 0, "in another layout"),
@@ -83,8 +83,8 @@ fn a_value_in_another_layout_is_accepted_and_of_other_digits_the_first_place_is_
         let file = folder.path().join("value.txt");
         fs::write(&file, value).expect("writable");
         let output = run(command("coordinator").arg("verify").arg(&certificate).arg("--value").arg(&file));
-        let said = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{value:?}: {said}");
-        assert!(said.contains(says), "{value:?}: {said}");
+        let messages = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{value:?}: {messages}");
+        assert!(messages.contains(expected), "{value:?}: {messages}");
     }
 }

@@ -11,8 +11,8 @@ use std::{
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
-    group::Group,
-    process::{PATIENCE, Process, command, program, run, succeeds, until},
+    group::CoordinatorGroup,
+    process::{Process, TIMEOUT, command, program, run, succeeds, until},
 };
 use serde_json::Value;
 use wire::{
@@ -26,13 +26,13 @@ struct Gateway {
     key: String,
 }
 
-struct Answer {
+struct GatewayResponse {
     status: u16,
     headers: String,
     body: String,
 }
 
-impl Answer {
+impl GatewayResponse {
     fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {}", self.body))
     }
@@ -59,9 +59,9 @@ impl Gateway {
     }
 
     /// Sends one request on a new connection, which closes after the response.
-    fn send(&self, request: &str, headers: &[&str], body: &str) -> Answer {
+    fn send(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
         let mut stream = TcpStream::connect(&self.address).expect("it listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a valid timeout");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
         let own = if headers.iter().any(|header| header.starts_with("Host:")) {
             String::new()
         } else {
@@ -77,17 +77,17 @@ impl Gateway {
         stream.read_to_string(&mut answer).expect("it answers in time");
         let (headers, body) = answer.split_once("\r\n\r\n").expect("headers end");
         let status = headers.split(' ').nth(1).and_then(|status| status.parse().ok()).expect("a status");
-        Answer { status, headers: headers.to_lowercase(), body: body.to_owned() }
+        GatewayResponse { status, headers: headers.to_lowercase(), body: body.to_owned() }
     }
 
-    fn with_key(&self, request: &str, headers: &[&str], body: &str) -> Answer {
+    fn with_key(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
         let key = format!("Authorization: Bearer {}", self.key);
         self.send(request, &[&[&*key], headers].concat(), body)
     }
 }
 
 #[test]
-fn only_who_has_the_key_and_comes_under_a_right_name_is_let_in() {
+fn a_request_needs_the_key_and_an_allowed_host() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
     assert_eq!(gateway.send("GET /healthz", &[], "").status, 200);
@@ -168,7 +168,7 @@ fn a_job_is_submitted_followed_and_read_in_parts() {
 }
 
 #[test]
-fn an_expression_is_asked_and_an_entry_of_the_ledger_proves_itself() {
+fn a_question_is_answered_and_a_ledger_entry_has_a_valid_proof() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let gateway = Gateway::start(&cluster);
@@ -193,7 +193,7 @@ fn an_expression_is_asked_and_an_entry_of_the_ledger_proves_itself() {
     let entry: Vec<u8> = (0..bytes.len() / 2)
         .map(|at| u8::from_str_radix(&bytes[2 * at..2 * at + 2], 16).expect("a byte"))
         .collect();
-    assert!(ProvenEntry { head, path, entry }.holds(head.head.coordinator), "{first}");
+    assert!(ProvenEntry { head, path, entry }.is_valid(head.head.coordinator), "{first}");
     assert!(position > 0 && head.head.tree.size > position && first["entry"].is_object(), "{first}");
     assert_eq!(gateway.with_key("GET /api/v1/ledger/first", &[], "").status, 400);
     let beyond = gateway.with_key("GET /api/v1/ledger/1000000", &[], "");
@@ -201,7 +201,7 @@ fn an_expression_is_asked_and_an_entry_of_the_ledger_proves_itself() {
 }
 
 #[test]
-fn whoever_comes_beyond_the_last_place_is_told_so_and_the_others_go_on() {
+fn a_connection_beyond_the_limit_is_refused_and_the_others_are_served() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
     let mut idle: Vec<TcpStream> = Vec::new();
@@ -220,14 +220,14 @@ fn whoever_comes_beyond_the_last_place_is_told_so_and_the_others_go_on() {
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     // An idle connection is closed after a timeout.
     let mut silent = idle.remove(0);
-    silent.set_read_timeout(Some(PATIENCE)).expect("a valid timeout");
+    silent.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
     assert_eq!(silent.read(&mut [0]).expect("it is closed"), 0);
     let again = gateway.with_key("GET /api/v1/jobs", &[], "");
     assert_eq!(again.status, 200, "{}", again.body);
 }
 
 #[test]
-fn what_was_submitted_is_in_the_next_list_however_often_others_look() {
+fn a_submitted_job_is_in_the_next_list_despite_concurrent_requests() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
     for number in 0..20 {
@@ -236,9 +236,9 @@ fn what_was_submitted_is_in_the_next_list_however_often_others_look() {
         // Another client lists the jobs at the same moment.
         let mut other = TcpStream::connect(&gateway.address).expect("it listens");
         let (host, key) = (&gateway.address, &gateway.key);
-        let look =
+        let list_request =
             format!("GET /api/v1/jobs HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {key}\r\n\r\n");
-        other.write_all(look.as_bytes()).expect("it reads");
+        other.write_all(list_request.as_bytes()).expect("it reads");
         assert_eq!(gateway.with_key("POST /api/v1/jobs", &[], &text).status, 201);
         let listed = gateway.with_key(&format!("GET /api/v1/jobs?name=job-{number}"), &[], "");
         assert_eq!(listed.json().as_array().map(Vec::len), Some(1), "{}", listed.body);
@@ -246,13 +246,13 @@ fn what_was_submitted_is_in_the_next_list_however_often_others_look() {
 }
 
 #[test]
-fn a_program_hears_that_a_job_has_ended() {
+fn a_program_is_notified_when_a_job_ends() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    let [program, told] = ["notify", "told"].map(|name| cluster.folder().join(name));
+    let [program, received] = ["notify", "told"].map(|name| cluster.folder().join(name));
     let script = format!(
         "#!/bin/sh\nprintf '%s' \"$QUORATE_EVENT $QUORATE_JOB_STATE $QUORATE_JOB_NAME\" >{0}.part && mv {0}.part {0}\n",
-        told.display()
+        received.display()
     );
     fs::write(&program, script).expect("writable");
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the test owns the file");
@@ -260,17 +260,17 @@ fn a_program_hears_that_a_job_has_ended() {
     let text = "name = \"hundred\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100\n";
     let submitted = gateway.with_key("POST /api/v1/jobs", &[], text);
     assert_eq!(submitted.status, 201, "{}", submitted.body);
-    let deadline = Instant::now() + PATIENCE;
-    while !told.exists() {
+    let deadline = Instant::now() + TIMEOUT;
+    while !received.exists() {
         assert!(Instant::now() < deadline, "the notification program never ran");
         // The round trip paces the loop.
         gateway.with_key("GET /api/v1/jobs", &[], "");
     }
-    assert_eq!(fs::read_to_string(told).expect("readable"), "ended reconciled hundred");
+    assert_eq!(fs::read_to_string(received).expect("readable"), "ended reconciled hundred");
 }
 
 #[test]
-fn a_collector_of_traces_hears_of_a_job_that_has_ended() {
+fn a_trace_collector_receives_a_span_when_a_job_ends() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let collector = TcpListener::bind("127.0.0.1:0").expect("a port");
@@ -284,17 +284,17 @@ fn a_collector_of_traces_hears_of_a_job_that_has_ended() {
     let text = "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1 == 2\"]\n";
     assert_eq!(gateway.with_key("POST /api/v1/jobs", &[], text).status, 201);
     let (mut stream, _) = collector.accept().expect("the gateway connects");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a valid timeout");
-    let (mut told, mut piece) = (Vec::new(), [0; 4096]);
-    while !String::from_utf8_lossy(&told).contains("quorate.corrections") {
+    stream.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
+    let (mut received, mut piece) = (Vec::new(), [0; 4096]);
+    while !String::from_utf8_lossy(&received).contains("quorate.corrections") {
         let length = stream.read(&mut piece).expect("more of the request");
-        assert!(length > 0, "{}", String::from_utf8_lossy(&told));
-        told.extend(&piece[..length]);
+        assert!(length > 0, "{}", String::from_utf8_lossy(&received));
+        received.extend(&piece[..length]);
     }
-    let told = String::from_utf8_lossy(&told).into_owned();
+    let received = String::from_utf8_lossy(&received).into_owned();
     assert!(
-        told.starts_with("POST /v1/traces") && told.contains("sums") && told.contains("basement"),
-        "{told}"
+        received.starts_with("POST /v1/traces") && received.contains("sums") && received.contains("basement"),
+        "{received}"
     );
     stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").expect("it reads");
 }
@@ -345,14 +345,14 @@ print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 fn the_cluster_is_shown_in_a_terminal() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
-    assert_eq!(cluster.ask(&["submit", "pi-hex-digits", "--detach"]).status.code(), Some(0));
+    assert_eq!(cluster.run_client(&["submit", "pi-hex-digits", "--detach"]).status.code(), Some(0));
     let mut python = Command::new("python3");
     python.args(["-c", IN_A_TERMINAL, "jobs: pi-hex-digits workers: ada bea alive"]);
     python.arg(program("coordinator")).args(["top", "--coordinator", cluster.address(), "--state-dir"]);
     let shown = run(python.arg(cluster.state_dir()).env("TERM", "xterm"));
     assert_eq!(succeeds(&shown), "0");
     // Without a terminal, `top` fails and suggests `status`.
-    let elsewhere = cluster.ask(&["top"]);
+    let elsewhere = cluster.run_client(&["top"]);
     assert!(String::from_utf8_lossy(&elsewhere.stderr).contains("coordinator status"), "{elsewhere:?}");
 }
 
@@ -458,7 +458,7 @@ fn a_dissent_stays_among_the_votes_and_questions_take_no_memory() {
 
 #[test]
 fn the_metrics_report_a_lost_majority() {
-    let mut group = Group::start(2);
+    let mut group = CoordinatorGroup::start(2);
     let mut gateway = command("quorate-gateway");
     gateway.args(["--listen", "127.0.0.1:0", "--state-dir"]).arg(group.state_dir(0));
     let gateway = Gateway::of(Process::start(gateway.env("XDG_STATE_HOME", group.folder().join("gateway"))));

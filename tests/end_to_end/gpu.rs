@@ -22,8 +22,8 @@ pub(crate) fn no_adapter() -> bool {
         return false;
     }
     let may_skip = std::env::var("QUORATE_GPU_TESTS").is_ok_and(|value| value == "skip");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(may_skip, "{said}; or set QUORATE_GPU_TESTS=skip to let the GPU tests pass without one");
+    let messages = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(may_skip, "{messages}; or set QUORATE_GPU_TESTS=skip to let the GPU tests pass without one");
     println!("SKIPPED: no GPU adapter, and QUORATE_GPU_TESTS=skip");
     true
 }
@@ -37,7 +37,7 @@ fn ballots(report: &Value) -> &Vec<Value> {
 }
 
 #[test]
-fn ballots_of_a_gpu_and_of_processors_agree_on_hexadecimal_digits() {
+fn gpu_and_cpu_ballots_agree_on_hexadecimal_digits() {
     if no_adapter() {
         return;
     }
@@ -55,7 +55,7 @@ fn ballots_of_a_gpu_and_of_processors_agree_on_hexadecimal_digits() {
 }
 
 #[test]
-fn a_turned_bit_in_a_kernels_result_is_outvoted_and_named_with_its_device() {
+fn a_flipped_bit_in_a_kernels_result_is_outvoted_and_its_device_named() {
     if no_adapter() {
         return;
     }
@@ -79,7 +79,7 @@ fn a_turned_bit_in_a_kernels_result_is_outvoted_and_named_with_its_device() {
 }
 
 #[test]
-fn a_gpu_worker_computes_what_has_no_kernel_on_its_processor_and_says_so() {
+fn a_task_without_a_kernel_runs_on_the_cpu_and_its_ballot_says_so() {
     if no_adapter() {
         return;
     }
@@ -96,7 +96,7 @@ fn a_gpu_worker_computes_what_has_no_kernel_on_its_processor_and_says_so() {
 }
 
 #[test]
-fn decimals_are_multiplied_on_a_gpu_and_right_where_it_multiplies_wrongly() {
+fn decimals_use_gpu_products_and_stay_correct_on_a_faulty_gpu() {
     if no_adapter() {
         return;
     }
@@ -109,7 +109,7 @@ fn decimals_are_multiplied_on_a_gpu_and_right_where_it_multiplies_wrongly() {
         gpu_always: true,
         ..WorkerSpec::default()
     };
-    let _sound = cluster.worker(&always("ada", None));
+    let _healthy = cluster.worker(&always("ada", None));
     let mut broken = cluster.worker(&always("bea", Some("gpu-bit-flip")));
     let _cpu = cluster.honest_workers(&["cai"]);
     let text = "name = \"pi\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 1_000_000\n";
@@ -127,12 +127,12 @@ fn decimals_are_multiplied_on_a_gpu_and_right_where_it_multiplies_wrongly() {
             "{name}"
         );
     }
-    let said = broken.wait_for("leaves service");
-    assert!(said.contains("products of long numbers failed their check"), "{said}");
+    let messages = broken.wait_for("leaves service");
+    assert!(messages.contains("products of long numbers failed their check"), "{messages}");
 }
 
 #[test]
-fn a_worker_that_loses_its_gpu_goes_on_with_its_processor_until_the_gpu_is_opened_again() {
+fn a_worker_that_loses_its_gpu_uses_the_cpu_until_the_gpu_is_reopened() {
     if no_adapter() {
         return;
     }
@@ -145,8 +145,11 @@ fn a_worker_that_loses_its_gpu_goes_on_with_its_processor_until_the_gpu_is_opene
     let report = cluster.results().report;
     let ballot = ballots(&report).iter().find(|ballot| ballot["name"] == "ada").expect("its ballot");
     assert_eq!((&ballot["domain"]["engine"], &ballot["standing"]), (&"cpu".into(), &"agrees".into()));
-    let said = gpu.wait_for("leaves service");
-    assert!(said.contains("was lost") && said.contains("it will be opened and tested again"), "{said}");
+    let messages = gpu.wait_for("leaves service");
+    assert!(
+        messages.contains("was lost") && messages.contains("it will be opened and tested again"),
+        "{messages}"
+    );
     gpu.wait_for("a GPU is in service again: its known-answer tests passed");
     gpu.wait_for("joined");
     let job = cluster
@@ -170,24 +173,27 @@ fn without_any_adapter_the_gpu_is_refused_in_one_clear_sentence() {
         .env("VK_DRIVER_FILES", "/nonexistent")
         .env("VK_ICD_FILENAMES", "/nonexistent"));
     assert_eq!(output.status.code(), Some(2));
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(said.contains("error: --gpu: no GPU adapter was found; install a Vulkan driver"), "{said}");
-    assert!(said.contains("omit --gpu"), "{said}");
+    let messages = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(
+        messages.contains("error: --gpu: no GPU adapter was found; install a Vulkan driver"),
+        "{messages}"
+    );
+    assert!(messages.contains("omit --gpu"), "{messages}");
 }
 
 #[test]
-fn a_gpu_that_is_not_there_is_refused_with_those_that_are() {
+fn an_unknown_gpu_is_refused_with_a_list_of_the_known_ones() {
     if no_adapter() {
         return;
     }
     let output = run(command("worker").arg("--gpu=no such card"));
     assert_eq!(output.status.code(), Some(2));
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(said.contains("no GPU adapter is `no such card`; known are 0 ("), "{said}");
+    let messages = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(messages.contains("no GPU adapter is `no such card`; known are 0 ("), "{messages}");
 }
 
 #[test]
-fn a_cluster_of_its_own_uses_a_software_gpu_only_for_a_job_that_asks_for_a_second_engine() {
+fn an_embedded_cluster_uses_a_software_gpu_only_if_the_job_needs_a_second_engine() {
     if no_adapter() {
         return;
     }
@@ -200,9 +206,9 @@ fn a_cluster_of_its_own_uses_a_software_gpu_only_for_a_job_that_asks_for_a_secon
         let mut submit = command("coordinator");
         submit.args(["submit", "hex.toml"]).env("HOME", folder.path()).env_remove("XDG_RUNTIME_DIR");
         let output = run(submit.current_dir(folder.path()));
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(0), "{said}");
-        assert_eq!(said.contains("computes on a GPU"), uses_one, "{policy}: {said}");
-        assert!(!said.contains("XDG_RUNTIME_DIR"), "a driver complains: {said}");
+        let messages = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(0), "{messages}");
+        assert_eq!(messages.contains("computes on a GPU"), uses_one, "{policy}: {messages}");
+        assert!(!messages.contains("XDG_RUNTIME_DIR"), "a driver complains: {messages}");
     }
 }

@@ -7,8 +7,8 @@ use std::{
 };
 
 use quorate_tests::{
-    group::{Group, write_checks},
-    process::{PATIENCE, Process, command, run, succeeds},
+    group::{CoordinatorGroup, write_checks},
+    process::{Process, TIMEOUT, command, run, succeeds},
 };
 use serde_json::Value;
 
@@ -16,14 +16,14 @@ use serde_json::Value;
 const KILLS: usize = 10;
 
 /// Starts submitting a job that [`write_checks`] has written.
-fn submit(group: &Group, name: &str) -> Process {
+fn submit(group: &CoordinatorGroup, name: &str) -> Process {
     Process::start(&mut group.client(&["submit", &format!("{name}.toml"), "--out", name]))
 }
 
 /// Asserts that the members' ledgers are valid, and waits until they have the same head. Followers learn of
 /// commits slightly later than the leader.
-fn are_alike(group: &Group, members: &[usize]) -> Value {
-    let deadline = Instant::now() + PATIENCE;
+fn assert_ledgers_converge(group: &CoordinatorGroup, members: &[usize]) -> Value {
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let verified: Vec<Value> = members.iter().map(|number| group.verified(*number)).collect();
         assert!(verified.iter().all(|ledger| ledger["sound"] == true), "{verified:?}");
@@ -36,15 +36,15 @@ fn are_alike(group: &Group, members: &[usize]) -> Value {
 }
 
 #[test]
-fn the_coordinator_that_leads_is_killed_again_and_again_and_nothing_that_was_told_is_lost() {
-    let mut group = Group::start(3);
+fn the_leader_is_killed_repeatedly_and_nothing_acknowledged_is_lost() {
+    let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     let kills = std::env::var("QUORATE_KILLS").ok().and_then(|kills| kills.parse().ok()).unwrap_or(KILLS);
     for round in 0..kills {
         let name = format!("round-{round}");
         write_checks(group.folder(), &name, 200);
         let key = format!("rounds/{round}");
-        succeeds(&group.ask(&["propose", &key, "told"]));
+        succeeds(&group.run_client(&["propose", &key, "told"]));
         let mut running = submit(&group, &name);
         // Alternate between killing before any verdict and in the middle of the job. A fast cluster may
         // finish without reporting progress.
@@ -52,60 +52,60 @@ fn the_coordinator_that_leads_is_killed_again_and_again_and_nothing_that_was_tol
         running.wait_for_any(moment);
         let leader = group.leader();
         group.kill(leader);
-        let (code, said) = running.wait();
-        assert_eq!(code, Some(0), "{said}");
+        let (code, messages) = running.wait();
+        assert_eq!(code, Some(0), "{messages}");
         let answers = fs::read_to_string(group.folder().join(&name).join("value.txt")).expect("a value");
         assert_eq!(answers.lines().filter(|line| line.starts_with("true")).count(), 200, "{answers}");
         group.serve(leader, &[]);
     }
     for round in 0..kills {
         let name = format!("round-{round}");
-        assert_eq!(succeeds(&group.ask(&["get", &format!("rounds/{round}")])), "told");
-        succeeds(&group.ask(&["result", &name, "--out", &format!("{name}-again")]));
+        assert_eq!(succeeds(&group.run_client(&["get", &format!("rounds/{round}")])), "told");
+        succeeds(&group.run_client(&["result", &name, "--out", &format!("{name}-again")]));
         let value = |out: &str| fs::read(group.folder().join(out).join("value.txt")).expect("a value");
         assert_eq!(value(&name), value(&format!("{name}-again")));
     }
     // Kill all at once. The last acknowledged write is durable on a majority.
-    succeeds(&group.ask(&["propose", "last", "told"]));
+    succeeds(&group.run_client(&["propose", "last", "told"]));
     (0..3).for_each(|number| group.kill(number));
     (0..3).for_each(|number| group.serve(number, &[]));
-    assert_eq!(succeeds(&group.ask(&["get", "last"])), "told");
+    assert_eq!(succeeds(&group.run_client(&["get", "last"])), "told");
     group.wait_for("all members have caught up", |members| {
         members.len() == 3 && members.iter().all(|member| member["reached"] == true && member["behind"] == 0)
     });
-    are_alike(&group, &[0, 1, 2]);
+    assert_ledgers_converge(&group, &[0, 1, 2]);
     group.stop();
 }
 
 #[test]
-fn one_that_hung_while_another_was_elected_is_believed_no_more() {
-    let mut group = Group::start(3);
+fn a_leader_that_hung_through_an_election_serves_no_stale_value() {
+    let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
-    succeeds(&group.ask(&["propose", "team/leader", "ada"]));
+    succeeds(&group.run_client(&["propose", "team/leader", "ada"]));
     let old = group.leader();
-    group.process(old).stop();
+    group.process(old).suspend();
     group.wait_for("another one leads", |members| {
         members.iter().any(|member| member["leads"] == true && member["address"] != group.address(old))
     });
-    succeeds(&group.ask(&["propose", "team/leader", "bea"]));
-    group.process(old).go_on();
+    succeeds(&group.run_client(&["propose", "team/leader", "bea"]));
+    group.process(old).resume();
     // A client that knows only the old leader is redirected.
     let at = group.address(old).to_owned();
-    assert_eq!(succeeds(&group.typed(old, &["get", "team/leader", "--coordinator", &at])), "bea");
+    assert_eq!(succeeds(&group.run_on_member(old, &["get", "team/leader", "--coordinator", &at])), "bea");
     write_checks(group.folder(), "after", 20);
     assert_eq!(submit(&group, "after").wait().0, Some(0));
     group.wait_for("it has caught up", |members| members.iter().all(|member| member["behind"] == 0));
-    succeeds(&group.ask(&["result", "after", "--out", "signed"]));
+    succeeds(&group.run_client(&["result", "after", "--out", "signed"]));
     let certificate = group.folder().join("signed/certificate.quorate");
     let verified = succeeds(&run(command("coordinator").arg("verify").arg(certificate)));
     assert!(verified.contains("3 of the 3 coordinators that share this ledger signed"), "{verified}");
-    are_alike(&group, &[0, 1, 2]);
+    assert_ledgers_converge(&group, &[0, 1, 2]);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn with_clocks_an_hour_apart_jobs_go_on_and_the_times_in_the_ledger_never_fall() {
-    let mut group = Group::start_with_clocks(&[3600, 0, -3600]);
+fn with_clocks_an_hour_apart_jobs_finish_and_ledger_times_never_decrease() {
+    let mut group = CoordinatorGroup::start_with_clocks(&[3600, 0, -3600]);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     // Member 0 is the first leader. Its successor's clock is one or two hours behind.
     for round in 0..3 {
@@ -115,15 +115,15 @@ fn with_clocks_an_hour_apart_jobs_go_on_and_the_times_in_the_ledger_never_fall()
         running.wait_for("100 tasks");
         let leader = group.leader();
         group.kill(leader);
-        let (code, said) = running.wait();
-        assert_eq!(code, Some(0), "{said}");
+        let (code, messages) = running.wait();
+        assert_eq!(code, Some(0), "{messages}");
         group.serve(leader, &[]);
     }
     group.wait_for("all members have caught up", |members| {
         members.len() == 3 && members.iter().all(|member| member["reached"] == true && member["behind"] == 0)
     });
-    are_alike(&group, &[0, 1, 2]);
-    succeeds(&group.typed(0, &["ledger", "export", "ledger.jsonl"]));
+    assert_ledgers_converge(&group, &[0, 1, 2]);
+    succeeds(&group.run_on_member(0, &["ledger", "export", "ledger.jsonl"]));
     let exported = fs::read_to_string(group.folder().join("ledger.jsonl")).expect("it was written");
     let lines = exported.lines().map(|line| serde_json::from_str::<Value>(line).expect("an object"));
     let times: Vec<u64> = lines.filter_map(|line| line["entry"]["at_ms"].as_u64()).collect();
@@ -133,21 +133,21 @@ fn with_clocks_an_hour_apart_jobs_go_on_and_the_times_in_the_ledger_never_fall()
 }
 
 #[test]
-fn a_question_on_the_machine_of_a_coordinator_waits_until_another_one_leads() {
-    let mut group = Group::start(3);
-    let alone = group.typed(0, &["ask", "1 + 1 == 2"]);
+fn a_question_on_a_members_machine_waits_for_the_next_leader() {
+    let mut group = CoordinatorGroup::start(3);
+    let alone = group.run_on_member(0, &["ask", "1 + 1 == 2"]);
     assert!(String::from_utf8_lossy(&alone.stderr).contains("has no workers"), "{alone:?}");
     let _workers = group.workers(&["ada", "bea", "cid"]);
     let leader = group.leader();
     group.kill(leader);
-    let asked = group.typed((leader + 1) % 3, &["ask", "2 + 2 == 4"]);
+    let asked = group.run_on_member((leader + 1) % 3, &["ask", "2 + 2 == 4"]);
     assert!(succeeds(&asked).starts_with("true"), "{asked:?}");
     assert!(!String::from_utf8_lossy(&asked.stderr).contains("embedded"), "{asked:?}");
 }
 
 #[test]
 fn a_group_grows_and_shrinks_while_it_works() {
-    let mut group = Group::start(1);
+    let mut group = CoordinatorGroup::start(1);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     write_checks(group.folder(), "first", 50);
     assert_eq!(submit(&group, "first").wait().0, Some(0));
@@ -159,9 +159,9 @@ fn a_group_grows_and_shrinks_while_it_works() {
     let shrinking = submit(&group, "shrinking");
     for number in [0, 1] {
         let address = group.address(number).to_owned();
-        succeeds(&group.ask(&["members", "remove", &address]));
-        let (code, said) = group.ended(number);
-        assert!(code == Some(6) && said.contains("taken out of its group"), "{said}");
+        succeeds(&group.run_client(&["members", "remove", &address]));
+        let (code, messages) = group.wait_for_exit(number);
+        assert!(code == Some(6) && messages.contains("taken out of its group"), "{messages}");
     }
     assert_eq!(shrinking.wait().0, Some(0));
     let members = group.members();
@@ -169,13 +169,13 @@ fn a_group_grows_and_shrinks_while_it_works() {
     group.wait_for("all members have caught up", |members| {
         members.iter().all(|member| member["behind"] == 0 && member["votes"] == true)
     });
-    succeeds(&group.ask(&["result", "first", "--out", "again"]));
-    are_alike(&group, &[2, 3, 4]);
+    succeeds(&group.run_client(&["result", "first", "--out", "again"]));
+    assert_ledgers_converge(&group, &[2, 3, 4]);
 }
 
 #[test]
-fn each_is_stopped_and_started_again_as_for_an_upgrade_and_a_job_goes_on() {
-    let mut group = Group::start(3);
+fn a_job_survives_a_rolling_restart() {
+    let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     write_checks(group.folder(), "load", 3000);
     let mut load = submit(&group, "load");
@@ -184,34 +184,34 @@ fn each_is_stopped_and_started_again_as_for_an_upgrade_and_a_job_goes_on() {
     let leader = group.leader();
     for number in [(leader + 1) % 3, (leader + 2) % 3, leader] {
         group.process(number).interrupt();
-        let (code, said) = group.ended(number);
-        assert_eq!(code, Some(0), "{said}");
+        let (code, messages) = group.wait_for_exit(number);
+        assert_eq!(code, Some(0), "{messages}");
         group.serve(number, &[]);
         group.wait_for("the member is back and has caught up", |members| {
             members.len() == 3
                 && members.iter().all(|member| member["reached"] == true && member["behind"] == 0)
         });
     }
-    let (code, said) = load.wait();
-    assert_eq!(code, Some(0), "{said}");
-    are_alike(&group, &[0, 1, 2]);
+    let (code, messages) = load.wait();
+    assert_eq!(code, Some(0), "{messages}");
+    assert_ledgers_converge(&group, &[0, 1, 2]);
 }
 
 #[test]
-fn a_standing_backup_has_everything_and_decides_nothing_until_it_gets_a_vote() {
-    let mut group = Group::start(1);
+fn a_non_voting_member_replicates_everything_and_votes_once_promoted() {
+    let mut group = CoordinatorGroup::start(1);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     let token = group.token();
     group.serve(1, &["--join", &token, "--without-vote"]);
     let backup = group.address(1).to_owned();
     let state = |members: &[Value]| members.iter().find(|member| member["address"] == *backup).cloned();
     group.wait_for("it follows", |members| state(members).is_some_and(|member| member["behind"] == 0));
-    assert!(succeeds(&group.ask(&["members"])).contains("stands by"));
+    assert!(succeeds(&group.run_client(&["members"])).contains("stands by"));
     // Its absence blocks nothing, and it catches up when it returns.
     group.kill(1);
-    let away = group.ask(&["members", "promote", &backup]);
+    let away = group.run_client(&["members", "promote", &backup]);
     assert!(String::from_utf8_lossy(&away.stderr).contains("is away"), "{away:?}");
-    succeeds(&group.ask(&["propose", "told/without", "it"]));
+    succeeds(&group.run_client(&["propose", "told/without", "it"]));
     write_checks(group.folder(), "without", 20);
     assert_eq!(submit(&group, "without").wait().0, Some(0));
     group.serve(1, &[]);
@@ -220,25 +220,25 @@ fn a_standing_backup_has_everything_and_decides_nothing_until_it_gets_a_vote() {
     });
     assert_eq!(state(&group.members()).expect("a member")["votes"], false);
     // The job's file arrives later, when the member fetches its missing blobs.
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while group.verified_now(1)["sound"] != true {
         assert!(Instant::now() < deadline, "{:?}", group.verified_now(1));
     }
-    are_alike(&group, &[0, 1]);
-    let nowhere = group.ask(&["members", "promote", "127.0.0.1:1"]);
+    assert_ledgers_converge(&group, &[0, 1]);
+    let nowhere = group.run_client(&["members", "promote", "127.0.0.1:1"]);
     assert!(String::from_utf8_lossy(&nowhere.stderr).contains(&backup), "{nowhere:?}");
-    assert!(succeeds(&group.ask(&["members", "promote", &backup])).contains("votes"));
+    assert!(succeeds(&group.run_client(&["members", "promote", &backup])).contains("votes"));
     assert_eq!(state(&group.members()).expect("a member")["votes"], true);
     // With two voters, a majority needs both.
     group.kill(1);
     let address = group.address(0).to_owned();
-    let alone = group.typed(0, &["propose", "told/alone", "it", "--coordinator", &address]);
+    let alone = group.run_on_member(0, &["propose", "told/alone", "it", "--coordinator", &address]);
     assert!(!alone.status.success(), "{alone:?}");
 }
 
 #[test]
-fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not_start() {
-    let mut group = Group::start(3);
+fn a_member_with_a_corrupt_disk_does_not_start_and_rejoins_with_an_empty_one() {
+    let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     // This value is large enough to be stored as a file next to the ledger.
     let digits = "name = \"digits\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 600_000\n";
@@ -257,12 +257,12 @@ fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not
     }
     fs::write(&ledger, bytes).expect("writable");
     group.free_port(lost);
-    let refused = group.typed(lost, &["serve", "--listen", group.address(lost)]);
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && said.contains("damaged"), "{said}");
+    let refused = group.run_on_member(lost, &["serve", "--listen", group.address(lost)]);
+    let messages = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && messages.contains("damaged"), "{messages}");
 
     fs::remove_dir_all(group.state_dir(lost)).expect("it is there");
-    let token = succeeds(&group.typed((lost + 1) % 3, &["token", "--coordinator"]));
+    let token = succeeds(&group.run_on_member((lost + 1) % 3, &["token", "--coordinator"]));
     group.serve(lost, &["--join", &token]);
     group.wait_for("it has caught up", |members| {
         members.len() == 3 && members.iter().all(|member| member["votes"] == true && member["behind"] == 0)
@@ -272,89 +272,94 @@ fn one_that_lost_its_disk_comes_back_as_another_and_one_whose_disk_lies_does_not
         let names = fs::read_dir(group.state_dir(number).join("outcomes")).into_iter().flatten();
         names.map(|entry| entry.expect("an entry").file_name()).collect::<Vec<_>>()
     };
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while outcomes(lost) != outcomes((lost + 1) % 3) || outcomes(lost).len() != 1 {
         assert!(std::time::Instant::now() < deadline, "the long value never came");
         std::thread::yield_now();
     }
-    are_alike(&group, &[0, 1, 2]);
+    assert_ledgers_converge(&group, &[0, 1, 2]);
 }
 
 #[test]
-fn where_most_are_lost_nobody_leads_until_one_is_told_to_go_on_alone() {
-    let mut group = Group::start(3);
-    succeeds(&group.ask(&["propose", "team/leader", "ada"]));
-    group.wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
-    let leads = group.leader();
-    let [lost, heir] = [(leads + 1) % 3, (leads + 2) % 3];
+fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
+    let mut group = CoordinatorGroup::start(3);
+    succeeds(&group.run_client(&["propose", "team/leader", "ada"]));
+    group
+        .wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
+    let leader = group.leader();
+    let [lost, survivor] = [(leader + 1) % 3, (leader + 2) % 3];
     // A copy must not start with `--alone` while the group has a leader.
-    succeeds(&group.typed(lost, &["backup", "beside"]));
+    succeeds(&group.run_on_member(lost, &["backup", "beside"]));
     let mut beside = command("coordinator");
     beside.args(["serve", "--listen", "127.0.0.1:0", "--state-dir", "beside", "--alone"]);
     let refused = run(beside.current_dir(group.folder()));
-    let said = String::from_utf8_lossy(&refused.stderr);
+    let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(
-        refused.status.code() == Some(2) && said.contains("another coordinator of the group leads"),
-        "{said}"
+        refused.status.code() == Some(2) && messages.contains("another coordinator of the group leads"),
+        "{messages}"
     );
     group.kill(lost);
     // Two members have acknowledged this write, so the survivor has it, although it may never learn that it
     // was committed.
-    succeeds(&group.ask(&["propose", "team/leader", "bea"]));
-    group.kill(leads);
-    let address = group.address(heir).to_owned();
-    let asked = group.typed(heir, &["propose", "team/leader", "cid", "--coordinator", &address]);
+    succeeds(&group.run_client(&["propose", "team/leader", "bea"]));
+    group.kill(leader);
+    let address = group.address(survivor).to_owned();
+    let asked = group.run_on_member(survivor, &["propose", "team/leader", "cid", "--coordinator", &address]);
     assert!(!asked.status.success(), "{asked:?}");
-    group.kill(heir);
+    group.kill(survivor);
 
-    group.free_port(heir);
+    group.free_port(survivor);
     // A copy of the survivor's state does not start without `--alone`.
-    succeeds(&group.typed(heir, &["backup", "copy"]));
+    succeeds(&group.run_on_member(survivor, &["backup", "copy"]));
     let mut serve = command("coordinator");
     let refused =
         run(serve.args(["serve", "--listen", &address, "--state-dir", "copy"]).current_dir(group.folder()));
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(2) && said.contains("--alone"), "{said}");
+    let messages = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(2) && messages.contains("--alone"), "{messages}");
 
     // Neither does a member that was interrupted while leaving its group, because the peers might commit
     // different entries.
-    let member = group.state_dir(heir).join("group/member.json");
+    let member = group.state_dir(survivor).join("group/member.json");
     let mut membership: Value =
         serde_json::from_slice(&fs::read(&member).expect("a membership")).expect("JSON");
     membership["leaves"] = true.into();
     fs::write(&member, membership.to_string()).expect("writable");
-    let refused = group.typed(heir, &["serve", "--listen", &address]);
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(2) && said.contains("start it again with --alone"), "{said}");
+    let refused = group.run_on_member(survivor, &["serve", "--listen", &address]);
+    let messages = String::from_utf8_lossy(&refused.stderr);
+    assert!(
+        refused.status.code() == Some(2) && messages.contains("start it again with --alone"),
+        "{messages}"
+    );
 
-    group.serve(heir, &["--alone"]);
-    let typed = |arguments: &[&str]| succeeds(&group.typed(heir, arguments));
+    group.serve(survivor, &["--alone"]);
+    let typed = |arguments: &[&str]| succeeds(&group.run_on_member(survivor, arguments));
     assert_eq!(typed(&["get", "team/leader"]), "bea");
     assert!(typed(&["members"]).contains("is alone"));
 }
 
 #[test]
-fn where_nobody_leads_whoever_is_there_tells_what_it_has_and_decides_nothing() {
-    let mut group = Group::start(3);
+fn without_a_leader_a_survivor_serves_results_but_no_agreed_values() {
+    let mut group = CoordinatorGroup::start(3);
     let workers = group.workers(&["ada", "bea", "cid"]);
     write_checks(group.folder(), "checks", 20);
     assert_eq!(submit(&group, "checks").wait().0, Some(0));
-    succeeds(&group.ask(&["propose", "team/leader", "ada"]));
-    group.wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
-    let leads = group.leader();
-    let [lost, left] = [(leads + 1) % 3, (leads + 2) % 3];
+    succeeds(&group.run_client(&["propose", "team/leader", "ada"]));
+    group
+        .wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
+    let leader = group.leader();
+    let [lost, left] = [(leader + 1) % 3, (leader + 2) % 3];
     group.kill(lost);
-    group.kill(leads);
+    group.kill(leader);
 
-    let told = |arguments: &[&str]| {
-        let output = group.typed(left, arguments);
+    let read_stale = |arguments: &[&str]| {
+        let output = group.run_on_member(left, arguments);
         let who = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(who.contains(&format!("the one at {} has", group.address(left))), "{who}");
         succeeds(&output)
     };
-    let status = told(&["status"]);
+    let status = read_stale(&["status"]);
     assert!(status.contains("20/20") && status.contains("follows") && !status.contains("leads"), "{status}");
-    told(&["result", "checks", "--out", "again"]);
+    read_stale(&["result", "checks", "--out", "again"]);
     let value = |out: &str| fs::read(group.folder().join(out).join("value.txt")).expect("a value");
     assert_eq!(value("checks"), value("again"));
     succeeds(&run(command("coordinator")
@@ -362,23 +367,23 @@ fn where_nobody_leads_whoever_is_there_tells_what_it_has_and_decides_nothing() {
         .current_dir(group.folder())));
 
     // A read of an agreed value is refused, because the other members may have committed a newer one.
-    let refused = group.typed(left, &["get", "team/leader"]);
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(4) && said.contains("more than half"), "{said}");
+    let refused = group.run_on_member(left, &["get", "team/leader"]);
+    let messages = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(4) && messages.contains("more than half"), "{messages}");
     drop(workers);
 }
 
 #[test]
-fn over_slow_wires_that_lose_datagrams_jobs_end_and_elections_stay_few() {
-    let group = Group::start_over_slow_wires(3);
+fn over_slow_lossy_links_jobs_finish_with_few_elections() {
+    let group = CoordinatorGroup::start_over_slow_wires(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     write_checks(group.folder(), "slow", 300);
-    let (code, said) = submit(&group, "slow").wait();
-    assert_eq!(code, Some(0), "{said}");
+    let (code, messages) = submit(&group, "slow").wait();
+    assert_eq!(code, Some(0), "{messages}");
     group.wait_for("all members have caught up", |members| {
         members.iter().all(|member| member["votes"] == true && member["behind"] == 0)
     });
     let terms: Vec<Value> = group.members().iter().map(|member| member["term"].clone()).collect();
     assert!(terms.iter().all(|term| term.as_u64().is_some_and(|term| term <= 3)), "{terms:?}");
-    are_alike(&group, &[0, 1, 2]);
+    assert_ledgers_converge(&group, &[0, 1, 2]);
 }

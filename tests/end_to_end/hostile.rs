@@ -3,23 +3,23 @@
 
 use job::answers::Version;
 use quorate_tests::{
-    cluster::{Cluster, Results, WorkerSpec, last_json},
-    process::{PATIENCE, command},
+    cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
+    process::{TIMEOUT, command},
 };
 use transport::{CloseCode, Connection, ConnectionLost, Opening, Stream, blob};
 use wire::{
     ballot::{Ballot, ReplicaId},
-    bundle::{BallotBundle, Said},
+    bundle::{BallotBundle, BundleItem},
     digest::Digest,
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::SecretKey,
+    ids::{JobId, TaskId},
     limits::PROTOCOL_VERSION,
     message::{
         BlobName, CoordinatorMessage, EngineIntroduction, Hello, Introduction, Request, Response, Welcome,
         WorkerIntroduction, WorkerMessage,
     },
-    names::{JobId, TaskId},
     token::{Credential, Token},
 };
 
@@ -34,23 +34,23 @@ struct Intruder {
 }
 
 impl Intruder {
-    async fn knock(token: &str, introduction: Introduction) -> (Self, Welcome) {
+    async fn connect(token: &str, introduction: Introduction) -> (Self, Welcome) {
         let token = Token::from_text(token).expect("our coordinator's own token");
         let key = SecretKey::from_seed(&[66; 32]);
         let connection =
-            transport::connect(&key, token.coordinator, &token.address, PATIENCE).await.expect("it listens");
+            transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await.expect("it listens");
         let hello = Hello {
             protocol_version: PROTOCOL_VERSION,
             credential: Some(Credential::from(&token)),
             introduction,
         };
         let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");
-        let welcome = control.reader.require_within(PATIENCE).await.expect("an answer to the hello");
+        let welcome = control.reader.require_within(TIMEOUT).await.expect("an answer to the hello");
         (Self { key, connection, control }, welcome)
     }
 
-    async fn enter(token: &str, introduction: Introduction) -> Self {
-        let (intruder, welcome) = Self::knock(token, introduction).await;
+    async fn join(token: &str, introduction: Introduction) -> Self {
+        let (intruder, welcome) = Self::connect(token, introduction).await;
         assert!(matches!(welcome, Welcome::Accepted { .. }), "{welcome:?}");
         intruder
     }
@@ -73,25 +73,25 @@ impl Intruder {
         }
     }
 
-    async fn ask(&self, request: Request) -> Response {
+    async fn request(&self, request: Request) -> Response {
         let mut stream =
             self.connection.open_stream(&Opening::Request(request)).await.expect("a stream for a request");
-        stream.reader.require_within(PATIENCE).await.expect("an answer")
+        stream.reader.require_within(TIMEOUT).await.expect("an answer")
     }
 
     /// Reads until the control stream ends, and returns whether it ended cleanly.
-    async fn dismissal_or_end(mut self) -> bool {
+    async fn wait_for_end(mut self) -> bool {
         let next = self.control.reader.next::<wire::message::CoordinatorMessage>();
-        let mut next = tokio::time::timeout(PATIENCE, next).await;
+        let mut next = tokio::time::timeout(TIMEOUT, next).await;
         while matches!(next, Ok(Ok(Some(_)))) {
-            next = tokio::time::timeout(PATIENCE, self.control.reader.next()).await;
+            next = tokio::time::timeout(TIMEOUT, self.control.reader.next()).await;
         }
         matches!(next, Ok(Ok(None)))
     }
 
     /// Waits for the coordinator to close the connection, and returns its code and reason.
-    async fn dismissal(self) -> (CloseCode, String) {
-        match tokio::time::timeout(PATIENCE, self.connection.closed()).await.expect("it is closed in time") {
+    async fn close_reason(self) -> (CloseCode, String) {
+        match tokio::time::timeout(TIMEOUT, self.connection.closed()).await.expect("it is closed in time") {
             ConnectionLost::ClosedByPeer { code, reason } => (code, reason),
             other => panic!("{other}"),
         }
@@ -116,8 +116,8 @@ fn replica(job: JobId, index: u64) -> ReplicaId {
 }
 
 fn cast(key: &SecretKey, ballot: Ballot, outcome: Option<Vec<u8>>) -> WorkerMessage {
-    let said = Said { ballot, outcome, compute_us: 1 };
-    WorkerMessage::Cast(BallotBundle::sign(vec![said], key))
+    let content = BundleItem { ballot, outcome, compute_us: 1 };
+    WorkerMessage::Cast(BallotBundle::sign(vec![content], key))
 }
 
 fn run(work: impl Future<Output = ()>) {
@@ -133,7 +133,7 @@ fn assert_the_job_succeeds(cluster: &Cluster) {
 }
 
 #[test]
-fn a_worker_that_says_what_it_must_not_is_dropped_with_the_reason() {
+fn a_worker_that_sends_an_invalid_message_is_dropped_with_the_reason() {
     let mut cluster = Cluster::start();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("mallory", &[]);
@@ -147,7 +147,7 @@ fn a_worker_that_says_what_it_must_not_is_dropped_with_the_reason() {
             ("a long build", "a name in its ballot is too long"),
             ("a client's message", "frame"),
         ] {
-            let mut mallory = Intruder::enter(&token, worker()).await;
+            let mut mallory = Intruder::join(&token, worker()).await;
             let (mut ballot, mut key) = (mallory.ballot(nowhere), mallory.key.clone());
             let mut outcome = None;
             match what {
@@ -164,21 +164,21 @@ fn a_worker_that_says_what_it_must_not_is_dropped_with_the_reason() {
             } else {
                 mallory.control.writer.send(&cast(&key, ballot, outcome)).await.expect("it is sent");
             }
-            let (code, said) = mallory.dismissal().await;
-            assert_eq!(code, CloseCode::BadInput, "{what}: {said}");
-            assert!(said.contains(reason), "{what}: {said}");
+            let (code, content) = mallory.close_reason().await;
+            assert_eq!(code, CloseCode::BadInput, "{what}: {content}");
+            assert!(content.contains(reason), "{what}: {content}");
         }
     });
     assert_the_job_succeeds(&cluster);
 }
 
 #[test]
-fn a_flood_of_words_about_other_peoples_work_ends_the_connection_and_changes_nothing_else() {
+fn a_flood_of_messages_about_foreign_replicas_ends_only_that_connection() {
     let mut cluster = Cluster::start();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("mallory", &[]);
     run(async {
-        let mut mallory = Intruder::enter(&token, worker()).await;
+        let mut mallory = Intruder::join(&token, worker()).await;
         for name in [
             BlobName::Task(Digest([1; 32])),
             BlobName::Outcome(Digest([1; 32])),
@@ -204,7 +204,7 @@ fn a_flood_of_words_about_other_peoples_work_ends_the_connection_and_changes_not
                 }
             }
         }
-        let (code, reason) = mallory.dismissal().await;
+        let (code, reason) = mallory.close_reason().await;
         assert_eq!(code, CloseCode::BadInput, "{reason}");
         assert!(reason.contains("8192 messages of this worker were rejected"), "{reason}");
     });
@@ -212,12 +212,12 @@ fn a_flood_of_words_about_other_peoples_work_ends_the_connection_and_changes_not
 }
 
 #[test]
-fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
+fn a_client_with_bogus_requests_gets_error_messages() {
     let mut cluster = Cluster::start();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("mallory", &["--client"]);
     run(async {
-        let mallory = Intruder::enter(&token, Introduction::Client).await;
+        let mallory = Intruder::join(&token, Introduction::Client).await;
         let nowhere = JobId([1; 16]);
         let claims = [
             (
@@ -248,7 +248,7 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
             (Request::Abandon(nowhere), "is not known here"),
         ];
         for (request, answer) in claims {
-            let response = mallory.ask(request.clone()).await;
+            let response = mallory.request(request.clone()).await;
             assert!(
                 matches!(&response, Response::Error(reason) if reason.contains(answer)),
                 "{request:?}: {response:?}"
@@ -264,7 +264,7 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
         };
         let mut stream = mallory.connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
         stream.writer.send_bytes(text.into()).await.expect("it is sent");
-        let response: Response = stream.reader.require_within(PATIENCE).await.expect("an answer");
+        let response: Response = stream.reader.require_within(TIMEOUT).await.expect("an answer");
         assert!(matches!(&response, Response::Error(_)), "{response:?}");
         // Submissions that never complete do not block other requests.
         let mut stalled = Vec::new();
@@ -273,20 +273,20 @@ fn a_client_that_claims_what_is_not_there_is_answered_in_words() {
                 Request::Submit { user: 0, job_bytes: 1000, file_bytes: None, follow: false, nonce: [1; 16] };
             stalled.push(mallory.connection.open_stream(&Opening::Request(submit)).await.expect("a stream"));
         }
-        assert!(matches!(mallory.ask(Request::Status).await, Response::Status(_)));
+        assert!(matches!(mallory.request(Request::Status).await, Response::Status(_)));
     });
     assert_the_job_succeeds(&cluster);
 }
 
 #[test]
-fn a_token_opens_only_the_door_that_it_was_made_for() {
+fn a_token_admits_only_its_own_role() {
     let cluster = Cluster::start();
     let (for_worker, for_client) = (cluster.token("mallory", &[]), cluster.token("mallory", &["--client"]));
     run(async {
         for (token, introduction) in [(&for_worker, Introduction::Client), (&for_client, worker())] {
-            let (mallory, welcome) = Intruder::knock(token, introduction).await;
+            let (mallory, welcome) = Intruder::connect(token, introduction).await;
             assert!(matches!(&welcome, Welcome::Refused { temporary: false, .. }), "{welcome:?}");
-            let (code, reason) = mallory.dismissal().await;
+            let (code, reason) = mallory.close_reason().await;
             assert_eq!(code, CloseCode::Refused);
             assert!(reason.contains("token is for a"), "{reason}");
         }
@@ -309,14 +309,14 @@ fn outcomes_of_ballots_that_do_not_count_are_not_held() {
     let mut cluster = Cluster::start();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     let job = cluster.job_file("checks", CHECKS);
-    let detached = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
+    let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));
     let id = printed["job_id"].as_str().and_then(JobId::from_hex).expect("an id");
     let token = cluster.token("mallory", &[]);
     let before_kib = cluster.coordinator().resident_kib();
     run(async {
         for visit in 0..VISITS {
-            let mut mallory = Intruder::enter(&token, worker()).await;
+            let mut mallory = Intruder::join(&token, worker()).await;
             for number in visit * CASTS / VISITS..(visit + 1) * CASTS / VISITS {
                 let (digest, bytes) = junk(number);
                 let mut ballot = mallory.ballot(replica(id, u64::from(number)));
@@ -327,7 +327,7 @@ fn outcomes_of_ballots_that_do_not_count_are_not_held() {
             mallory.control.writer.flush().await.expect("it is sent");
             mallory.control.writer.send(&WorkerMessage::Goodbye).await.expect("it is sent");
             // The coordinator handles the goodbye only after all earlier messages.
-            let _ = mallory.dismissal_or_end().await;
+            let _ = mallory.wait_for_end().await;
         }
     });
     assert_the_job_succeeds(&cluster);
@@ -336,7 +336,7 @@ fn outcomes_of_ballots_that_do_not_count_are_not_held() {
 }
 
 #[test]
-fn a_dissenter_that_holds_its_acknowledgement_back_keeps_the_result_from_nobody() {
+fn a_dissenter_that_withholds_its_acknowledgement_does_not_block_the_result() {
     let cluster = Cluster::start();
     let token = cluster.token("mallory", &[]);
     let text = "name = \"sum\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"2 + 2 == 4\"]\n";
@@ -344,72 +344,72 @@ fn a_dissenter_that_holds_its_acknowledgement_back_keeps_the_result_from_nobody(
     // A background thread keeps mallory's connection alive while the test waits for commands.
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.expect("a runtime");
-    let mut mallory = runtime.block_on(Intruder::enter(&token, worker()));
+    let mut mallory = runtime.block_on(Intruder::join(&token, worker()));
     let submitted = cluster.submit(&job);
-    let hear = |mallory: &mut Intruder| {
-        let next = mallory.control.reader.require_within::<CoordinatorMessage>(PATIENCE);
+    let receive = |mallory: &mut Intruder| {
+        let next = mallory.control.reader.require_within::<CoordinatorMessage>(TIMEOUT);
         runtime.block_on(next).expect("a message from the coordinator")
     };
-    let say = |mallory: &mut Intruder, message: &WorkerMessage| {
+    let send = |mallory: &mut Intruder, message: &WorkerMessage| {
         runtime.block_on(mallory.control.writer.send(message)).expect("it is sent");
     };
-    let beat = WorkerMessage::Heartbeat { draining: false, stderr: Vec::new(), under_way: Vec::new() };
-    let CoordinatorMessage::Lease(leases) = hear(&mut mallory) else { panic!("a lease comes first") };
+    let heartbeat = WorkerMessage::Heartbeat { draining: false, stderr: Vec::new(), under_way: Vec::new() };
+    let CoordinatorMessage::Lease(leases) = receive(&mut mallory) else { panic!("a lease comes first") };
     let (digest, bytes) = junk(1);
     let replica = leases[0].replica;
     let mut ballot = Ballot { digest, ..mallory.ballot(replica) };
     ballot.domain.formula = leases[0].formula;
     let ballot = cast(&mallory.key, ballot, Some(bytes));
-    say(&mut mallory, &ballot);
+    send(&mut mallory, &ballot);
     let id = replica.job.to_string();
-    let result = || cluster.ask(&["result", &id, "--out", "early"]);
+    let result = || cluster.run_client(&["result", &id, "--out", "early"]);
     let refused = String::from_utf8(result().stderr).expect("UTF-8");
     assert!(refused.contains("is still running"), "{refused}");
     let honest = ["ada", "bea"].map(|name| {
         let spec = WorkerSpec { name, operator: name, ..WorkerSpec::default() };
         let mut worker = cluster.spawn_worker(&spec);
         worker.wait_for("joined");
-        say(&mut mallory, &beat);
+        send(&mut mallory, &heartbeat);
         worker
     });
     let accepted = loop {
-        if let CoordinatorMessage::Correct { accepted, .. } = hear(&mut mallory) {
+        if let CoordinatorMessage::Correct { accepted, .. } = receive(&mut mallory) {
             break accepted;
         }
     };
-    let told = result();
-    assert!(told.status.success(), "{}", String::from_utf8_lossy(&told.stderr));
+    let output = result();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let folder = cluster.folder().join("early");
-    assert_eq!(Results::read(&folder).report["status"], "correcting");
+    assert_eq!(ResultFiles::read(&folder).report["status"], "correcting");
     let mut verify = command("coordinator");
     verify.arg("verify").arg(folder.join("certificate.quorate")).arg("--value").arg(folder.join("value.txt"));
     let verified = quorate_tests::process::run(&mut verify);
     assert!(verified.status.success(), "{}", String::from_utf8_lossy(&verified.stderr));
-    say(&mut mallory, &WorkerMessage::Corrected { replica, digest: accepted });
+    send(&mut mallory, &WorkerMessage::Corrected { replica, digest: accepted });
     let (code, printed) = submitted.wait();
     assert_eq!((code, &last_json(&printed)["status"]), (Some(0), &"reconciled".into()), "{printed}");
     drop(honest);
 }
 
 #[test]
-fn a_client_stops_its_own_jobs_only_and_revokes_nobody() {
+fn a_client_cannot_stop_other_clients_jobs_or_revoke_keys() {
     let mut cluster = Cluster::start();
     let never = WorkerSpec { name: "ada", operator: "ada", misbehave: Some("slow=1h"), ..Default::default() };
     let _worker = cluster.worker(&never);
     let job = cluster.job_file("checks", CHECKS);
-    let detached = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
+    let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));
     let id = printed["job_id"].as_str().and_then(JobId::from_hex).expect("an id");
     let token = cluster.token("mallory", &["--client"]);
     run(async {
-        let mallory = Intruder::enter(&token, Introduction::Client).await;
-        let refused = mallory.ask(Request::Abandon(id)).await;
+        let mallory = Intruder::join(&token, Introduction::Client).await;
+        let refused = mallory.request(Request::Abandon(id)).await;
         assert!(
             matches!(&refused, Response::Error(reason) if reason.contains("another client's")),
             "{refused:?}"
         );
-        let refused = mallory.ask(Request::Revoke(SecretKey::from_seed(&[1; 32]).node_id())).await;
+        let refused = mallory.request(Request::Revoke(SecretKey::from_seed(&[1; 32]).node_id())).await;
         assert!(matches!(&refused, Response::Error(reason) if reason.contains("operator")), "{refused:?}");
     });
-    assert!(cluster.ask(&["abandon", &id.to_string()]).status.success(), "the operator stops any job");
+    assert!(cluster.run_client(&["abandon", &id.to_string()]).status.success(), "the operator stops any job");
 }

@@ -7,7 +7,7 @@
 use std::time::{Duration, Instant};
 
 use quorate_tests::{
-    network::{Network, commands},
+    network::{NamespaceNetwork, commands},
     process::{Process, run},
 };
 
@@ -15,9 +15,9 @@ use quorate_tests::{
 const HOSTS: [&str; 4] = ["big", "ada", "bob", "cid"];
 
 /// Runs `line` on every worker host, and waits until each worker has joined.
-fn join(network: &Network, line: &str) -> Vec<Process> {
+fn join(network: &NamespaceNetwork, line: &str) -> Vec<Process> {
     let mut workers: Vec<Process> =
-        HOSTS[1..].iter().map(|host| Process::start(&mut network.typed(host, line))).collect();
+        HOSTS[1..].iter().map(|host| Process::start(&mut network.shell(host, line))).collect();
     for worker in &mut workers {
         worker.wait_for("joined");
     }
@@ -25,10 +25,10 @@ fn join(network: &Network, line: &str) -> Vec<Process> {
 }
 
 /// Waits until the token in `line` stops admitting new workers.
-fn wait_for_expiry(network: &Network, line: &str) {
+fn wait_for_expiry(network: &NamespaceNetwork, line: &str) {
     for stranger in 1.. {
         let line = format!("{line} --state-dir stranger-{stranger}");
-        let mut worker = Process::start(&mut network.typed(HOSTS[1], &line));
+        let mut worker = Process::start(&mut network.shell(HOSTS[1], &line));
         if worker.wait_for_any(&["joined", "expired"]).contains("expired") {
             return;
         }
@@ -36,22 +36,22 @@ fn wait_for_expiry(network: &Network, line: &str) {
 }
 
 #[test]
-fn the_story_of_a_cluster_is_true_word_for_word_and_goes_on_after_a_reboot_when_the_token_has_expired() {
-    let Some(network) = Network::of(&HOSTS) else { return };
+fn the_readme_walkthrough_works_and_survives_a_reboot_after_the_token_expires() {
+    let Some(network) = NamespaceNetwork::of(&HOSTS) else { return };
     let (mut coordinator, mut workers) = (None, Vec::new());
     let (mut serve, mut joined) = (String::new(), String::new());
     for line in commands("README.md", "A cluster over several machines") {
         // A day is too long for a test.
         let line = line.replace("--expires 24h", "--expires 15s");
         if line.starts_with("coordinator serve") {
-            let mut started = Process::start(&mut network.typed(HOSTS[0], &line));
+            let mut started = Process::start(&mut network.shell(HOSTS[0], &line));
             started.wait_for("listening on");
             (coordinator, serve) = (Some(started), line);
         } else if line.starts_with("worker --join") {
             network.copy_tokens();
             (workers, joined) = (join(&network, &line), line);
         } else if !line.starts_with("worker") {
-            let output = run(&mut network.typed(HOSTS[0], &line));
+            let output = run(&mut network.shell(HOSTS[0], &line));
             assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
         }
     }
@@ -59,20 +59,20 @@ fn the_story_of_a_cluster_is_true_word_for_word_and_goes_on_after_a_reboot_when_
     wait_for_expiry(&network, &joined);
     drop((coordinator, workers));
 
-    let mut coordinator = Process::start(&mut network.typed(HOSTS[0], &serve));
+    let mut coordinator = Process::start(&mut network.shell(HOSTS[0], &serve));
     coordinator.wait_for("listening on");
     let _workers = join(&network, "worker");
-    let output = run(&mut network.typed(HOSTS[0], "coordinator ask '2 + 2 == 4'"));
+    let output = run(&mut network.shell(HOSTS[0], "coordinator ask '2 + 2 == 4'"));
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 #[test]
 fn a_coordinator_whose_name_has_several_addresses_is_found_by_the_next() {
-    let Some(network) = Network::of(&["big"]) else { return };
+    let Some(network) = NamespaceNetwork::of(&["big"]) else { return };
     let serve = "coordinator serve --listen 0.0.0.0:7676 --advertise many.example.org:7676";
-    let mut coordinator = Process::start(&mut network.typed("big", serve));
+    let mut coordinator = Process::start(&mut network.shell("big", serve));
     coordinator.wait_for("listening on");
-    let token = run(&mut network.typed("big", "coordinator token --coordinator"));
+    let token = run(&mut network.shell("big", "coordinator token --coordinator"));
     let token = String::from_utf8(token.stdout).expect("text");
     for port in 7677..7680 {
         let line = format!(
@@ -80,9 +80,9 @@ fn a_coordinator_whose_name_has_several_addresses_is_found_by_the_next() {
             token.trim()
         );
         let began = Instant::now();
-        let mut next = Process::start(&mut network.typed("big", &line));
-        let said = next.wait_for_any(&["listening on", "error:"]);
-        assert!(said.contains("listening on"), "{said}");
+        let mut next = Process::start(&mut network.shell("big", &line));
+        let first_line = next.wait_for_any(&["listening on", "error:"]);
+        assert!(first_line.contains("listening on"), "{first_line}");
         // An attempt on an unresponsive address would take ten seconds.
         assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
     }

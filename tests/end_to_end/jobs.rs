@@ -7,7 +7,7 @@ use std::{
 };
 
 use quorate_tests::{
-    cluster::{Results, last_json},
+    cluster::{ResultFiles, last_json},
     process::{command, run},
 };
 
@@ -16,7 +16,7 @@ fn root() -> PathBuf {
 }
 
 /// Submits a job to an embedded cluster and reads its results.
-fn submit(name: &str, more: &[&str]) -> (serde_json::Value, Results) {
+fn submit(name: &str, more: &[&str]) -> (serde_json::Value, ResultFiles) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().join("out");
     let output = run(command("coordinator")
@@ -29,7 +29,7 @@ fn submit(name: &str, more: &[&str]) -> (serde_json::Value, Results) {
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{printed}\n{}", String::from_utf8_lossy(&output.stderr));
     check_certificate(&out);
-    (last_json(&printed), Results::read(&out))
+    (last_json(&printed), ResultFiles::read(&out))
 }
 
 /// Checks that the certificate in `results` verifies the value and rejects a modified one.
@@ -40,17 +40,17 @@ fn check_certificate(results: &Path) {
         let printed = [output.stdout, output.stderr].concat();
         (output.status.code(), String::from_utf8_lossy(&printed).into_owned())
     };
-    let (code, said) = verify(&value);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("value.txt is the accepted value"), "{said}");
+    let (code, messages) = verify(&value);
+    assert_eq!(code, Some(0), "{messages}");
+    assert!(messages.contains("value.txt is the accepted value"), "{messages}");
     let mut changed = std::fs::read(&value).expect("it was written");
     let middle = changed.len() / 2;
     changed[middle] ^= 1;
     let other = results.join("changed.txt");
     std::fs::write(&other, changed).expect("writable");
-    let (code, said) = verify(&other);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("changed.txt is not the accepted value"), "{said}");
+    let (code, messages) = verify(&other);
+    assert_eq!(code, Some(1), "{messages}");
+    assert!(messages.contains("changed.txt is not the accepted value"), "{messages}");
 }
 
 fn expected(name: &str) -> String {
@@ -105,7 +105,7 @@ fn check_output(name: &str) {
 }
 
 #[test]
-fn the_longest_collatz_way_is_the_known_one() {
+fn the_longest_collatz_trajectory_is_the_known_one() {
     check_output("collatz");
 }
 
@@ -115,7 +115,7 @@ fn primes_are_counted_right() {
 }
 
 #[test]
-fn the_planets_are_where_they_are_in_c() {
+fn the_planets_match_the_c_program() {
     check_output("planets");
 }
 
@@ -205,7 +205,7 @@ fn pi_hex_digits_after_a_hundred_million_are_the_published_ones() {
 }
 
 #[test]
-fn arithmetic_is_answered_as_it_is() {
+fn arithmetic_is_answered_correctly() {
     check_answers("arithmetic");
 }
 
@@ -239,7 +239,7 @@ fn every_run_of_the_demonstration_shows_the_liar_where_it_was_wrong_and_its_corr
         let output = run(&mut submit);
         let printed = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(output.status.success(), "{printed}\n{}", String::from_utf8_lossy(&output.stderr));
-        let results = Results::read(&out);
+        let results = ResultFiles::read(&out);
         assert!(results.value.starts_with("3.14159265358979"));
         assert_eq!(results.report["status"], "reconciled");
         let liar = &results.report["dissenters"][0];

@@ -1,5 +1,6 @@
 //! Tests the programs as users run them, with real processes, real QUIC on loopback, and real files.
 
+mod advice;
 mod agreed;
 mod audits;
 mod backups;
@@ -17,7 +18,6 @@ mod groups;
 mod hostile;
 mod hosts;
 mod jobs;
-mod keeping;
 mod maintenance;
 mod members;
 mod organisation;
@@ -27,11 +27,11 @@ mod programs;
 mod questions;
 mod ranges;
 mod resources;
+mod retention;
 mod retired;
+mod scheduling;
 mod settings;
 mod terminal;
 mod tokens;
-mod turns;
 mod undecided;
 mod votes;
-mod words;

@@ -4,98 +4,101 @@
 use std::fs;
 
 use quorate_tests::{
-    group::{Group, write_checks},
+    group::{CoordinatorGroup, write_checks},
     process::{Process, command, printed, run, succeeds, until},
 };
 use serde_json::Value;
 
 #[test]
 fn the_leader_hands_over_while_a_job_runs() {
-    let mut group = Group::start(5);
+    let mut group = CoordinatorGroup::start(5);
     let _workers = group.workers(&["ada", "bea", "cid"]);
     write_checks(group.folder(), "checks", 300);
     let mut job = Process::start(&mut group.client(&["submit", "checks.toml"]));
     job.wait_for("300 tasks");
     for successor in [3, 1] {
-        succeeds(&group.ask(&["members", "lead", group.address(successor)]));
+        succeeds(&group.run_client(&["members", "lead", group.address(successor)]));
         assert!(group.process(successor).wait_for("leads now").contains("WARN"));
     }
-    let (code, said) = job.wait();
-    assert_eq!(code, Some(0), "{said}");
-    let refused = group.ask(&["members", "lead", "127.0.0.1:1"]);
+    let (code, messages) = job.wait();
+    assert_eq!(code, Some(0), "{messages}");
+    let refused = group.run_client(&["members", "lead", "127.0.0.1:1"]);
     assert!(!refused.status.success() && printed(&refused).contains("no coordinator of the group is at"));
 }
 
 #[test]
 fn a_leader_without_a_majority_warns_answers_reads_and_recovers() {
-    let mut group = Group::start(2);
+    let mut group = CoordinatorGroup::start(2);
     let leader = group.leader();
     group.kill(1 - leader);
     group.process(leader).wait_for("majority lost");
     let reads = ["members", "status", "workers", "clients"]
         .map(|read| (read, Process::start(&mut group.client(&[read]))));
     for (read, process) in reads {
-        let (code, said) = process.wait();
-        assert!(code == Some(0) && said.contains("its newest entry is from 20"), "{read}: {said}");
-        assert!(read != "members" || said.contains("member away") && !said.contains(" leads "), "{said}");
+        let (code, messages) = process.wait();
+        assert!(code == Some(0) && messages.contains("its newest entry is from 20"), "{read}: {messages}");
+        assert!(
+            read != "members" || messages.contains("member away") && !messages.contains(" leads "),
+            "{messages}"
+        );
     }
     group.serve(1 - leader, &[]);
     group.process(leader).wait_for("resolved: majority lost");
-    until(|| group.ask(&["propose", "key", "value"]), |output| output.status.success());
+    until(|| group.run_client(&["propose", "key", "value"]), |output| output.status.success());
 }
 
 #[test]
 fn the_ledger_commands_see_everything_that_a_killed_leader_acknowledged() {
-    let mut group = Group::start(2);
+    let mut group = CoordinatorGroup::start(2);
     let leader = group.leader();
     for number in 1..=5 {
-        succeeds(&group.ask(&["propose", "key", &number.to_string()]));
+        succeeds(&group.run_client(&["propose", "key", &number.to_string()]));
     }
     group.kill(leader);
     group.kill(1 - leader);
     let log_files = || fs::read(group.state_dir(leader).join("ledger.journal")).expect("a journal");
     let before = log_files();
     let head: Value =
-        serde_json::from_str(&succeeds(&group.typed(leader, &["ledger", "head"]))).expect("JSON");
+        serde_json::from_str(&succeeds(&group.run_on_member(leader, &["ledger", "head"]))).expect("JSON");
     assert_eq!(head["head"]["tree"]["size"], 6);
     let verified = group.verified(leader);
     assert_eq!(verified["found"]["entries"], 6);
     assert_eq!(verified["tree"], head["head"]["tree"]);
-    succeeds(&group.typed(leader, &["backup", "copy"]));
+    succeeds(&group.run_on_member(leader, &["backup", "copy"]));
     let copied = succeeds(&run(command("coordinator")
         .args(["ledger", "show", "--state-dir"])
         .arg(group.folder().join("copy"))));
     assert!(log_files() == before, "the log is only read");
     group.serve(leader, &["--alone"]);
-    assert_eq!(succeeds(&group.typed(leader, &["ledger", "show"])), copied);
+    assert_eq!(succeeds(&group.run_on_member(leader, &["ledger", "show"])), copied);
     assert!(copied.contains("key has version 5"), "{copied}");
 }
 
 #[test]
 fn a_wrong_clock_is_named_in_the_log_and_in_status() {
-    let mut group = Group::start_with_clocks(&[3600, 0]);
+    let mut group = CoordinatorGroup::start_with_clocks(&[3600, 0]);
     let warning = format!("clock differs at {}", group.address(0));
     assert!(group.process(1).wait_for(&warning).contains("ahead"));
-    succeeds(&group.ask(&["members", "lead", group.address(1)]));
-    let status = printed(&group.ask(&["status"]));
+    succeeds(&group.run_client(&["members", "lead", group.address(1)]));
+    let status = printed(&group.run_client(&["status"]));
     assert!(status.contains(&warning) && status.contains("ledger ahead of the clock"), "{status}");
 }
 
 #[test]
 fn a_running_coordinator_lists_the_same_entries_as_a_stopped_one_without_a_copy() {
-    let mut group = Group::start(1);
+    let mut group = CoordinatorGroup::start(1);
     let workers = group.workers(&["ada", "bea", "cid"]);
     // The second job fills several pages.
     for tasks in [2, 400] {
         write_checks(group.folder(), "checks", tasks);
-        succeeds(&group.ask(&["submit", "checks.toml"]));
+        succeeds(&group.run_client(&["submit", "checks.toml"]));
     }
     for worker in workers {
         worker.interrupt();
         assert_eq!(worker.wait().0, Some(0));
     }
-    until(|| succeeds(&group.ask(&["workers"])), |listed| !listed.contains(" alive "));
-    let show = |group: &Group| {
+    until(|| succeeds(&group.run_client(&["workers"])), |listed| !listed.contains(" alive "));
+    let show = |group: &CoordinatorGroup| {
         [
             "--job checks",
             "--last 1",
@@ -121,18 +124,18 @@ fn a_running_coordinator_lists_the_same_entries_as_a_stopped_one_without_a_copy(
 
 #[test]
 fn a_follower_answers_from_its_own_state_and_its_archive() {
-    let mut group = Group::start(2);
+    let mut group = CoordinatorGroup::start(2);
     let _workers = group.workers(&["ada", "bea"]);
     let (leader, follower) = (group.leader(), 1 - group.leader());
     write_checks(group.folder(), "checks", 400);
-    succeeds(&group.ask(&["submit", "checks.toml", "--out", "led"]));
-    succeeds(&group.ask(&["propose", "key", "value"]));
+    succeeds(&group.run_client(&["submit", "checks.toml", "--out", "led"]));
+    succeeds(&group.run_client(&["propose", "key", "value"]));
     until(
-        || succeeds(&group.typed(follower, &["ledger", "show", "--last", "1"])),
+        || succeeds(&group.run_on_member(follower, &["ledger", "show", "--last", "1"])),
         |last| last.contains("agreed"),
     );
-    let archive = |group: &Group, number, before| {
-        group.typed(number, &["ledger", "archive", "old", "--before", before])
+    let archive = |group: &CoordinatorGroup, number, before| {
+        group.run_on_member(number, &["ledger", "archive", "old", "--before", before])
     };
     assert!(succeeds(&archive(&group, follower, "2020-01-01")).contains("nothing to archive"));
     assert_eq!(archive(&group, follower, "yesterday").status.code(), Some(2));
@@ -141,8 +144,8 @@ fn a_follower_answers_from_its_own_state_and_its_archive() {
 
     let reads = [&["result", "checks", "--out", "followed"][..], &["get", "key", "--stale"]];
     for read in reads.map(|read| Process::start(&mut group.client(read))) {
-        let (code, said) = read.wait();
-        assert!(code == Some(0) && said.contains("its newest entry is from 20"), "{said}");
+        let (code, messages) = read.wait();
+        assert!(code == Some(0) && messages.contains("its newest entry is from 20"), "{messages}");
     }
     for file in ["value.txt", "report.json", "ballots.json"] {
         let [one, other] =

@@ -28,7 +28,7 @@ fn elsewhere(cluster: &Cluster, home: &str, arguments: &[&str]) -> Command {
 }
 
 /// Restarts a worker from its state directory, with or without a token.
-fn start_again(state_dir: &Path, token: Option<&str>) -> Process {
+fn restart_worker(state_dir: &Path, token: Option<&str>) -> Process {
     let mut worker = command("worker");
     worker.args(["--threads", "1", "--log", "worker=debug", "--state-dir"]).arg(state_dir);
     worker.args(token.iter().flat_map(|token| ["--join", token]));
@@ -60,7 +60,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
-fn whoever_was_let_in_comes_back_after_its_token_has_expired_and_everybody_was_started_again() {
+fn admitted_nodes_rejoin_after_token_expiry_and_restarts() {
     let mut cluster = Cluster::start();
     let mut workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("carol", &["--client"]);
@@ -69,10 +69,10 @@ fn whoever_was_let_in_comes_back_after_its_token_has_expired_and_everybody_was_s
     assert_eq!(ask("carol", &["--coordinator", &token]).status.code(), Some(0));
     let [for_worker, for_client] = [Role::Worker, Role::Client].map(|role| expired(&cluster, role));
     workers[0].kill();
-    workers[0] = start_again(&cluster.worker_dir("ada"), Some(&for_worker));
+    workers[0] = restart_worker(&cluster.worker_dir("ada"), Some(&for_worker));
     workers[0].wait_for("joined");
     workers[1].kill();
-    workers[1] = start_again(&cluster.worker_dir("bea"), None);
+    workers[1] = restart_worker(&cluster.worker_dir("bea"), None);
     workers[1].wait_for("joined");
     cluster.crash_coordinator();
     for worker in &mut workers {
@@ -88,8 +88,8 @@ fn whoever_was_let_in_comes_back_after_its_token_has_expired_and_everybody_was_s
     // The same expired tokens do not admit new nodes.
     let stranger = ask("mallory", &["--coordinator", &for_client]);
     assert!(printed(&stranger).contains("expired"), "{}", printed(&stranger));
-    let (code, said) = start_again(&cluster.worker_dir("mallory"), Some(&for_worker)).wait();
-    assert_eq!(code, Some(5), "{said}");
+    let (code, messages) = restart_worker(&cluster.worker_dir("mallory"), Some(&for_worker)).wait();
+    assert_eq!(code, Some(5), "{messages}");
 }
 
 #[test]
@@ -104,9 +104,9 @@ fn keys_that_an_earlier_version_revoked_are_taken_over_by_the_ledger() {
     ada.wait_for("is revoked");
     fs::remove_file(&revoked).expect("it is there");
     cluster.crash_coordinator();
-    let (code, said) = start_again(&cluster.worker_dir("ada"), None).wait();
-    assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains("is revoked"), "{said}");
+    let (code, messages) = restart_worker(&cluster.worker_dir("ada"), None).wait();
+    assert_eq!(code, Some(5), "{messages}");
+    assert!(messages.contains("is revoked"), "{messages}");
 }
 
 #[test]
@@ -115,13 +115,13 @@ fn a_second_machine_with_a_copied_key_waits_and_is_told_what_to_delete() {
     let ada = cluster.worker(&WorkerSpec { name: "ada", operator: "alice", ..WorkerSpec::default() });
     let copied = cluster.worker_dir("copy");
     copy(&cluster.worker_dir("ada"), &copied);
-    let mut second = start_again(&copied, None);
-    let told = second.wait_for("a worker with the same key is connected from 127.0.0.1:");
-    assert!(told.contains("delete node.key"), "{told}");
+    let mut second = restart_worker(&copied, None);
+    let warning = second.wait_for("a worker with the same key is connected from 127.0.0.1:");
+    assert!(warning.contains("delete node.key"), "{warning}");
     ada.interrupt();
-    let (code, said) = ada.wait();
-    assert_eq!(code, Some(0), "{said}");
-    assert!(!said.contains("is gone"), "the first worker was never disconnected: {said}");
+    let (code, messages) = ada.wait();
+    assert_eq!(code, Some(0), "{messages}");
+    assert!(!messages.contains("is gone"), "the first worker was never disconnected: {messages}");
     second.wait_for("joined");
 }
 
@@ -151,8 +151,8 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
     fs::rename(&backup, &state).expect("our own folder");
     cluster.crash_coordinator();
     for worker in &mut workers {
-        let told = worker.wait_for("does not continue the one of");
-        assert!(told.contains("an old copy of its state"), "{told}");
+        let warning = worker.wait_for("does not continue the one of");
+        assert!(warning.contains("an old copy of its state"), "{warning}");
     }
     let status = run(&mut elsewhere(&cluster, "carol", &["status"]));
     assert!(printed(&status).contains("a join token is needed"), "the copy is older than its enrolment");
@@ -162,7 +162,7 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
 }
 
 #[test]
-fn the_operator_sees_who_is_in_and_takes_those_who_are_gone_off_the_list() {
+fn the_operator_lists_nodes_and_removes_departed_ones() {
     let mut cluster = Cluster::start();
     let mut workers = cluster.honest_workers(&["ada", "bea"]);
     let token = cluster.token("carol", &["--client", "--expires", "30days"]);
@@ -178,17 +178,17 @@ fn the_operator_sees_who_is_in_and_takes_those_who_are_gone_off_the_list() {
     assert!(!tokens.contains("quorate1"), "{tokens}");
 
     let listed = |cluster: &Cluster, what: &str| -> Vec<Value> {
-        serde_json::from_slice(&cluster.ask(&[what, "--json"]).stdout).expect("JSON")
+        serde_json::from_slice(&cluster.run_client(&[what, "--json"]).stdout).expect("JSON")
     };
     let clients = listed(&cluster, "clients");
     assert_eq!(clients.len(), 1, "{clients:?}");
     assert_eq!(clients[0]["operator"], "carol");
-    let connected = cluster.ask(&["remove", "ada"]);
+    let connected = cluster.run_client(&["remove", "ada"]);
     assert_eq!(connected.status.code(), Some(5), "{}", printed(&connected));
     assert!(printed(&connected).contains("ada is connected"), "{}", printed(&connected));
     workers[0].interrupt();
     cluster.wait_for_worker("ada", |worker| worker["state"] == "gone");
-    assert!(cluster.ask(&["remove", "ada"]).status.success());
+    assert!(cluster.run_client(&["remove", "ada"]).status.success());
     cluster.crash_coordinator();
     workers[1].wait_for("joined");
     let names = |cluster: &Cluster| -> Vec<String> {
@@ -196,17 +196,21 @@ fn the_operator_sees_who_is_in_and_takes_those_who_are_gone_off_the_list() {
         workers.iter().filter_map(|worker| worker["name"].as_str().map(ToOwned::to_owned)).collect()
     };
     assert_eq!(names(&cluster), ["bea"]);
-    workers[0] = start_again(&cluster.worker_dir("ada"), None);
+    workers[0] = restart_worker(&cluster.worker_dir("ada"), None);
     workers[0].wait_for("joined");
     assert_eq!(names(&cluster).len(), 2, "one that comes back is listed again");
 
     let key = clients[0]["client"].as_str().expect("a key");
-    let meant = cluster.ask(&["revoke", "carol"]);
-    assert!(printed(&meant).contains(key), "a client is found by its operator: {}", printed(&meant));
+    let revocation = cluster.run_client(&["revoke", "carol"]);
+    assert!(
+        printed(&revocation).contains(key),
+        "a client is found by its operator: {}",
+        printed(&revocation)
+    );
     let revoked = run(&mut elsewhere(&cluster, "carol", &["status"]));
     assert_eq!(revoked.status.code(), Some(5), "{}", printed(&revoked));
     assert!(printed(&revoked).contains("is revoked"), "{}", printed(&revoked));
     assert!(listed(&cluster, "clients").is_empty());
-    assert!(cluster.ask(&["revoke", "bea"]).status.success());
+    assert!(cluster.run_client(&["revoke", "bea"]).status.success());
     workers[1].wait_for("revoked");
 }

@@ -33,7 +33,7 @@ fn issue(folder: &Path) {
     }
 }
 
-fn certified<'c>(command: &'c mut Command, folder: &Path) -> &'c mut Command {
+fn with_certificates<'c>(command: &'c mut Command, folder: &Path) -> &'c mut Command {
     for (name, file) in [("CERT", "host.crt"), ("KEY", "host.key"), ("CA", "ca.pem")] {
         command.env(format!("QUORATE_TLS_{name}"), folder.join(file));
     }
@@ -41,7 +41,7 @@ fn certified<'c>(command: &'c mut Command, folder: &Path) -> &'c mut Command {
 }
 
 #[test]
-fn every_node_shows_a_certificate_and_whoever_has_none_is_told_so() {
+fn every_node_needs_a_certificate_and_one_without_gets_a_clear_error() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let folder = folder.path();
     issue(folder);
@@ -51,7 +51,8 @@ fn every_node_shows_a_certificate_and_whoever_has_none_is_told_so() {
         command
     };
     let mut serving = on_state(&["serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"]);
-    let mut coordinator = Process::start(certified(&mut serving, folder).env("XDG_STATE_HOME", folder));
+    let mut coordinator =
+        Process::start(with_certificates(&mut serving, folder).env("XDG_STATE_HOME", folder));
     coordinator.wait_for("listening on");
     let page = coordinator.wait_for("the cluster at https://127.0.0.1:");
     let token = run(&mut on_state(&["token", "--operator", "ada"]));
@@ -61,18 +62,18 @@ fn every_node_shows_a_certificate_and_whoever_has_none_is_told_so() {
         worker.args(["--threads", "1", "--state-dir", name, "--join", token.trim()]).current_dir(folder);
         worker
     };
-    let mut workers = ["ada", "bea"].map(|name| Process::start(certified(&mut worker(name), folder)));
+    let mut workers = ["ada", "bea"].map(|name| Process::start(with_certificates(&mut worker(name), folder)));
     for worker in &mut workers {
         worker.wait_for("joined");
     }
     let question = ["ask", "2 + 2 == 4"];
-    let answer = run(certified(&mut on_state(&question), folder));
+    let answer = run(with_certificates(&mut on_state(&question), folder));
     assert_eq!(answer.status.code(), Some(0), "{}", String::from_utf8_lossy(&answer.stderr));
     assert!(
         String::from_utf8_lossy(&answer.stderr).contains("expired at 2020-02-03T00:00:00Z"),
         "{answer:?}"
     );
-    let verified = run(certified(&mut on_state(&["ledger", "verify"]), folder));
+    let verified = run(with_certificates(&mut on_state(&["ledger", "verify"]), folder));
     assert_eq!(verified.status.code(), Some(0), "{}", String::from_utf8_lossy(&verified.stderr));
     let (_, page) = page.split_once("the cluster at ").expect("it is in the line");
     let script = "import sys, urllib.request\nurl = sys.argv[1].split('#')[0]\n\

@@ -8,8 +8,8 @@ use std::time::Instant;
 
 use quorate_tests::{
     group::write_checks,
-    network::{Network, commands},
-    process::{PATIENCE, Process, run, succeeds},
+    network::{NamespaceNetwork, commands},
+    process::{Process, TIMEOUT, run, succeeds},
 };
 use serde_json::Value;
 
@@ -18,15 +18,15 @@ const HOSTS: [&str; 6] = ["big", "mid", "end", "ada", "bob", "cid"];
 const COORDINATORS: [&str; 3] = ["big", "mid", "end"];
 
 /// Polls `coordinator members` on `host` until `is_reached` holds.
-fn wait_for(network: &Network, host: &str, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+fn wait_for(network: &NamespaceNetwork, host: &str, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
+    let deadline = Instant::now() + TIMEOUT;
     loop {
-        let told = run(&mut network.typed(host, "coordinator members --json"));
-        let members: Vec<Value> = serde_json::from_slice(&told.stdout).unwrap_or_default();
+        let output = run(&mut network.shell(host, "coordinator members --json"));
+        let members: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap_or_default();
         if is_reached(&members) {
             return;
         }
-        assert!(Instant::now() < deadline, "{what}: {told:?}");
+        assert!(Instant::now() < deadline, "{what}: {output:?}");
     }
 }
 
@@ -35,11 +35,11 @@ fn is_complete(members: &[Value]) -> bool {
 }
 
 #[test]
-fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_others_decided() {
-    let Some(network) = Network::of(&HOSTS) else { return };
+fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
+    let Some(network) = NamespaceNetwork::of(&HOSTS) else { return };
     let mut running = Vec::new();
     let mut start = |host: &str, line: &str, until: &str| {
-        let mut process = Process::start(&mut network.typed(host, line));
+        let mut process = Process::start(&mut network.shell(host, line));
         process.wait_for(until);
         running.push(process);
     };
@@ -47,7 +47,7 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
         if line.starts_with("coordinator serve") {
             start(HOSTS[0], &line, "listening on");
         } else if line.starts_with("coordinator token") {
-            succeeds(&run(&mut network.typed(HOSTS[0], &line)));
+            succeeds(&run(&mut network.shell(HOSTS[0], &line)));
         } else if line.starts_with("worker --join") {
             network.copy_tokens();
             HOSTS[3..].iter().for_each(|host| start(host, &line, "joined"));
@@ -59,10 +59,10 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
             COORDINATORS[1..].iter().for_each(|host| start(host, &line, "listening on"));
         } else if line == "coordinator members" {
             wait_for(&network, "mid", "all three vote", is_complete);
-            let told = succeeds(&run(&mut network.typed("end", &line)));
-            assert!(told.contains("leads") && told.contains("big.example.org:7676"), "{told}");
+            let output = succeeds(&run(&mut network.shell("end", &line)));
+            assert!(output.contains("leads") && output.contains("big.example.org:7676"), "{output}");
         } else {
-            succeeds(&run(&mut network.typed(HOSTS[0], &line)));
+            succeeds(&run(&mut network.shell(HOSTS[0], &line)));
         }
     }
 
@@ -70,23 +70,23 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
         write_checks(&network.home(host), "checks", 300);
     }
     // First isolate the leader, then a follower.
-    for (cut, asks) in [("big", "mid"), ("end", "big")] {
+    for (cut, submitter) in [("big", "mid"), ("end", "big")] {
         let submit = format!("coordinator submit checks.toml --out without-{cut}");
-        let mut submitted = Process::start(&mut network.typed(asks, &submit));
+        let mut submitted = Process::start(&mut network.shell(submitter, &submit));
         submitted.wait_for("300 tasks");
         network.set_cut(cut, true);
-        let (code, said) = submitted.wait();
-        assert_eq!(code, Some(0), "{said}");
+        let (code, messages) = submitted.wait();
+        assert_eq!(code, Some(0), "{messages}");
         // The isolated coordinator cannot commit on its own.
-        let alone = run(&mut network.typed(cut, "coordinator propose team/leader me"));
+        let alone = run(&mut network.shell(cut, "coordinator propose team/leader me"));
         assert!(!alone.status.success(), "{alone:?}");
         network.set_cut(cut, false);
         wait_for(&network, cut, "it has caught up", is_complete);
     }
     // A follower applies committed entries slightly later than the leader.
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
-        let ledgers = COORDINATORS.map(|host| found(&network, host));
+        let ledgers = COORDINATORS.map(|host| verified_ledger(&network, host));
         if ledgers.iter().all(|found| found["verdicts"] == serde_json::json!([600, 0, 0])) {
             let trees = ledgers.map(|found| found["head"]["head"]["tree"].clone());
             assert!(trees[0].is_object() && trees.iter().all(|tree| *tree == trees[0]), "{trees:?}");
@@ -97,23 +97,23 @@ fn a_coordinator_that_is_cut_off_decides_nothing_and_comes_back_to_what_the_othe
 }
 
 /// Verifies a host's ledger, and returns the findings.
-fn found(network: &Network, host: &str) -> Value {
-    let verified = succeeds(&run(&mut network.typed(host, "coordinator ledger verify --json")));
+fn verified_ledger(network: &NamespaceNetwork, host: &str) -> Value {
+    let verified = succeeds(&run(&mut network.shell(host, "coordinator ledger verify --json")));
     let verified: Value = serde_json::from_str(&verified).expect("JSON");
     verified["found"].clone()
 }
 
 #[test]
 fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_without_it() {
-    let Some(network) = Network::of(&COORDINATORS[..2]) else { return };
+    let Some(network) = NamespaceNetwork::of(&COORDINATORS[..2]) else { return };
     let serve = |host: &str, more: &str| {
         let mut process = Process::start(
-            &mut network.typed(host, &format!("coordinator serve --listen 0.0.0.0:7676 {more}")),
+            &mut network.shell(host, &format!("coordinator serve --listen 0.0.0.0:7676 {more}")),
         );
         process.wait_for("listening on");
         process
     };
-    let typed = |line: &str| succeeds(&run(&mut network.typed("big", line)));
+    let typed = |line: &str| succeeds(&run(&mut network.shell("big", line)));
     let wait_at = |address: &str| {
         wait_for(&network, "big", address, |members| {
             members.len() == 2

@@ -12,7 +12,7 @@ use quorate_tests::{
 };
 
 /// Returns the write end of a pipe whose read end is closed.
-fn unread() -> PipeWriter {
+fn closed_pipe() -> PipeWriter {
     let (_, writer) = pipe().expect("a pipe");
     writer
 }
@@ -22,7 +22,7 @@ fn errors(output: &Output) -> String {
 }
 
 #[test]
-fn a_reader_who_leaves_early_changes_neither_the_exit_code_nor_what_is_said() {
+fn a_closed_pipe_changes_neither_the_exit_code_nor_the_messages() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     for words in [
         &["coordinator", "ask", "2 + 2 == 5"][..],
@@ -44,16 +44,16 @@ fn a_reader_who_leaves_early_changes_neither_the_exit_code_nor_what_is_said() {
             started
         };
         let read = run(&mut started());
-        let cut = run(started().stdout(unread()));
+        let cut = run(started().stdout(closed_pipe()));
         assert_eq!(cut.status.code(), read.status.code(), "{words:?}: {}", errors(&cut));
         assert_eq!(errors(&cut), errors(&read), "{words:?}");
-        let all_cut = run(started().stdout(unread()).stderr(unread()));
+        let all_cut = run(started().stdout(closed_pipe()).stderr(closed_pipe()));
         assert_eq!(all_cut.status.code(), read.status.code(), "{words:?}, with standard error closed too");
     }
 }
 
 #[test]
-fn workers_whose_logs_nobody_reads_go_on_computing() {
+fn workers_keep_computing_when_their_log_pipe_is_closed() {
     let cluster = Cluster::start();
     let mut workers: Vec<_> = ["ada", "bea", "cai"]
         .iter()
@@ -68,11 +68,11 @@ fn workers_whose_logs_nobody_reads_go_on_computing() {
                 "1",
                 "--state-dir",
             ]);
-            worker.arg(cluster.worker_dir(name)).stdout(unread()).stderr(unread());
+            worker.arg(cluster.worker_dir(name)).stdout(closed_pipe()).stderr(closed_pipe());
             worker.spawn().expect("the worker starts")
         })
         .collect();
-    let answered = cluster.ask(&["ask", "2 + 2 == 4"]);
+    let answered = cluster.run_client(&["ask", "2 + 2 == 4"]);
     for worker in &mut workers {
         worker.kill().expect("our own child can be killed");
         worker.wait().expect("our own child can be waited for");
@@ -82,15 +82,15 @@ fn workers_whose_logs_nobody_reads_go_on_computing() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn output_that_does_not_fit_on_the_disk_is_said_once_and_ends_with_the_code_of_files() {
+fn output_to_a_full_disk_is_reported_once_with_the_file_error_code() {
     for arguments in [&["simulate", "--rounds", "50"][..], &["--print-default-config"], &["--help"]] {
         let full = std::fs::File::options().write(true).open("/dev/full").expect("Linux has it");
         let output = run(command("coordinator").args(arguments).stdout(full));
         assert_eq!(output.status.code(), Some(6), "{arguments:?}: {}", errors(&output));
-        let told = errors(&output);
+        let message = errors(&output);
         assert!(
-            told.starts_with("error: cannot write to standard output: ") && told.lines().count() == 1,
-            "{told}"
+            message.starts_with("error: cannot write to standard output: ") && message.lines().count() == 1,
+            "{message}"
         );
     }
 }

@@ -4,7 +4,7 @@
 use std::{fs, path::Path};
 
 use quorate_tests::{
-    cluster::{Cluster, Results, WorkerSpec, last_json},
+    cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
     process::{Process, command, printed, run, succeeds, until},
 };
 
@@ -71,13 +71,13 @@ fn recheck(folder: &Path) {
 }
 
 #[test]
-fn whoever_lies_about_a_program_is_outvoted_named_and_corrected_and_the_certificate_runs_it_again() {
+fn a_liar_about_a_program_is_outvoted_and_corrected_and_a_recheck_reruns_it() {
     let mut cluster = Cluster::start();
     let _workers = three_and_a_liar(&mut cluster);
     let keys = "arguments = [\"collatz\"]\nfirst = 1\nlast = 2_000\nstep = 500\nfold = true\n[policy]\nelectorate = \"all\"\n";
     let (code, printed) = cluster.submit(&job(&cluster, &programs(), keys)).wait();
     assert_eq!(code, Some(0), "{printed}");
-    let Results { value, report, .. } = cluster.results();
+    let ResultFiles { value, report, .. } = cluster.results();
     assert_eq!(value, "1161 181\n");
     let dissenter = &report["dissenters"][0];
     assert_eq!(
@@ -94,8 +94,8 @@ fn a_job_with_a_program_waits_for_workers_that_allow_it() {
     let _plain = cluster.honest_workers(&["ada", "bea", "cai"]);
     let keys = "arguments = [\"sieve\"]\nfirst = 1\nlast = 100\n";
     let submitted = cluster.submit(&job(&cluster, &programs(), &format!("{keys}step = 100\n")));
-    let waits = || String::from_utf8_lossy(&cluster.ask(&["status", "--json"]).stdout).into_owned();
-    let deadline = std::time::Instant::now() + quorate_tests::process::PATIENCE;
+    let waits = || String::from_utf8_lossy(&cluster.run_client(&["status", "--json"]).stdout).into_owned();
+    let deadline = std::time::Instant::now() + quorate_tests::process::TIMEOUT;
     while !waits().contains("waits for a worker that runs programs: none of the 3 here does") {
         assert!(std::time::Instant::now() < deadline, "{}", waits());
     }
@@ -119,7 +119,7 @@ fn a_worker_that_is_killed_while_it_runs_a_program_delays_the_job_and_changes_no
 }
 
 #[test]
-fn one_runs_a_program_the_others_check_its_output_and_a_wrong_one_is_struck_out() {
+fn one_worker_runs_a_program_and_auditors_reject_wrong_output() {
     let mut cluster = Cluster::start();
     let _workers = three_and_a_liar(&mut cluster);
     fs::write(cluster.folder().join("check.wat"), IS_SAME).expect("writable");
@@ -142,7 +142,7 @@ fn submit(folder: &Path, keys: &str) -> String {
     submit.args(["submit", "--embedded", "own.toml", "--out", "out", "--json"]).current_dir(folder);
     let output = run(&mut submit);
     assert_eq!(last_json(&String::from_utf8_lossy(&output.stdout))["status"], "reconciled");
-    let value = Results::read(&folder.join("out")).value;
+    let value = ResultFiles::read(&folder.join("out")).value;
     assert_eq!(output.status.code(), Some(if value.contains("refused: ") { 3 } else { 0 }), "{output:?}");
     fs::remove_dir_all(folder.join("out")).expect("it was written");
     value
@@ -164,7 +164,7 @@ fn inputs_are_the_same_however_they_were_saved() {
 }
 
 #[test]
-fn a_run_that_takes_too_much_is_refused_by_all_alike() {
+fn a_run_over_its_limit_is_refused_by_all_workers_alike() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     fs::write(folder.path().join("lines.txt"), format!("short\n{}\n", "x".repeat(2000))).expect("writable");
     assert_eq!(
@@ -184,15 +184,15 @@ fn a_program_is_tried_before_it_is_submitted() {
         let printed = [output.stdout, output.stderr].concat();
         (output.status.code(), String::from_utf8_lossy(&printed).into_owned())
     };
-    let (code, said) = check(ECHO);
-    assert!(code == Some(0) && said.contains("own: 1 task, the first is a run of own.wat"), "{said}");
-    let (code, said) =
+    let (code, messages) = check(ECHO);
+    assert!(code == Some(0) && messages.contains("own: 1 task, the first is a run of own.wat"), "{messages}");
+    let (code, messages) =
         check("(module (memory (export \"memory\") 1) (func (export \"_start\") unreachable))");
-    assert!(code == Some(3) && said.contains("run 1 was stopped: it gave up"), "{said}");
-    let (code, said) = check("(module (import \"env\" \"gpu\" (func)))");
-    assert!(code == Some(2) && said.contains("no function `_start`"), "{said}");
-    let (code, said) = check("#!/bin/sh\n");
-    assert!(code == Some(2) && said.contains("own.wat:1:1: the file is not WebAssembly"), "{said}");
+    assert!(code == Some(3) && messages.contains("run 1 was stopped: it gave up"), "{messages}");
+    let (code, messages) = check("(module (import \"env\" \"gpu\" (func)))");
+    assert!(code == Some(2) && messages.contains("no function `_start`"), "{messages}");
+    let (code, messages) = check("#!/bin/sh\n");
+    assert!(code == Some(2) && messages.contains("own.wat:1:1: the file is not WebAssembly"), "{messages}");
 }
 
 #[test]
@@ -204,26 +204,28 @@ fn a_failed_run_gives_no_output_and_is_named_with_its_standard_error() {
         (drop (call $write (i32.const 2) (i32.const 0) (i32.const 1) (i32.const 12)))
         (call $exit (i32.const 7))))";
     let exit = "(import \"wasi_snapshot_preview1\" \"proc_exit\" (func $exit (param i32))) (memory";
-    let program =
-        format!("{} {failure}))", ECHO.replace("(memory", exit).strip_suffix("))").expect("the module's closing parentheses"));
+    let program = format!(
+        "{} {failure}))",
+        ECHO.replace("(memory", exit).strip_suffix("))").expect("the module's closing parentheses")
+    );
     let mut cluster = Cluster::start();
     let _workers = workers(&mut cluster, &["ada", "bea"]);
     fs::write(cluster.folder().join("lines.txt"), "one\nbad\ntwo\n").expect("a file");
     for keys in ["fold = true", "batch = 2"] {
-        let (code, said) =
+        let (code, messages) =
             cluster.submit(&job(&cluster, &program, &format!("lines = \"lines.txt\"\n{keys}\n"))).wait();
-        assert_eq!(code, Some(3), "{said}");
-        for told in [last_json(&said), cluster.results().report] {
-            let first = &told["first_refused"][0];
+        assert_eq!(code, Some(3), "{messages}");
+        for report in [last_json(&messages), cluster.results().report] {
+            let first = &report["first_refused"][0];
             assert!(
-                told["refused_runs"] == 1 && first["run"] == "run 2 (`bad`)" && first["stderr"] == "bad",
-                "{told}"
+                report["refused_runs"] == 1 && first["run"] == "run 2 (`bad`)" && first["stderr"] == "bad",
+                "{report}"
             );
         }
     }
     assert_eq!(cluster.results().value, "one\nrefused: it ended with the code 7\ntwo\n");
     cluster.crash_coordinator();
-    let summary = printed(&cluster.ask(&["result", "own"]));
+    let summary = printed(&cluster.run_client(&["result", "own"]));
     assert!(
         summary.contains("refused: run 2 (`bad`): it ended with the code 7\n  stderr: bad\n"),
         "{summary}"
@@ -240,7 +242,7 @@ fn sandboxes_end_with_their_worker() {
     let endless =
         "(module (memory (export \"memory\") 1) (func (export \"_start\") (loop $again (br $again))))";
     job(&cluster, endless, "first = 1\nlast = 2\ninstructions = 100_000_000_000_000\n");
-    succeeds(&cluster.ask(&["submit", "--detach", "own.toml"]));
+    succeeds(&cluster.run_client(&["submit", "--detach", "own.toml"]));
     // A worker's second sandbox starts once the program is compiled.
     let sandboxes =
         until(|| workers.iter().flat_map(Process::children).collect::<Vec<_>>(), |all| all.len() == 4);
@@ -264,8 +266,8 @@ fn inputs_over_the_limit_are_refused_with_their_size() {
     }
     let job = job(&cluster, ECHO, "folder = \"table\"\n");
     for verb in ["check", "submit"] {
-        let said = printed(&run(command("coordinator").arg(verb).arg(&job)));
-        assert!(said.contains("have 201600000 bytes and the limit is 201326592"), "{said}");
+        let messages = printed(&run(command("coordinator").arg(verb).arg(&job)));
+        assert!(messages.contains("have 201600000 bytes and the limit is 201326592"), "{messages}");
     }
 }
 
@@ -277,7 +279,7 @@ fn outputs_from_before_a_crash_of_the_coordinator_are_folded_after_it() {
     let submitted = cluster.submit(&job(&cluster, &programs(), keys));
     until(
         || {
-            serde_json::from_slice::<serde_json::Value>(&cluster.ask(&["status", "--json"]).stdout)
+            serde_json::from_slice::<serde_json::Value>(&cluster.run_client(&["status", "--json"]).stdout)
                 .expect("JSON")
         },
         |jobs| jobs[0]["progress"]["accepted"].as_u64() > Some(0),

@@ -6,7 +6,7 @@ use quorate_tests::{
 };
 
 fn exit_code(cluster: &Cluster, expression: &str) -> (Option<i32>, String) {
-    let output = cluster.ask(&["ask", expression]);
+    let output = cluster.run_client(&["ask", expression]);
     let printed =
         String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
     (output.status.code(), printed)
@@ -16,7 +16,7 @@ fn exit_code(cluster: &Cluster, expression: &str) -> (Option<i32>, String) {
 fn true_is_zero_false_is_one_and_anything_else_is_two() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    for (expression, code, says) in [
+    for (expression, code, expected) in [
         ("2 * 2 * 2 * 2 == 16", 0, "true"),
         ("2 + 2 == 5", 1, "false"),
         ("16*atan(1/5) - 4*atan(1/239) == pi", 2, "agrees to"),
@@ -29,7 +29,7 @@ fn true_is_zero_false_is_one_and_anything_else_is_two() {
         let (actual, printed) = exit_code(&cluster, expression);
         assert_eq!(actual, Some(code), "{expression}: {printed}");
         assert!(
-            printed.lines().next().is_some_and(|answer| answer.contains(says)),
+            printed.lines().next().is_some_and(|answer| answer.contains(expected)),
             "{expression}: {printed}"
         );
         assert!(printed.contains("agrees") && printed.contains("operator"), "who voted what: {printed}");
@@ -37,7 +37,7 @@ fn true_is_zero_false_is_one_and_anything_else_is_two() {
 }
 
 #[test]
-fn a_malformed_expression_is_shown_with_a_caret_and_asked_of_nobody() {
+fn a_malformed_expression_is_shown_with_a_caret_and_not_submitted() {
     let (cluster, expression) = (Cluster::start(), "2 * == 16");
     let (code, printed) = exit_code(&cluster, expression);
     assert_eq!(code, Some(2));

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
-    process::{PATIENCE, Process},
+    process::{Process, TIMEOUT},
 };
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ fn engines(verdict: &Value) -> BTreeSet<&str> {
 
 /// `n^5 - n = (n - 1) n (n + 1) (n^2 + 1)` is divisible by 2, 3 and 5 for every n, so the only counterexample
 /// is `excluded`.
-fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], patience: Duration) {
+fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], timeout: Duration) {
     if no_adapter() {
         return;
     }
@@ -41,7 +41,7 @@ fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], 
     let submitted = cluster.submit(&job);
     doomed.wait_for("leased");
     doomed.kill();
-    let (code, printed) = submitted.wait_within(patience);
+    let (code, printed) = submitted.wait_within(timeout);
     assert_eq!(code, Some(0), "{printed}");
     let results = cluster.results();
     assert!(
@@ -59,7 +59,7 @@ fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], 
 
 #[test]
 fn ten_million_values_on_two_engines_have_their_smallest_counterexample_though_a_worker_is_killed() {
-    check_with_a_worker_killed(10_000_000, 9_876_543, &["bea"], PATIENCE);
+    check_with_a_worker_killed(10_000_000, 9_876_543, &["bea"], TIMEOUT);
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn the_conjectures_over_ranges_end_with_ballots_of_both_engines() {
 }
 
 #[test]
-fn a_turned_bit_in_the_checksum_of_a_range_is_outvoted() {
+fn a_flipped_bit_in_the_checksum_of_a_range_is_outvoted() {
     if no_adapter() {
         return;
     }
@@ -115,7 +115,7 @@ fn a_turned_bit_in_the_checksum_of_a_range_is_outvoted() {
 }
 
 #[test]
-fn a_job_of_a_billion_tasks_starts_at_once_and_what_was_decided_of_it_is_told() {
+fn a_job_of_a_billion_tasks_starts_at_once_and_has_a_partial_result() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let before_kib = cluster.coordinator().resident_kib();
@@ -131,11 +131,11 @@ fn a_job_of_a_billion_tasks_starts_at_once_and_what_was_decided_of_it_is_told() 
     client.interrupt();
     assert_eq!(client.wait().0, Some(130));
     let out = cluster.folder().join("told");
-    let status = cluster.ask(&["status", "--json"]);
+    let status = cluster.run_client(&["status", "--json"]);
     let status: Value = serde_json::from_slice(&status.stdout).expect("JSON");
     let id = status[0]["job"].as_str().expect("an id");
-    let told = cluster.ask(&["result", id, "--out", out.to_str().expect("UTF-8")]);
-    assert_eq!(told.status.code(), Some(3), "{}", String::from_utf8_lossy(&told.stderr));
+    let fetched = cluster.run_client(&["result", id, "--out", out.to_str().expect("UTF-8")]);
+    assert_eq!(fetched.status.code(), Some(3), "{}", String::from_utf8_lossy(&fetched.stderr));
     let value = std::fs::read_to_string(out.join("value.txt")).expect("the value");
     assert!(value.starts_with("undecided\t"), "{value}");
 }

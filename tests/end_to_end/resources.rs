@@ -51,13 +51,13 @@ fn a_task_that_is_too_large_for_one_worker_waits_for_a_larger_one_and_says_so() 
     );
     let waits = "task 0 waits for a worker with more memory: the one here has too little (it needs ";
     let status = (0..1_000)
-        .map(|_| String::from_utf8_lossy(&cluster.ask(&["status"]).stdout).into_owned())
+        .map(|_| String::from_utf8_lossy(&cluster.run_client(&["status"]).stdout).into_owned())
         .find(|status| status.contains("waiting"))
         .expect("a job that waits says why");
     assert!(status.contains(waits), "{status}");
     submitted.interrupt();
     assert_eq!(submitted.wait().0, Some(130));
-    assert!(cluster.ask(&["abandon", "large"]).status.success());
+    assert!(cluster.run_client(&["abandon", "large"]).status.success());
     // The small worker still computes tasks that fit. A task that does not fit waits for a larger worker to
     // join.
     let fits = cluster.submit(&cluster.job_file("fits", &pi("fits", 100_000)));
@@ -81,33 +81,33 @@ fn a_job_that_does_not_fit_is_refused_before_anything_is_computed() {
     std::fs::write(&job, pi("large", 200_000_000)).expect("writable");
     for flag in ['v', 'd'] {
         let alone = run(under_limit(flag, 400_000, "worker").args(["compute", "--threads", "1"]).arg(&job));
-        let told = String::from_utf8_lossy(&alone.stderr);
-        assert_eq!(alone.status.code(), Some(6), "{told}");
-        assert!(told.contains("task 0 does not fit here: it needs "), "{told}");
+        let messages = String::from_utf8_lossy(&alone.stderr);
+        assert_eq!(alone.status.code(), Some(6), "{messages}");
+        assert!(messages.contains("task 0 does not fit here: it needs "), "{messages}");
     }
     // No larger worker can join an embedded cluster, so the job fails with the reason.
     let out = folder.path().join("out");
     let embedded = run(limited(2_000_000, "coordinator").arg("submit").arg(&job).arg("--out").arg(&out));
-    let told = String::from_utf8_lossy(&embedded.stdout) + String::from_utf8_lossy(&embedded.stderr);
-    assert_ne!(embedded.status.code(), Some(0), "{told}");
-    assert!(told.contains(" of memory and this worker has "), "{told}");
+    let messages = String::from_utf8_lossy(&embedded.stdout) + String::from_utf8_lossy(&embedded.stderr);
+    assert_ne!(embedded.status.code(), Some(0), "{messages}");
+    assert!(messages.contains(" of memory and this worker has "), "{messages}");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_worker_without_room_for_its_threads_says_so_in_one_sentence() {
+fn a_worker_without_address_space_for_its_threads_fails_with_one_sentence() {
     let cluster = Cluster::start();
     let token = cluster.token("ada", &[]);
     // The stacks alone exceed the limit, whatever the size of the program.
     let mut worker = limited(100_000, "worker");
     worker.args(["--join", &token, "--threads", "64", "--state-dir"]).arg(cluster.worker_dir("ada"));
-    let (code, told) = Process::start(&mut worker).wait();
-    assert_eq!(code, Some(6), "{told}");
-    assert!(told.lines().count() == 1 && told.contains("`ulimit -v`"), "{told}");
+    let (code, messages) = Process::start(&mut worker).wait();
+    assert_eq!(code, Some(6), "{messages}");
+    assert!(messages.lines().count() == 1 && messages.contains("`ulimit -v`"), "{messages}");
 }
 
 #[test]
-fn who_comes_after_an_abandoned_job_does_not_wait_for_what_nobody_wants() {
+fn a_new_job_does_not_wait_for_an_abandoned_computation() {
     let mut cluster = Cluster::start();
     let mut worker = cluster.worker(&WorkerSpec {
         name: "ada",
@@ -118,15 +118,15 @@ fn who_comes_after_an_abandoned_job_does_not_wait_for_what_nobody_wants() {
     // This job would take the worker an hour, so the test times out if the next job has to wait for it.
     let long = cluster.job_file("long", &pi("long", 300_000_000));
     let submit_long = || {
-        let submitted = cluster.ask(&["submit", long.to_str().expect("UTF-8"), "--detach"]);
+        let submitted = cluster.run_client(&["submit", long.to_str().expect("UTF-8"), "--detach"]);
         assert!(submitted.status.success(), "{}", String::from_utf8_lossy(&submitted.stderr));
     };
-    let abandon_long = || assert!(cluster.ask(&["abandon", "long"]).status.success());
+    let abandon_long = || assert!(cluster.run_client(&["abandon", "long"]).status.success());
     submit_long();
     worker.wait_for("kept a checkpoint");
     abandon_long();
     let short = cluster.job_file("short", &pi("short", 50_000));
-    let short = cluster.ask(&["submit", short.to_str().expect("UTF-8"), "--out", "short"]);
+    let short = cluster.run_client(&["submit", short.to_str().expect("UTF-8"), "--out", "short"]);
     assert!(short.status.success(), "{}", String::from_utf8_lossy(&short.stderr));
     // The checkpoints are retained in case the same job is submitted again.
     submit_long();

@@ -7,7 +7,7 @@ use std::{
 };
 
 use quorate_tests::{
-    cluster::{Cluster, Results, WorkerSpec},
+    cluster::{Cluster, ResultFiles, WorkerSpec},
     process::{command, printed, run, succeeds},
 };
 use serde_json::Value;
@@ -18,7 +18,7 @@ fn succeeds_with_one_warning(output: &Output) -> String {
 }
 
 #[test]
-fn sealed_and_adaptive_jobs_are_recorded_as_the_votes_that_they_were() {
+fn sealed_and_adaptive_jobs_are_recorded_as_equivalent_plain_votes() {
     for (keys, quorum) in
         [("sealed = true", 2), ("adaptive = true\nfaulty = 0.01", 4), ("adaptive = true", 14)]
     {
@@ -37,7 +37,7 @@ fn sealed_and_adaptive_jobs_are_recorded_as_the_votes_that_they_were() {
             "--out",
             "out",
         ]));
-        let Results { value, report, .. } = Results::read(&folder.path().join("out"));
+        let ResultFiles { value, report, .. } = ResultFiles::read(&folder.path().join("out"));
         assert!(
             value == "3.14159" && report["policy"]["sealed"] == false && report["policy"]["quorum"] == quorum,
             "{report}"
@@ -84,7 +84,7 @@ fn the_sealed_benchmark_and_the_retired_drills_run() {
         "--sealed",
     ])));
     let cluster = Cluster::start();
-    for (name, drill, today) in [
+    for (name, drill, replacement) in [
         ("a", "replay", "equivocate"),
         ("b", "series-bit-flip", "wrong-always"),
         ("c", "series-bit-flip=lasting", "wrong-always"),
@@ -95,7 +95,7 @@ fn the_sealed_benchmark_and_the_retired_drills_run() {
             misbehave: Some(drill),
             ..WorkerSpec::default()
         });
-        assert!(worker.wait_for("is retired").contains(today));
+        assert!(worker.wait_for("is retired").contains(replacement));
         worker.wait_for("joined");
     }
 }

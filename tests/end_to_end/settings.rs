@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 /// One line of `--print-config`.
 #[derive(Debug, PartialEq, Eq)]
-struct Row {
+struct PrintedSetting {
     setting: String,
     value: String,
     source: String,
@@ -24,50 +24,50 @@ fn folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
-fn written(folder: &TempDir, text: &str) -> PathBuf {
+fn write_config(folder: &TempDir, text: &str) -> PathBuf {
     let path = folder.path().join("config.toml");
     std::fs::write(&path, text).expect("writable");
     path
 }
 
-fn said(output: &Output) -> String {
+fn all_output(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
-fn printed(command: &mut Command) -> String {
+fn print_config(command: &mut Command) -> String {
     let output = run(command.arg("--print-config"));
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     String::from_utf8(output.stdout).expect("UTF-8")
 }
 
-fn rows(command: &mut Command) -> Vec<Row> {
-    let printed = printed(command);
+fn rows(command: &mut Command) -> Vec<PrintedSetting> {
+    let printed = print_config(command);
     let lines = printed.lines().skip_while(|line| !line.starts_with("setting")).skip(1);
     let row = |line: &str| {
         let columns: Vec<&str> =
             line.split("  ").map(str::trim).filter(|column| !column.is_empty()).collect();
         let [setting, value, source] = columns[..] else { panic!("no row: {line}") };
-        Row { setting: setting.to_owned(), value: value.to_owned(), source: source.to_owned() }
+        PrintedSetting { setting: setting.to_owned(), value: value.to_owned(), source: source.to_owned() }
     };
     lines.map(row).collect()
 }
 
-fn row(setting: &str, value: &str, source: &str) -> Row {
-    Row { setting: setting.to_owned(), value: value.to_owned(), source: source.to_owned() }
+fn row(setting: &str, value: &str, source: &str) -> PrintedSetting {
+    PrintedSetting { setting: setting.to_owned(), value: value.to_owned(), source: source.to_owned() }
 }
 
 /// Runs a program with an unusable configuration file, asserts the exit code, and returns the output.
 fn refused(program: &str, path: &Path, code: i32) -> String {
     let output = run(command(program).arg("--print-config").arg("--config").arg(path));
-    assert_eq!(output.status.code(), Some(code), "{}", said(&output));
-    said(&output)
+    assert_eq!(output.status.code(), Some(code), "{}", all_output(&output));
+    all_output(&output)
 }
 
 #[test]
-fn a_flag_goes_before_a_variable_before_the_file_before_the_default() {
+fn the_precedence_is_flag_then_variable_then_file_then_default() {
     let folder = folder();
     let all = "[coordinator]\nlisten = \"127.0.0.1:1\"\nadvertise = \"file:1\"\nlog = \"error\"\n";
-    let file = written(&folder, &format!("# Ours.\n{all}log_format = \"json\"\n"));
+    let file = write_config(&folder, &format!("# Ours.\n{all}log_format = \"json\"\n"));
     let mut layers = command("coordinator");
     layers.args(["serve", "--listen", "127.0.0.1:3", "--suspicion", "12", "--config"]).arg(&file);
     layers.env("QUORATE_HEARTBEAT", "2s");
@@ -92,7 +92,7 @@ fn a_flag_goes_before_a_variable_before_the_file_before_the_default() {
 }
 
 #[test]
-fn a_cluster_runs_on_files_and_hears_what_is_louder() {
+fn a_cluster_runs_from_a_config_file_that_flags_and_variables_override() {
     let (cluster, folder) = (Cluster::start(), folder());
     let (token, state) = (cluster.token("alice", &[]), folder.path().join("worker"));
     let worker = format!(
@@ -104,22 +104,22 @@ fn a_cluster_runs_on_files_and_hears_what_is_louder() {
         cluster.address(),
         cluster.folder().join("coordinator").display()
     );
-    let file = written(&folder, &(worker + &client));
+    let file = write_config(&folder, &(worker + &client));
     let mut process = Process::start(command("worker").arg("--config").arg(&file));
     process.wait_for("joined");
     assert!(state.exists());
-    let (mut louder, elsewhere) = (command("worker"), folder.path().join("elsewhere"));
-    louder
+    let (mut overriding, elsewhere) = (command("worker"), folder.path().join("elsewhere"));
+    overriding
         .env("QUORATE_CONFIG", &file)
         .env("QUORATE_WORKER_NAME", "varied")
         .arg("--state-dir")
         .arg(&elsewhere);
-    let mut second = Process::start(&mut louder);
+    let mut second = Process::start(&mut overriding);
     second.wait_for("joined");
     assert!(elsewhere.exists(), "the flag overrides the file");
     let workers = run(command("coordinator").arg("workers").env("QUORATE_CONFIG", &file));
     for name in ["filed", "varied"] {
-        assert!(said(&workers).contains(name), "{}", said(&workers));
+        assert!(all_output(&workers).contains(name), "{}", all_output(&workers));
     }
 }
 
@@ -131,7 +131,7 @@ fn the_users_own_file_is_found_and_may_be_absent() {
         ask.env_remove("QUORATE_CONFIG").env_remove("XDG_CONFIG_HOME").env("HOME", home.path());
         ask
     };
-    let first = printed(&mut ask());
+    let first = print_config(&mut ask());
     let path = first.lines().next().and_then(|line| line.strip_prefix("configuration file: "));
     let path = Path::new(path.and_then(|line| line.strip_suffix(" (not there)")).expect("it names the file"));
     assert!(path.starts_with(home.path()) && path.ends_with("quorate/config.toml"), "{}", path.display());
@@ -143,10 +143,10 @@ fn the_users_own_file_is_found_and_may_be_absent() {
 }
 
 #[test]
-fn everything_wrong_in_a_file_is_said_at_once_and_nothing_starts() {
+fn all_errors_in_a_file_are_reported_at_once_and_nothing_starts() {
     let folder = folder();
     let text = "[coordinator]\nlisten = \"nowhere\"\nlsten = \"127.0.0.1:1\"\nlog_format = \"xml\"\nlog = 5\n\n[worke]\n";
-    let file = written(&folder, text);
+    let file = write_config(&folder, text);
     let output = run(command("coordinator").args(["serve", "--config"]).arg(&file));
     assert_eq!(output.status.code(), Some(2));
     let path = file.display();
@@ -161,23 +161,20 @@ fn everything_wrong_in_a_file_is_said_at_once_and_nothing_starts() {
         format!("{path}:5:7: `log` must be a string, not an integer; write \"warn\""),
         format!("{path}:7:2: unknown table [worke]; did you mean `worker`?"),
     ];
-    assert_eq!(said(&output).lines().collect::<Vec<_>>(), expected);
+    assert_eq!(all_output(&output).lines().collect::<Vec<_>>(), expected);
 }
 
 #[test]
 fn a_worker_checks_its_own_table_and_leaves_the_other_to_the_coordinator() {
     let folder = folder();
-    let file = written(&folder, "[coordinator]\nlsten = 1\n[worker]\nname = \"ada\"\n");
+    let file = write_config(&folder, "[coordinator]\nlsten = 1\n[worker]\nname = \"ada\"\n");
     assert!(rows(command("worker").arg("--config").arg(&file)).iter().any(|row| row.value == "ada"));
-    let file = written(&folder, "threads = 2\n[worker]\nthreads = \"many\"\n");
-    let said_of_types = refused("worker", &file, 2);
+    let file = write_config(&folder, "threads = 2\n[worker]\nthreads = \"many\"\n");
+    let type_errors = refused("worker", &file, 2);
     let wrong = "3:11: `threads` must be an integer, not a string; write it without quotes, as in 4";
-    assert!(said_of_types.contains(wrong), "{said_of_types}");
-    assert!(
-        said_of_types.contains("1:1: `threads` is outside the tables; move it under"),
-        "{said_of_types}"
-    );
-    let file = written(&folder, "[worker]\nthreads = 0\n");
+    assert!(type_errors.contains(wrong), "{type_errors}");
+    assert!(type_errors.contains("1:1: `threads` is outside the tables; move it under"), "{type_errors}");
+    let file = write_config(&folder, "[worker]\nthreads = 0\n");
     assert!(refused("worker", &file, 2).contains("2:11: `threads` is `0`, which cannot be used: "));
 }
 
@@ -185,24 +182,27 @@ fn a_worker_checks_its_own_table_and_leaves_the_other_to_the_coordinator() {
 fn a_file_that_is_missing_too_large_or_no_text_is_named_with_a_remedy() {
     let folder = folder();
     let missing = folder.path().join("no-such.toml");
-    let told = refused("worker", &missing, 6);
-    assert!(told.contains(&format!("cannot read the configuration file {}: ", missing.display())), "{told}");
-    assert!(told.contains("set --config or QUORATE_CONFIG to another file"), "{told}");
+    let message = refused("worker", &missing, 6);
+    assert!(
+        message.contains(&format!("cannot read the configuration file {}: ", missing.display())),
+        "{message}"
+    );
+    assert!(message.contains("set --config or QUORATE_CONFIG to another file"), "{message}");
     let by_variable = run(command("coordinator").args(["status"]).env("QUORATE_CONFIG", &missing));
-    assert_eq!(by_variable.status.code(), Some(6), "{}", said(&by_variable));
-    let large = written(&folder, &"#".repeat(64 * 1024 + 1));
+    assert_eq!(by_variable.status.code(), Some(6), "{}", all_output(&by_variable));
+    let large = write_config(&folder, &"#".repeat(64 * 1024 + 1));
     assert!(refused("worker", &large, 2).contains("more than 65536 bytes"));
     std::fs::write(&large, b"[worker]\nname = \"\xff\"\n").expect("writable");
     assert!(refused("coordinator", &large, 2).contains("not UTF-8 text (line 2, after `name = \"`)"));
-    let broken = written(&folder, "[worker\nname = \n");
-    let told = refused("worker", &broken, 2);
-    assert!(told.contains("config.toml:1:") && told.contains("not valid TOML: "), "{told}");
+    let broken = write_config(&folder, "[worker\nname = \n");
+    let message = refused("worker", &broken, 2);
+    assert!(message.contains("config.toml:1:") && message.contains("not valid TOML: "), "{message}");
 }
 
 #[test]
-fn a_home_in_a_path_is_the_users_where_no_shell_saw_it() {
+fn a_tilde_in_a_path_is_expanded_without_a_shell() {
     let (home, folder) = (folder(), folder());
-    let file = written(
+    let file = write_config(
         &home,
         "[coordinator]\nstate_dir = \"~/kept\"\nadvertise = \"big.example.org\"\nlog = \"warning\"\n",
     );
@@ -220,8 +220,8 @@ fn a_home_in_a_path_is_the_users_where_no_shell_saw_it() {
 }
 
 #[test]
-fn values_that_would_be_taken_wrongly_are_refused_with_a_remedy() {
-    for (arguments, says) in [
+fn malformed_values_are_refused_with_a_remedy() {
+    for (arguments, expected) in [
         (&["serve", "--advertise", "http://big:7676"][..], "write HOST:PORT"),
         (&["serve", "--advertise", "big one:7676"], "is not a host name"),
         (&["serve", "--listen", "0.0.0.0"], "an IP address and a port"),
@@ -231,12 +231,16 @@ fn values_that_would_be_taken_wrongly_are_refused_with_a_remedy() {
         (&["status", "--coordinator", "big"], "as in big:7676"),
     ] {
         let output = run(command("coordinator").args(arguments));
-        assert!(output.status.code() == Some(2) && said(&output).contains(says), "{}", said(&output));
+        assert!(
+            output.status.code() == Some(2) && all_output(&output).contains(expected),
+            "{}",
+            all_output(&output)
+        );
     }
 }
 
 #[test]
-fn a_variable_without_a_value_is_as_good_as_absent() {
+fn an_empty_variable_counts_as_unset() {
     let empty = || {
         let mut empty = command("coordinator");
         for name in ["LISTEN", "ADVERTISE", "HEARTBEAT", "COORDINATOR", "COORDINATOR_STATE_DIR", "LOG"] {
@@ -246,7 +250,11 @@ fn a_variable_without_a_value_is_as_good_as_absent() {
     };
     assert_eq!(rows(&mut empty()), rows(&mut command("coordinator")));
     let asked = run(empty().args(["ask", "2 + 2 == 4"]));
-    assert!(asked.status.success() && said(&asked).contains("embedded cluster"), "{}", said(&asked));
+    assert!(
+        asked.status.success() && all_output(&asked).contains("embedded cluster"),
+        "{}",
+        all_output(&asked)
+    );
 }
 
 #[test]
@@ -263,7 +271,7 @@ fn a_token_is_never_shown_whole() {
             cluster.token("alice", &["--client"]),
         ),
     ] {
-        let file = written(&folder, &format!("[{table}]\n{key} = \"{token}\"\n"));
+        let file = write_config(&folder, &format!("[{table}]\n{key} = \"{token}\"\n"));
         let bad = folder.path().join("bad.toml");
         std::fs::write(&bad, format!("[{table}]\n{key} = [\"{token}\"]\nnmae = 1\n")).expect("writable");
         let base = || {
@@ -272,32 +280,32 @@ fn a_token_is_never_shown_whole() {
             base
         };
         let shown = [
-            printed(base().arg("--config").arg(&file)),
-            printed(base().env(variable, &token)),
-            printed(base().args([flag, &token])),
+            print_config(base().arg("--config").arg(&file)),
+            print_config(base().env(variable, &token)),
+            print_config(base().args([flag, &token])),
         ];
         for table in &shown {
             let beginning = format!("{}…", &token[..12]);
             assert!(table.contains(&beginning), "its beginning tells tokens apart: {table}");
         }
-        let help = said(&run(base().arg("--help").env(variable, &token)));
-        let told = said(&run(base().arg("--config").arg(&bad)));
-        assert!(told.contains("must be a string, not a list"), "{told}");
-        for text in shown.iter().chain([&help, &told]) {
+        let help = all_output(&run(base().arg("--help").env(variable, &token)));
+        let message = all_output(&run(base().arg("--config").arg(&bad)));
+        assert!(message.contains("must be a string, not a list"), "{message}");
+        for text in shown.iter().chain([&help, &message]) {
             assert!(!text.contains(&token[12..24]), "{text}");
         }
     }
 }
 
 /// Uncomments every setting in the default file. Also returns the keys whose default depends on the machine.
-fn switched_on(text: &str) -> (String, Vec<String>) {
-    let (mut on, mut machines, mut is_example) = (String::new(), Vec::new(), false);
+fn uncommented(text: &str) -> (String, Vec<String>) {
+    let (mut on, mut machine_specific, mut is_example) = (String::new(), Vec::new(), false);
     for line in text.lines() {
         let setting =
             line.strip_prefix('#').filter(|rest| rest.starts_with(|c: char| c.is_ascii_lowercase()));
         if let Some((setting, key)) = setting.and_then(|rest| Some((rest, rest.split_once(" = ")?.0))) {
             if is_example {
-                machines.push(key.to_owned());
+                machine_specific.push(key.to_owned());
             }
             on.push_str(setting);
         } else {
@@ -306,7 +314,7 @@ fn switched_on(text: &str) -> (String, Vec<String>) {
         is_example = line.ends_with("For example:");
         on.push('\n');
     }
-    (on, machines)
+    (on, machine_specific)
 }
 
 #[test]
@@ -317,18 +325,18 @@ fn the_default_file_has_every_setting_at_its_default() {
         assert_eq!(output.status.code(), Some(0));
         let text = String::from_utf8(output.stdout).expect("UTF-8");
         let defaults = rows(&mut command(program));
-        let file = written(&folder, &text);
+        let file = write_config(&folder, &text);
         assert_eq!(
             rows(command(program).arg("--config").arg(&file)),
             defaults,
             "the unedited default file changes nothing"
         );
-        let (on, machines) = switched_on(&text);
-        let file = written(&folder, &on);
+        let (on, machine_specific) = uncommented(&text);
+        let file = write_config(&folder, &on);
         let filed = rows(command(program).arg("--config").arg(&file));
         for (default, filed) in defaults.iter().zip(&filed) {
             assert!(filed.source.starts_with("file "), "`{}` is missing in config.toml", filed.setting);
-            let depends = machines.contains(&filed.setting);
+            let depends = machine_specific.contains(&filed.setting);
             assert!(
                 depends || default.value == filed.value,
                 "config.toml has another default: {default:?}, {filed:?}"
@@ -345,13 +353,15 @@ fn the_page_about_settings_names_each_with_its_default() {
     for program in ["coordinator", "worker"] {
         let (_, section) = page.split_once(&format!("## Settings of `{program}`")).expect("a section");
         let section = section.split("\n## ").next().unwrap_or_default();
-        let (_, machines) = switched_on(&said(&run(command(program).arg("--print-default-config"))));
+        let (_, machine_specific) =
+            uncommented(&all_output(&run(command(program).arg("--print-default-config"))));
         let rows = rows(&mut command(program));
-        for Row { setting, value, .. } in &rows {
+        for PrintedSetting { setting, value, .. } in &rows {
             let start = format!("| `--{}` | `QUORATE_", setting.replace('_', "-"));
             let line = section.lines().find(|line| line.starts_with(&start));
             let line = line.unwrap_or_else(|| panic!("docs/operating.md has no line `{start}`"));
-            let default = if machines.contains(setting) { " | " } else { &format!(" | `{value}` | ") };
+            let default =
+                if machine_specific.contains(setting) { " | " } else { &format!(" | `{value}` | ") };
             assert!(line.contains(&format!("` | `{setting}`, a ")) && line.contains(default), "{line}");
         }
         assert_eq!(section.lines().filter(|line| line.starts_with("| `--")).count(), rows.len(), "{program}");
@@ -364,7 +374,7 @@ fn the_page_about_settings_and_the_help_of_both_programs_have_the_same_exit_code
     let page = std::fs::read_to_string(page).expect("the page is there");
     let (_, codes) = page.split_once("| code | means |\n|---|---|\n").expect("a table");
     for program in ["coordinator", "worker"] {
-        let help = said(&run(command(program).arg("--help")));
+        let help = all_output(&run(command(program).arg("--help")));
         let (_, table) = help.split_once("Exit codes:\n").expect("a table");
         let row =
             |line: &str| line.trim().split_once("  ").map(|(code, means)| format!("| {code} | {means} |"));
@@ -373,14 +383,14 @@ fn the_page_about_settings_and_the_help_of_both_programs_have_the_same_exit_code
 }
 
 #[test]
-fn asking_for_the_settings_asks_for_nothing_else() {
+fn printing_the_settings_needs_no_other_arguments() {
     for arguments in
         [&["--print-config"][..], &["submit", "--print-config"], &["token", "--print-default-config"]]
     {
         let output = run(command("coordinator").args(arguments));
-        assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-        assert!(said(&output).contains("listen"), "{}", said(&output));
+        assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
+        assert!(all_output(&output).contains("listen"), "{}", all_output(&output));
     }
     let output = run(&mut command("coordinator"));
-    assert_eq!(output.status.code(), Some(2), "without it a command is needed: {}", said(&output));
+    assert_eq!(output.status.code(), Some(2), "without it a command is needed: {}", all_output(&output));
 }

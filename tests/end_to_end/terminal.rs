@@ -9,25 +9,25 @@ use std::{
 };
 
 use quorate_tests::{
-    cluster::{Cluster, Results, WorkerSpec, last_json},
-    process::{PATIENCE, Process, command, run},
+    cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
+    process::{Process, TIMEOUT, command, run},
 };
 
 const E: &str = "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 50\n";
 
-fn said(output: &Output) -> String {
+fn all_output(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
 /// Submits a job with `--detach`, and returns its id.
 fn detached(cluster: &Cluster, job: &Path) -> String {
-    let output = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
-    assert!(output.status.success(), "{}", said(&output));
-    last_json(&said(&output))["job_id"].as_str().expect("an id").to_owned()
+    let output = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
+    assert!(output.status.success(), "{}", all_output(&output));
+    last_json(&all_output(&output))["job_id"].as_str().expect("an id").to_owned()
 }
 
 #[test]
-fn a_job_goes_on_after_ctrl_c_and_is_watched_to_its_end_by_its_name() {
+fn a_job_keeps_running_after_ctrl_c_and_can_be_watched_by_name() {
     let mut cluster = Cluster::start();
     let job = cluster.job_file("e", E);
     let mut submitted = Process::start(&mut cluster.client(&["submit", job.to_str().expect("UTF-8")]));
@@ -42,7 +42,7 @@ fn a_job_goes_on_after_ctrl_c_and_is_watched_to_its_end_by_its_name() {
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let (code, printed) = watching.wait();
     assert_eq!(code, Some(0), "{printed}");
-    let value = Results::read(&cluster.folder().join("results/e")).value;
+    let value = ResultFiles::read(&cluster.folder().join("results/e")).value;
     assert!(value.starts_with("2.71828182845904523536"), "{value}");
     assert!(printed.contains(&format!("value: {value}")), "a short value is shown: {printed}");
     assert!(printed.contains("e: accepted, 1 of 1 tasks"), "{printed}");
@@ -50,7 +50,7 @@ fn a_job_goes_on_after_ctrl_c_and_is_watched_to_its_end_by_its_name() {
 
 #[test]
 #[cfg(unix)]
-fn the_value_is_there_before_the_last_word_of_a_dissenter_and_the_report_after_it() {
+fn the_value_is_written_before_a_dissenter_acknowledges_and_the_report_after() {
     let mut cluster = Cluster::start();
     let mut mallory = cluster.worker(&WorkerSpec {
         name: "mallory",
@@ -63,20 +63,20 @@ fn the_value_is_there_before_the_last_word_of_a_dissenter_and_the_report_after_i
     let job = cluster.job_file("sums", text);
     let mut submitted = Process::start(&mut cluster.client(&["submit", job.to_str().expect("UTF-8")]));
     cluster.wait_for_worker("mallory", |status| status["ballots"] == 2);
-    mallory.stop();
+    mallory.suspend();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     submitted.wait_for("written: ");
     let folder = cluster.folder().join("results/sums");
-    assert_eq!(Results::read(&folder).value, "2\t1 + 1\n4\t2 + 2\n");
-    mallory.go_on();
+    assert_eq!(ResultFiles::read(&folder).value, "2\t1 + 1\n4\t2 + 2\n");
+    mallory.resume();
     let (code, printed) = submitted.wait();
     assert_eq!(code, Some(0), "{printed}");
     assert!(printed.contains("dissenter: mallory"), "{printed}");
-    let results = Results::read(&folder);
+    let results = ResultFiles::read(&folder);
     assert_eq!((&results.report["status"], &results.report["accepted"]), (&"reconciled".into(), &2.into()));
     let [certificate, value] = ["certificate.quorate", "value.txt"].map(|name| folder.join(name));
     let verified = run(command("coordinator").arg("verify").arg(certificate).arg("--value").arg(value));
-    assert!(verified.status.success(), "{}", said(&verified));
+    assert!(verified.status.success(), "{}", all_output(&verified));
     assert_eq!(std::fs::read_dir(cluster.folder().join("results")).expect("a folder").count(), 1);
     mallory.wait_for("corrected");
 }
@@ -87,13 +87,13 @@ fn of_several_jobs_of_a_name_the_newest_is_watched_and_none_is_stopped_by_mistak
     let job = cluster.job_file("e", E);
     let older = detached(&cluster, &job);
     let newer = detached(&cluster, &job);
-    let refused = cluster.ask(&["abandon", "e"]);
-    assert_eq!(refused.status.code(), Some(2), "{}", said(&refused));
+    let refused = cluster.run_client(&["abandon", "e"]);
+    assert_eq!(refused.status.code(), Some(2), "{}", all_output(&refused));
     for id in [&older, &newer] {
-        assert!(said(&refused).contains(&id[..12]), "{}", said(&refused));
+        assert!(all_output(&refused).contains(&id[..12]), "{}", all_output(&refused));
     }
-    assert!(cluster.ask(&["abandon", &older[..12]]).status.success());
-    let table = said(&cluster.ask(&["status"]));
+    assert!(cluster.run_client(&["abandon", &older[..12]]).status.success());
+    let table = all_output(&cluster.run_client(&["status"]));
     let state_of = |id: &str| {
         let line = table.lines().find(|line| line.starts_with(&id[..12])).expect("it is listed");
         line.split_whitespace().nth(2).map(str::to_owned)
@@ -101,15 +101,19 @@ fn of_several_jobs_of_a_name_the_newest_is_watched_and_none_is_stopped_by_mistak
     assert_eq!(state_of(&older).as_deref(), Some("abandoned"), "{table}");
     assert_eq!(state_of(&newer).as_deref(), Some("running"), "{table}");
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    let watched = cluster.ask(&["watch", "e", "--json"]);
-    assert_eq!(watched.status.code(), Some(0), "{}", said(&watched));
-    assert_eq!(last_json(&said(&watched))["job_id"], newer.as_str());
+    let watched = cluster.run_client(&["watch", "e", "--json"]);
+    assert_eq!(watched.status.code(), Some(0), "{}", all_output(&watched));
+    assert_eq!(last_json(&all_output(&watched))["job_id"], newer.as_str());
     // No job of this name is running, so the name is not ambiguous and there is nothing to stop.
-    assert!(said(&cluster.ask(&["abandon", "e"])).contains("nothing to stop"));
+    assert!(all_output(&cluster.run_client(&["abandon", "e"])).contains("nothing to stop"));
     cluster.coordinator().kill();
     let state = cluster.folder().join("coordinator");
     let shown = run(command("coordinator").args(["ledger", "show", "--job", "e", "--state-dir"]).arg(&state));
-    assert!(said(&shown).contains(&newer) && !said(&shown).contains(&older), "{}", said(&shown));
+    assert!(
+        all_output(&shown).contains(&newer) && !all_output(&shown).contains(&older),
+        "{}",
+        all_output(&shown)
+    );
     let exported = run(command("coordinator").args(["ledger", "export", "-", "--state-dir"]).arg(&state));
     let lines = String::from_utf8(exported.stdout).expect("UTF-8");
     assert!(lines.lines().all(|line| serde_json::from_str::<serde_json::Value>(line).is_ok()));
@@ -122,19 +126,19 @@ fn a_question_goes_to_the_coordinator_on_this_machine_once_it_has_workers() {
     let state = cluster.folder().join("coordinator");
     let ask = |more: &[&str]| {
         let asked = run(command("coordinator").args(["ask", "6 * 7", "--state-dir"]).arg(&state).args(more));
-        assert!(String::from_utf8_lossy(&asked.stdout).starts_with("42\n"), "{}", said(&asked));
-        said(&asked)
+        assert!(String::from_utf8_lossy(&asked.stdout).starts_with("42\n"), "{}", all_output(&asked));
+        all_output(&asked)
     };
     assert!(ask(&[]).contains("starting an embedded cluster"));
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     // On a busy machine the coordinator may respond too slowly, so retry.
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     let asking = format!("asking the coordinator at {}, which has 3 workers", cluster.address());
     while !ask(&[]).contains(&asking) {
         assert!(Instant::now() < deadline, "the local coordinator is never used");
     }
     assert!(ask(&["--embedded"]).contains("starting an embedded cluster"));
-    let status = |more: &[&str]| said(&cluster.ask(&[&["status"], more].concat()));
+    let status = |more: &[&str]| all_output(&cluster.run_client(&[&["status"], more].concat()));
     assert!(!status(&[]).contains("ask  "), "{}", status(&[]));
     assert!(status(&["--all"]).contains("ask  "), "{}", status(&["--all"]));
 }
@@ -144,7 +148,7 @@ fn the_ready_made_jobs_are_those_of_the_folder_and_run_from_anywhere() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let coordinator = |arguments: &[&str]| {
         let output = run(command("coordinator").args(arguments).current_dir(folder.path()));
-        assert_eq!(output.status.code(), Some(0), "{}", said(&output));
+        assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
         String::from_utf8(output.stdout).expect("UTF-8")
     };
     let jobs = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace").join("jobs");
@@ -164,14 +168,14 @@ fn the_ready_made_jobs_are_those_of_the_folder_and_run_from_anywhere() {
     assert_eq!(lines.iter().map(|(name, _)| *name).collect::<Vec<_>>(), names);
     assert!(lines.iter().all(|(_, description)| !description.trim().is_empty()), "{listed}");
     coordinator(&["submit", "--embedded", "expressions-from-file"]);
-    let value = Results::read(&folder.path().join("results/expressions-from-file")).value;
+    let value = ResultFiles::read(&folder.path().join("results/expressions-from-file")).value;
     assert!(value.lines().count() > 3, "{value}");
     std::fs::write(folder.path().join("pi-digits"), E).expect("writable");
     assert!(coordinator(&["submit", "--embedded", "pi-digits"]).contains("e: accepted"), "a local file wins");
 }
 
 #[test]
-fn a_job_comes_from_standard_input_and_a_name_that_is_nothing_is_explained() {
+fn a_job_is_read_from_standard_input_and_an_unknown_name_is_explained() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let mut submit = command("coordinator");
     submit.args(["submit", "-", "--embedded"]).current_dir(folder.path());
@@ -184,9 +188,9 @@ fn a_job_comes_from_standard_input_and_a_name_that_is_nothing_is_explained() {
     let job = "name = \"answer\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"6 * 7\"]\n";
     child.stdin.take().expect("it is piped").write_all(job.as_bytes()).expect("it reads");
     let output = child.wait_with_output().expect("it ends");
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    assert!(said(&output).contains("value: 42  6 * 7\n"), "{}", said(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
+    assert!(all_output(&output).contains("value: 42  6 * 7\n"), "{}", all_output(&output));
     let missing = run(command("coordinator").args(["submit", "pi-digit"]).current_dir(folder.path()));
     assert_eq!(missing.status.code(), Some(6));
-    assert!(said(&missing).contains("coordinator example"), "{}", said(&missing));
+    assert!(all_output(&missing).contains("coordinator example"), "{}", all_output(&missing));
 }

@@ -12,7 +12,7 @@ use quorate_tests::{
     process::{Process, command, run},
 };
 
-fn said(output: &Output) -> String {
+fn all_output(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
@@ -49,7 +49,11 @@ fn a_token_is_read_from_a_file_however_it_was_written_and_from_standard_input() 
     let mut by_variable = command("coordinator");
     by_variable.arg("workers").env("QUORATE_COORDINATOR", "@~/token").env("HOME", cluster.folder());
     for output in [by_flag, run(&mut by_variable)] {
-        assert!(output.status.success() && said(&output).contains("powershell"), "{}", said(&output));
+        assert!(
+            output.status.success() && all_output(&output).contains("powershell"),
+            "{}",
+            all_output(&output)
+        );
     }
 }
 
@@ -58,16 +62,16 @@ fn a_file_without_a_token_is_named_with_what_is_wrong() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let refused = |path: &Path| {
         let output = run(command("worker").arg("--join").arg(format!("@{}", path.display())));
-        (output.status.code(), said(&output))
+        (output.status.code(), all_output(&output))
     };
     let path = folder.path().join("token");
-    let (code, told) = refused(&path);
-    assert_eq!(code, Some(6), "{told}");
-    assert!(told.contains(&format!("cannot read the token from {}: ", path.display())), "{told}");
-    for (bytes, says) in [(vec![b'\n'; 3], "it is empty"), (vec![b'a'; 5000], "it is too long")] {
+    let (code, message) = refused(&path);
+    assert_eq!(code, Some(6), "{message}");
+    assert!(message.contains(&format!("cannot read the token from {}: ", path.display())), "{message}");
+    for (bytes, expected) in [(vec![b'\n'; 3], "it is empty"), (vec![b'a'; 5000], "it is too long")] {
         std::fs::write(&path, bytes).expect("writable");
-        let (code, told) = refused(&path);
-        assert!(code == Some(2) && told.contains(says), "{code:?} {told}");
+        let (code, message) = refused(&path);
+        assert!(code == Some(2) && message.contains(expected), "{code:?} {message}");
     }
 }
 
@@ -76,7 +80,7 @@ fn no_message_repeats_a_token() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let run_here = |command: &mut Command| run(command.env("HOME", folder.path()).current_dir(folder.path()));
     let issue = ["token", "--operator", "ada", "--client", "--address", "127.0.0.1:1"];
-    let token = said(&run_here(command("coordinator").args(issue)));
+    let token = all_output(&run_here(command("coordinator").args(issue)));
     let token = token.trim();
     // A wrong character in the middle, a missing prefix, nested quotes, and trailing characters.
     let (start, end) = token.split_at(token.len() / 2);
@@ -110,10 +114,10 @@ fn no_message_repeats_a_token() {
             outputs.push(run_here(command("worker").arg("--config").arg(&config)));
         }
         for output in outputs {
-            let told = said(&output);
-            assert!(!output.status.success() && !told.is_empty(), "{told}");
+            let message = all_output(&output);
+            assert!(!output.status.success() && !message.is_empty(), "{message}");
             for part in [&start[20..40], &start[start.len() - 20..], &end[1..21], &end[end.len() - 20..]] {
-                assert!(!told.contains(part), "a part of the token is in: {told}");
+                assert!(!message.contains(part), "a part of the token is in: {message}");
             }
         }
     }

@@ -21,7 +21,7 @@ fn reason(cluster: &Cluster, job: &str) -> String {
     let path = cluster.job_file("job", job);
     let out = cluster.folder().join("out");
     let [job, out] = [&path, &out].map(|path| path.to_str().expect("UTF-8"));
-    let submitted = cluster.ask(&["submit", job, "--out", out]);
+    let submitted = cluster.run_client(&["submit", job, "--out", out]);
     let printed = String::from_utf8(submitted.stdout).expect("text");
     assert_eq!(submitted.status.code(), Some(3), "{printed}");
     let report = cluster.results().report;
@@ -32,7 +32,7 @@ fn reason(cluster: &Cluster, job: &str) -> String {
 }
 
 #[test]
-fn two_series_that_differ_are_told_as_that_with_the_first_digit_that_differs() {
+fn two_series_that_differ_are_reported_with_the_first_differing_digit() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let tiny = "[[series.second.sum]]\ntimes = \"1/1000000000000000\"\np = \"1\"\nq = \"10*k\"\n";
@@ -43,9 +43,9 @@ fn two_series_that_differ_are_told_as_that_with_the_first_digit_that_differs() {
     ] {
         let reason = reason(&cluster, &job);
         let (what, where_first) = reason.split_once(", first at ").expect("a place");
-        let told = "the formulas first-series and second-series give different numbers";
+        let expected = "the formulas first-series and second-series give different numbers";
         let other_way_round = "the formulas second-series and first-series give different numbers";
-        assert!([told, other_way_round].contains(&what), "{reason}");
+        assert!([expected, other_way_round].contains(&what), "{reason}");
         let (one, other) = where_first.split_once(" and ").expect("both numbers");
         assert!(one.starts_with(place) && !one.ends_with(other), "{reason}");
     }
@@ -60,7 +60,7 @@ fn a_formula_that_fails_where_the_other_does_not_is_named_with_its_fault() {
     let [job, out] = [&job, &out].map(|path| path.to_str().expect("UTF-8"));
     let mut submitted = Process::start(&mut cluster.client(&["submit", job, "--out", out]));
     submitted.wait_for("one could not compute it: the value is not positive");
-    assert!(cluster.ask(&["abandon", "two"]).status.success());
+    assert!(cluster.run_client(&["abandon", "two"]).status.success());
     submitted.wait();
     let report = cluster.results().report;
     let reason = report["verdicts"][0]["reason"].as_str().expect("a reason");
@@ -68,7 +68,7 @@ fn a_formula_that_fails_where_the_other_does_not_is_named_with_its_fault() {
 }
 
 #[test]
-fn of_a_job_that_was_stopped_nobody_says_that_its_workers_disagreed() {
+fn a_stopped_job_is_not_reported_as_a_disagreement() {
     let mut cluster = Cluster::start();
     let _workers = ["ada", "bea"].map(|name| {
         let misbehave = if name == "ada" { None } else { Some("slow=1h") };
@@ -76,12 +76,12 @@ fn of_a_job_that_was_stopped_nobody_says_that_its_workers_disagreed() {
     });
     let job = "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 50\n";
     let job = cluster.job_file("e", job);
-    let detached = cluster.ask(&["submit", job.to_str().expect("UTF-8"), "--detach"]);
+    let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach"]);
     assert!(detached.status.success());
     cluster.wait_for_worker("ada", |status| status["ballots"] == 1);
-    assert!(cluster.ask(&["abandon", "e"]).status.success());
+    assert!(cluster.run_client(&["abandon", "e"]).status.success());
     let out = cluster.folder().join("out");
-    let fetched = cluster.ask(&["result", "e", "--out", out.to_str().expect("UTF-8")]);
+    let fetched = cluster.run_client(&["result", "e", "--out", out.to_str().expect("UTF-8")]);
     assert_eq!(fetched.status.code(), Some(3));
     let reason = &cluster.results().report["verdicts"][0]["reason"];
     assert_eq!(reason, "the job was stopped before enough workers gave the same answer");

@@ -82,7 +82,7 @@ fn two_liars_of_one_operator_cannot_win_where_operators_must_differ() {
     let job = cluster.job_file("pi", &format!("{PI}[policy]\ndistinct = [\"operator\"]\n"));
     let mut submitted = watched(&cluster, &job);
     submitted.wait_for("waits for a worker of another operator");
-    let status = cluster.ask(&["status"]);
+    let status = cluster.run_client(&["status"]);
     let status = String::from_utf8_lossy(&status.stdout).into_owned();
     let waiting =
         "waiting: task 0 waits for a worker of another operator: the 3 here are of `alice` and `mallory`";
@@ -182,7 +182,7 @@ fn workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_differ
 }
 
 #[test]
-fn a_worker_that_lies_again_and_again_is_put_in_quarantine_and_people_are_told() {
+fn a_worker_that_lies_repeatedly_is_quarantined_and_reported() {
     const TASKS: usize = 400;
     let mut cluster = Cluster::start();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
@@ -195,16 +195,16 @@ fn a_worker_that_lies_again_and_again_is_put_in_quarantine_and_people_are_told()
     let (code, printed) = cluster.submit(&cluster.job_file("many", &job)).wait();
     assert_eq!(code, Some(0), "{printed}");
     assert_eq!(last_json(&printed)["accepted"], TASKS);
-    let told = |status: &serde_json::Value| {
+    let is_quarantined = |status: &serde_json::Value| {
         let reason = status["standing"][0]["quarantine"]["reason"].as_str();
         reason.is_some_and(|reason| reason.ends_with("answers differ from what was accepted"))
     };
     let status = cluster.worker_status("mallory");
-    assert!(told(&status), "{status}");
+    assert!(is_quarantined(&status), "{status}");
     assert!(status["standing"][0]["error_ppm"].as_u64() > Some(500_000), "{status}");
     let ada = cluster.worker_status("ada");
     assert!(ada["standing"][0]["quarantine"].is_null() && ada["standing"][0]["dissents"] == 0, "{ada}");
-    let text = String::from_utf8(cluster.ask(&["workers"]).stdout).expect("words");
+    let text = String::from_utf8(cluster.run_client(&["workers"]).stdout).expect("words");
     assert!(text.contains("cpu in quarantine: its last "), "{text}");
     let report = cluster.results().report;
     let dissenter = &report["dissenters"][0];
@@ -212,12 +212,12 @@ fn a_worker_that_lies_again_and_again_is_put_in_quarantine_and_people_are_told()
     assert!(dissenter["name"] == "mallory" && quarantined.starts_with("cpu: its last "), "{dissenter}");
     // The quarantine is recorded in the ledger, so it survives a crash.
     cluster.crash_coordinator();
-    cluster.wait_for_worker("mallory", |status| told(status) && status["connected"] == true);
+    cluster.wait_for_worker("mallory", |status| is_quarantined(status) && status["connected"] == true);
     // After a repair, the operator can end the quarantine early.
-    let readmit = |name: &str| cluster.ask(&["readmit", name]);
+    let readmit = |name: &str| cluster.run_client(&["readmit", name]);
     assert_eq!(readmit("mallory").status.code(), Some(0));
     assert!(cluster.worker_status("mallory")["standing"][0]["quarantine"].is_null());
     let again = readmit("mallory");
-    let said = String::from_utf8_lossy(&again.stderr).into_owned();
-    assert!(!again.status.success() && said.contains("is in no quarantine"), "{said}");
+    let stderr = String::from_utf8_lossy(&again.stderr).into_owned();
+    assert!(!again.status.success() && stderr.contains("is in no quarantine"), "{stderr}");
 }

@@ -66,11 +66,11 @@ enum Uses {
 }
 
 /// Returns whether package `from` may depend on package `to`.
-fn leads(from: &str, to: &str) -> bool {
+fn may_depend_on(from: &str, to: &str) -> bool {
     let uses = ARROWS.iter().find(|(name, _)| *name == from).map(|(_, uses)| uses);
     match uses {
         Some(Uses::Below(drawn)) => {
-            (from, to) == EMBEDDED_WORKER || drawn.iter().any(|next| *next == to || leads(next, to))
+            (from, to) == EMBEDDED_WORKER || drawn.iter().any(|next| *next == to || may_depend_on(next, to))
         }
         Some(Uses::Anything) => true,
         None => false,
@@ -100,7 +100,7 @@ fn undrawn_arrows(metadata: &Metadata) -> Vec<Complaint> {
         for dependency in package.dependencies.iter().filter(|found| members.contains(&found.name.as_str())) {
             let name = dependency.name.as_str();
             let for_tests = dependency.kind == DependencyKind::Development && TESTS_MAY_USE.contains(&name);
-            if !leads(package.name.as_str(), name) && !for_tests {
+            if !may_depend_on(package.name.as_str(), name) && !for_tests {
                 let message = format!(
                     "the map draws no arrow to {name}; move what is shared to a package below both, move the test to \
                      tests/, or redraw ARCHITECTURE.md and ARROWS with the reason"
@@ -120,7 +120,7 @@ fn worker_outside_embedded(sources: &[RustSource]) -> Vec<Complaint> {
     let outside = |source: &&RustSource| source.file.starts_with(COORDINATOR) && !is_embedded(&source.file);
     let mentions = sources.iter().filter(outside).flat_map(|source| {
         source
-            .own_mentions()
+            .non_test_mentions()
             .filter(|mention| mention.path.starts_with("worker::"))
             .map(move |mention| (source, mention))
     });
@@ -137,7 +137,7 @@ fn undrawn_folders(sources: &[RustSource]) -> Vec<Complaint> {
                 let paths = [format!("crate::{other}"), format!("{}{other}", up_to_root(&source.file))];
                 let is_found = |mention: &&Mention| paths.iter().any(|path| mention.is_within(path));
                 let message = format!("`{folder}` does not use `{other}`; move what both need below them");
-                let found = source.own_mentions().filter(is_found);
+                let found = source.non_test_mentions().filter(is_found);
                 complaints.extend(found.map(|mention| Complaint::new(&source.file, mention.line, &message)));
             }
         }

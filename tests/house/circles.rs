@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The path segments of a module, from the crate root.
-type Module = Vec<String>;
+type ModulePath = Vec<String>;
 
 /// The first place where one module uses another.
 struct Import<'s> {
@@ -22,20 +22,20 @@ struct Import<'s> {
 }
 
 /// Maps each module to the sibling modules that it uses.
-type Imports<'s> = BTreeMap<Module, BTreeMap<Module, Import<'s>>>;
+type Imports<'s> = BTreeMap<ModulePath, BTreeMap<ModulePath, Import<'s>>>;
 
 /// Returns the module of a file, given its path below `src/`.
-fn module_of(file: &str) -> Module {
-    let mut names: Module = file.trim_end_matches(".rs").split('/').map(str::to_owned).collect();
+fn module_of(file: &str) -> ModulePath {
+    let mut names: ModulePath = file.trim_end_matches(".rs").split('/').map(str::to_owned).collect();
     names.pop_if(|last| matches!(last.as_str(), "lib" | "main" | "mod"));
     names
 }
 
 /// Resolves a path that is written in `module`. Returns `None` unless the path starts with `crate`, `self` or
 /// `super`.
-fn target_of(module: &Module, path: &str) -> Option<Module> {
+fn target_of(module: &ModulePath, path: &str) -> Option<ModulePath> {
     let mut target = match path.split("::").next() {
-        Some("crate") => Module::new(),
+        Some("crate") => ModulePath::new(),
         Some("self" | "super") => module.clone(),
         _ => return None,
     };
@@ -50,14 +50,14 @@ fn target_of(module: &Module, path: &str) -> Option<Module> {
 }
 
 fn imports<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Imports<'s> {
-    let files: Vec<(Module, &RustSource)> = sources
+    let files: Vec<(ModulePath, &RustSource)> = sources
         .filter(|source| !source.is_test)
         .filter_map(|source| Some((module_of(source.file.strip_prefix(root)?), source)))
         .collect();
-    let modules: BTreeSet<&Module> = files.iter().map(|(module, _)| module).collect();
+    let modules: BTreeSet<&ModulePath> = files.iter().map(|(module, _)| module).collect();
     let mut imports = Imports::new();
     for (module, source) in &files {
-        for mention in source.own_mentions() {
+        for mention in source.non_test_mentions() {
             let Some(target) = target_of(module, &mention.path) else { continue };
             let shared = module.iter().zip(&target).take_while(|(own, other)| own == other).count();
             let (Some(from), Some(used)) = (module.get(..=shared), target.get(..=shared)) else { continue };
@@ -71,18 +71,21 @@ fn imports<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Imp
 }
 
 /// Returns the shortest cycle through `start`.
-fn circle<'i, 's>(imports: &'i Imports<'s>, start: &'i Module) -> Option<Vec<(&'i Module, &'i Import<'s>)>> {
-    let mut ways = VecDeque::from([(start, Vec::new())]);
+fn shortest_cycle<'i, 's>(
+    imports: &'i Imports<'s>,
+    start: &'i ModulePath,
+) -> Option<Vec<(&'i ModulePath, &'i Import<'s>)>> {
+    let mut queue = VecDeque::from([(start, Vec::new())]);
     let mut seen = BTreeSet::new();
-    while let Some((module, way)) = ways.pop_front() {
+    while let Some((module, cycle)) = queue.pop_front() {
         for (used, import) in imports.get(module).into_iter().flatten() {
-            let mut way = way.clone();
-            way.push((used, import));
+            let mut cycle = cycle.clone();
+            cycle.push((used, import));
             if used == start {
-                return Some(way);
+                return Some(cycle);
             }
             if seen.insert(used) {
-                ways.push_back((used, way));
+                queue.push_back((used, cycle));
             }
         }
     }
@@ -90,32 +93,34 @@ fn circle<'i, 's>(imports: &'i Imports<'s>, start: &'i Module) -> Option<Vec<(&'
 }
 
 /// Returns one complaint per cycle. A module that is part of a reported cycle starts no further search.
-fn circles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<Complaint> {
+fn cycles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<Complaint> {
     let imports = imports(sources, root);
-    let (mut complaints, mut told) = (Vec::new(), BTreeSet::new());
+    let (mut complaints, mut reported) = (Vec::new(), BTreeSet::new());
     for start in imports.keys() {
-        let Some(way) = circle(&imports, start).filter(|_| !told.contains(start)) else { continue };
-        let steps: Vec<String> = way
+        let Some(cycle) = shortest_cycle(&imports, start).filter(|_| !reported.contains(start)) else {
+            continue;
+        };
+        let steps: Vec<String> = cycle
             .iter()
             .map(|(used, Import { file, line })| format!("{file}:{line} uses `{}`", used.join("::")))
             .collect();
         let message =
             format!("import cycle: {}; move what they share into a module below them", steps.join(", "));
-        let Import { file, line } = way[0].1;
+        let Import { file, line } = cycle[0].1;
         complaints.push(Complaint::new(*file, *line, message));
-        told.extend(way.into_iter().map(|(module, _)| module));
+        reported.extend(cycle.into_iter().map(|(module, _)| module));
     }
     complaints
 }
 
 #[test]
-fn modules_stand_one_above_the_other() {
+fn modules_have_no_import_cycles() {
     let roots: BTreeSet<String> = repository::rust_sources()
         .iter()
         .filter_map(|source| Some(format!("{}/src/", source.file.split_once("/src/")?.0)))
         .collect();
     assert!(roots.contains("coordinator/src/"));
-    settle("circles", roots.iter().flat_map(|root| circles(repository::rust_sources().iter(), root)));
+    settle("circles", roots.iter().flat_map(|root| cycles(repository::rust_sources().iter(), root)));
 }
 
 #[cfg(test)]
@@ -127,11 +132,11 @@ mod tests {
             .iter()
             .map(|(file, text)| RustSource::read(&format!("a/src/{file}"), text).unwrap())
             .collect();
-        circles(sources.iter(), "a/src/").into_iter().map(|complaint| complaint.message).collect()
+        cycles(sources.iter(), "a/src/").into_iter().map(|complaint| complaint.message).collect()
     }
 
     #[test]
-    fn a_circle_is_told_once_with_its_files() {
+    fn a_cycle_is_reported_once_with_its_files() {
         let found = found(&[
             ("lib.rs", "mod low; mod high; mod middle;"),
             ("low.rs", "use std::fmt;\nuse crate::{high::Top, fmt};"),
@@ -146,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_inside_a_folder_is_found() {
+    fn a_cycle_inside_a_directory_is_found() {
         let files = [
             ("kinds/mod.rs", ""),
             ("kinds/one.rs", "use super::two::A;"),
@@ -156,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn layers_tests_and_modules_inside_each_other_are_no_circles() {
+    fn layers_tests_and_nested_modules_are_not_cycles() {
         let none: [&str; 0] = [];
         let inside = [("a.rs", "mod b; pub use self::b::B;"), ("a/b.rs", "use super::A; use crate::a::C;")];
         assert_eq!(found(&inside), none);

@@ -82,7 +82,7 @@ fn a_complaint_fails_its_rule_unless_an_exception_names_the_place() {
 }
 
 #[test]
-fn an_exception_that_nothing_needs_fails() {
+fn an_unused_exception_fails() {
     let exceptions = [Exception { rule: "length", place: "a.rs", reason: "generated" }];
     assert!(judge("length", &[], &exceptions).unwrap_err().contains("remove it from EXCEPTIONS (generated)"));
     assert!(judge("purity", &[], &exceptions).is_ok());

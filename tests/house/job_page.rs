@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use expression::{Function, NamedConstant};
-use job::{JobFileFault, JobSpec, digits::Constant, hex_digits::HexConstant, policy, strict_toml::Fault};
+use job::{JobFileFault, JobSpec, digits::Constant, hex_digits::HexConstant, policy, strict_toml::TomlFault};
 
 use crate::repository;
 
@@ -54,7 +54,7 @@ fn names<'n>(known: impl IntoIterator<Item = &'n str>) -> BTreeSet<String> {
 fn known(text: &str) -> BTreeSet<String> {
     let errors = JobSpec::parse(text).expect_err("it holds an unknown word");
     let help = errors.errors().iter().find_map(|error| match &error.fault {
-        JobFileFault::Toml(Fault::UnknownKey { key: word, help, .. })
+        JobFileFault::Toml(TomlFault::UnknownKey { key: word, help, .. })
         | JobFileFault::UnknownWord { value: word, help, .. }
             if word == UNKNOWN =>
         {
@@ -84,18 +84,18 @@ fn the_pages_have_the_keys_of_each_table() {
 /// After changing `job::policy::KEYS`, regenerate the table with
 /// `QUORATE_WRITE_PAGES=1 cargo test -p quorate-tests --test house`.
 #[test]
-fn the_page_tells_each_key_of_a_policy_as_the_program_knows_it() {
-    let told = policy::KEYS
-        .map(|key| format!("| `{}` | {} | {} | {} |\n", key.name, key.default, key.bounds, key.means));
+fn the_policy_table_on_the_page_matches_the_program() {
+    let expected_rows = policy::KEYS
+        .map(|key| format!("| `{}` | {} | {} | {} |\n", key.name, key.default, key.bounds, key.description));
     let page = repository::page(TRUST);
     let head = "| key | default | bounds | means |\n|---|---|---|---|\n";
     let (before, rows) = page.split_once(head).expect("a table of keys");
     let (rows, after) = rows.split_once("\n\n").expect("a paragraph after it");
     if std::env::var_os("QUORATE_WRITE_PAGES").is_some() {
-        let written = format!("{before}{head}{}\n{after}", told.concat());
+        let written = format!("{before}{head}{}\n{after}", expected_rows.concat());
         std::fs::write(repository::root().join(TRUST), written).expect("the page is written");
     } else {
-        assert_eq!(format!("{rows}\n"), told.concat());
+        assert_eq!(format!("{rows}\n"), expected_rows.concat());
     }
 }
 

@@ -33,10 +33,7 @@ fn jobs_without_a_test(files: &[String]) -> Vec<Complaint> {
 
 #[test]
 fn every_job_file_is_run_by_a_test() {
-    assert!(
-        !repository::files_under(JOBS, ".toml").is_empty(),
-        "{JOBS} holds no ready-made job"
-    );
+    assert!(!repository::files_under(JOBS, ".toml").is_empty(), "{JOBS} holds no ready-made job");
     settle("jobs", jobs_without_a_test(repository::files()));
 }
 

@@ -10,7 +10,7 @@ use crate::{
 const INHERITED: &[&str] = &["version", "edition", "rust-version", "license", "publish"];
 const DEPENDENCIES: &[&str] = &["dependencies", "dev-dependencies", "build-dependencies"];
 
-fn own_ways(file: &str, manifest: &Table) -> Vec<Complaint> {
+fn not_inherited(file: &str, manifest: &Table) -> Vec<Complaint> {
     let inherits = |value: Option<&Value>| {
         value.and_then(|value| value.get("workspace")).and_then(Value::as_bool).unwrap_or_default()
     };
@@ -66,7 +66,7 @@ pub(crate) fn members() -> Vec<String> {
 #[test]
 fn packages_take_lints_versions_and_licence_from_the_workspace() {
     let files = members().into_iter().map(|member| format!("{member}/Cargo.toml"));
-    settle("manifests", files.flat_map(|file| own_ways(&file, &manifest(&file))));
+    settle("manifests", files.flat_map(|file| not_inherited(&file, &manifest(&file))));
 }
 
 #[test]
@@ -90,7 +90,7 @@ mod tests {
          [dependencies]\nserde.workspace = true\n[dev-dependencies]\nserde = { workspace = true, features = [\"a\"] }\n";
 
     fn messages(text: &str) -> Vec<String> {
-        own_ways("a/Cargo.toml", &text.parse().unwrap())
+        not_inherited("a/Cargo.toml", &text.parse().unwrap())
             .into_iter()
             .map(|complaint| complaint.message)
             .collect()

@@ -78,7 +78,7 @@ fn unknown_tests(page: &str, text: &str, source: impl Fn(&str) -> Option<String>
     complaints
 }
 
-fn off_the_map(members: &[String], map: &str) -> Vec<Complaint> {
+fn unlisted_packages(members: &[String], map: &str) -> Vec<Complaint> {
     let missing = members.iter().filter(|member| !map.contains(&format!("`{member}/`")));
     let message = |member: &String| format!("the map does not name `{member}/`; say there what it is for");
     missing.map(|member| Complaint::new("ARCHITECTURE.md", 0, message(member))).collect()
@@ -114,7 +114,7 @@ fn tests_that_a_page_names_exist() {
 
 #[test]
 fn the_map_names_every_package() {
-    settle("map", off_the_map(&manifests::members(), &repository::page("ARCHITECTURE.md")));
+    settle("map", unlisted_packages(&manifests::members(), &repository::page("ARCHITECTURE.md")));
 }
 
 #[cfg(test)]
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn a_package_that_the_map_forgot_is_caught() {
         let members = ["worker".to_owned(), "crates/wire".to_owned()];
-        assert_eq!(off_the_map(&members, "- `worker/` computes\n").len(), 1);
-        assert_eq!(off_the_map(&members, "`worker/`, `crates/wire/`"), []);
+        assert_eq!(unlisted_packages(&members, "- `worker/` computes\n").len(), 1);
+        assert_eq!(unlisted_packages(&members, "`worker/`, `crates/wire/`"), []);
     }
 }

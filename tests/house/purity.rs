@@ -84,11 +84,11 @@ const DENIED_PATHS: &[&str] = &[
 const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thread_local"];
 
 /// The only places that may contain `unsafe`. A lint requires a `SAFETY` comment on each use.
-const UNSAFE_MAY_STAND_IN: [&str; 3] = ["crates/compute/", "crates/gpu/", "sandbox/src/sandbox.rs"];
+const UNSAFE_ALLOWED_IN: [&str; 3] = ["crates/compute/", "crates/gpu/", "sandbox/src/sandbox.rs"];
 
 /// The only places that may skip the check of a ballot's signature. The simulator may do so because its
 /// network is in memory.
-const VOUCHING_MAY_STAND_IN: [&str; 2] = ["crates/simulator/", "crates/vote/src/tally/entry.rs"];
+const UNCHECKED_BALLOTS_ALLOWED_IN: [&str; 2] = ["crates/simulator/", "crates/vote/src/tally/entry.rs"];
 
 /// `tree` is the output of `cargo tree --prefix none`: one package per line, name first.
 fn impure_dependencies(package: &str, tree: &str) -> Vec<Complaint> {
@@ -119,21 +119,21 @@ fn impure_mentions(source: &RustSource) -> Vec<Complaint> {
         );
         Complaint::new(&source.file, mention.line, message)
     };
-    source.own_mentions().filter(denied).map(complaint).collect()
+    source.non_test_mentions().filter(denied).map(complaint).collect()
 }
 
-fn unsafe_where_it_may_not_stand(source: &RustSource) -> Vec<Complaint> {
-    if UNSAFE_MAY_STAND_IN.iter().any(|folder| source.file.starts_with(folder)) {
+fn misplaced_unsafe(source: &RustSource) -> Vec<Complaint> {
+    if UNSAFE_ALLOWED_IN.iter().any(|folder| source.file.starts_with(folder)) {
         return Vec::new();
     }
     let message =
-        format!("`unsafe` is allowed only in {UNSAFE_MAY_STAND_IN:?}; find a safe way, or move it there");
+        format!("`unsafe` is allowed only in {UNSAFE_ALLOWED_IN:?}; find a safe way, or move it there");
     let found = source.mentions.iter().filter(|mention| mention.path == "unsafe");
     found.map(|mention| Complaint::new(&source.file, mention.line, &message)).collect()
 }
 
-fn vouched_where_it_may_not_be(source: &RustSource) -> Vec<Complaint> {
-    if VOUCHING_MAY_STAND_IN.iter().any(|place| source.file.starts_with(place)) {
+fn unchecked_ballots(source: &RustSource) -> Vec<Complaint> {
+    if UNCHECKED_BALLOTS_ALLOWED_IN.iter().any(|place| source.file.starts_with(place)) {
         return Vec::new();
     }
     let message = "a ballot counts only after its signature is checked; call `authenticate`";
@@ -175,7 +175,7 @@ fn pure_crates_reach_no_clock_no_network_and_no_randomness() {
 }
 
 #[test]
-fn pure_crates_mention_nothing_that_acts_on_the_world() {
+fn pure_crates_mention_nothing_with_side_effects() {
     let pure = repository::rust_sources().iter().filter(|source| is_pure(&source.file));
     settle("pure sources", pure.flat_map(impure_mentions));
 }
@@ -190,14 +190,14 @@ fn pure_crates_forbid_unsafe_code() {
 }
 
 #[test]
-fn unsafe_code_stands_only_where_it_computes() {
-    let found = repository::rust_sources().iter().flat_map(unsafe_where_it_may_not_stand);
+fn unsafe_code_appears_only_where_it_is_allowed() {
+    let found = repository::rust_sources().iter().flat_map(misplaced_unsafe);
     settle("unsafe", found);
 }
 
 #[test]
 fn every_ballot_outside_of_the_simulator_is_authenticated() {
-    settle("vouching", repository::rust_sources().iter().flat_map(vouched_where_it_may_not_be));
+    settle("vouching", repository::rust_sources().iter().flat_map(unchecked_ballots));
 }
 
 #[cfg(test)]
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dependency_that_acts_is_caught_however_deep() {
+    fn an_impure_dependency_is_caught_at_any_depth() {
         let tree =
             "quorate-vote v0.1.0\nquorate-wire v0.1.0\nsome-clock v1.0.0\ntokio v1.54.1\ntokio v1.54.1 (*)\n";
         let found = impure_dependencies("quorate-vote", tree);
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mention_that_acts_is_caught_however_it_is_imported() {
+    fn an_impure_path_is_caught_however_it_is_imported() {
         assert_eq!(caught("fn f() { let _ = std::time::Instant::now(); }"), [1]);
         assert_eq!(caught("use std::{\n    fmt,\n    time::{Duration, SystemTime},\n};"), [3]);
         assert_eq!(caught("use std::net::{IpAddr, UdpSocket};"), [1]);
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_describes_and_what_only_tests_is_no_mention() {
+    fn plain_data_types_comments_and_test_code_are_allowed() {
         assert_eq!(
             caught("use std::time::Duration;\nuse std::net::SocketAddr;\nuse std::collections::BTreeMap;"),
             NONE
@@ -243,9 +243,8 @@ mod tests {
 
     #[test]
     fn unsafe_outside_of_compute_is_caught() {
-        let caught = |file: &str, text: &str| {
-            !unsafe_where_it_may_not_stand(&RustSource::read(file, text).unwrap()).is_empty()
-        };
+        let caught =
+            |file: &str, text: &str| !misplaced_unsafe(&RustSource::read(file, text).unwrap()).is_empty();
         assert!(caught("worker/src/lib.rs", "fn f() { unsafe { g() } }"));
         assert!(caught("tests/src/lib.rs", "unsafe fn f() {}"));
         assert!(!caught("crates/compute/src/lib.rs", "unsafe fn f() {}"));
@@ -256,7 +255,7 @@ mod tests {
     fn a_ballot_taken_on_trust_outside_of_the_simulator_is_caught() {
         let lines = |file: &str, text: &str| -> Vec<usize> {
             let source = RustSource::read(file, text).unwrap();
-            vouched_where_it_may_not_be(&source).into_iter().map(|complaint| complaint.line).collect()
+            unchecked_ballots(&source).into_iter().map(|complaint| complaint.line).collect()
         };
         let call = "fn f(b: SignedBallot) {\n    AuthenticBallot::assume_authentic(b);\n}";
         assert_eq!(lines("coordinator/src/server/core/mod.rs", call), [2]);

@@ -33,7 +33,7 @@ impl Mention {
 
 /// A function with a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Function {
+pub(crate) struct SourceFunction {
     pub(crate) name: String,
     pub(crate) line: usize,
 }
@@ -44,7 +44,7 @@ pub(crate) struct RustSource {
     pub(crate) file: String,
     /// Whether the whole file is test or benchmark code.
     pub(crate) is_test: bool,
-    pub(crate) functions: Vec<Function>,
+    pub(crate) functions: Vec<SourceFunction>,
     /// The structs, enums, unions, traits and type aliases that the file defines.
     pub(crate) type_names: Vec<String>,
     pub(crate) mentions: Vec<Mention>,
@@ -80,7 +80,7 @@ impl RustSource {
     }
 
     /// Returns the mentions outside of test code.
-    pub(crate) fn own_mentions(&self) -> impl Iterator<Item = &Mention> {
+    pub(crate) fn non_test_mentions(&self) -> impl Iterator<Item = &Mention> {
         self.mentions.iter().filter(|mention| !self.is_test_line(mention.line))
     }
 
@@ -202,7 +202,7 @@ struct Items<'a> {
 impl Items<'_> {
     fn function(&mut self, signature: &syn::Signature) {
         let line = signature.span().start().line;
-        self.source.functions.push(Function { name: signature.ident.to_string(), line });
+        self.source.functions.push(SourceFunction { name: signature.ident.to_string(), line });
     }
 }
 

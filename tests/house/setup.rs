@@ -12,11 +12,11 @@ use crate::repository;
 /// The real programs that the script and the stubs need.
 const ALWAYS_THERE: &[&str] = &["sh", "sed", "mktemp", "rm", "dirname", "env", "cp", "cmp", "true"];
 
-struct Machine {
+struct StubMachine {
     folder: tempfile::TempDir,
 }
 
-impl Machine {
+impl StubMachine {
     /// Creates a Linux machine with every tool but no package manager. `user` is the user id, 0 for root.
     fn new(user: u32) -> Self {
         let machine = Self { folder: tempfile::tempdir().unwrap() };
@@ -87,7 +87,7 @@ impl Machine {
     }
 
     /// Returns the shell command with which a stub installs `tool`.
-    fn gives(&self, tool: &str) -> String {
+    fn install_command(&self, tool: &str) -> String {
         let (bin, drivers) = (self.bin(), self.drivers());
         match tool {
             "lavapipe" => format!("echo '{{}}' >'{}'", drivers.join("lvp_icd.json").display()),
@@ -95,7 +95,7 @@ impl Machine {
         }
     }
 
-    fn setup(&self, purpose: &str) -> Answer {
+    fn setup(&self, purpose: &str) -> SetupResult {
         let output = Command::new("/bin/sh")
             .arg(repository::root().join("scripts/setup"))
             .arg(purpose)
@@ -106,20 +106,20 @@ impl Machine {
             .env("QUORATE_ICD_DIRS", self.drivers())
             .output()
             .unwrap();
-        Answer::from(&output)
+        SetupResult::from(&output)
     }
 }
 
 /// The script's result: `remarks` is its standard error, and `to_type` is the command that it prints on
 /// standard output.
 #[derive(Debug)]
-struct Answer {
+struct SetupResult {
     succeeded: bool,
     to_type: String,
     remarks: String,
 }
 
-impl Answer {
+impl SetupResult {
     fn from(output: &Output) -> Self {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         Self {
@@ -135,50 +135,52 @@ const APT_M4: &str = "apt-get install -y --no-install-recommends m4\n";
 #[test]
 fn a_machine_that_has_everything_is_not_touched() {
     for purpose in ["build", "test"] {
-        let machine = Machine::new(0).has("apt-get", "exit 1").has("sudo", "exit 1").has("rustup", "exit 1");
-        let answer = machine.setup(purpose);
-        assert!(answer.succeeded, "{answer:?}");
-        assert_eq!((answer.to_type.as_str(), answer.remarks.as_str(), machine.log().as_str()), ("", "", ""));
+        let machine =
+            StubMachine::new(0).has("apt-get", "exit 1").has("sudo", "exit 1").has("rustup", "exit 1");
+        let result = machine.setup(purpose);
+        assert!(result.succeeded, "{result:?}");
+        assert_eq!((result.to_type.as_str(), result.remarks.as_str(), machine.log().as_str()), ("", "", ""));
     }
 }
 
 #[test]
 fn root_gets_what_is_missing_without_refreshing_lists_that_work() {
-    let machine = Machine::new(0).lacks("m4");
-    let gives = machine.gives("m4");
-    let machine = machine.has("apt-get", &gives);
-    let answer = machine.setup("build");
-    assert!(answer.succeeded, "{answer:?}");
-    assert!(answer.remarks.contains("this machine lacks m4; installing: "), "{answer:?}");
+    let machine = StubMachine::new(0).lacks("m4");
+    let install = machine.install_command("m4");
+    let machine = machine.has("apt-get", &install);
+    let result = machine.setup("build");
+    assert!(result.succeeded, "{result:?}");
+    assert!(result.remarks.contains("this machine lacks m4; installing: "), "{result:?}");
     assert_eq!(machine.log(), APT_M4);
 }
 
 #[test]
 fn missing_package_lists_are_refreshed_and_the_installation_is_tried_again() {
-    let machine = Machine::new(0).lacks("m4");
+    let machine = StubMachine::new(0).lacks("m4");
     let lists = machine.folder.path().join("lists").display().to_string();
-    let gives = machine.gives("m4");
-    let effect =
-        format!("case $1 in update) : >'{lists}' ;; install) [ -e '{lists}' ] || exit 100; {gives} ;; esac");
+    let install = machine.install_command("m4");
+    let effect = format!(
+        "case $1 in update) : >'{lists}' ;; install) [ -e '{lists}' ] || exit 100; {install} ;; esac"
+    );
     let machine = machine.has("apt-get", &effect);
-    let answer = machine.setup("build");
-    assert!(answer.succeeded, "{answer:?}");
+    let result = machine.setup("build");
+    assert!(result.succeeded, "{result:?}");
     assert_eq!(machine.log(), format!("{APT_M4}apt-get update\n{APT_M4}"));
 }
 
 #[test]
 fn sudo_is_used_only_where_it_asks_for_no_password() {
-    let machine = Machine::new(1000).lacks("m4");
-    let gives = machine.gives("m4");
-    let machine = machine.has("apt-get", &gives).has("sudo", "[ \"$1\" = -n ] && shift && exec \"$@\"");
-    let answer = machine.setup("build");
-    assert!(answer.succeeded, "{answer:?}");
+    let machine = StubMachine::new(1000).lacks("m4");
+    let install = machine.install_command("m4");
+    let machine = machine.has("apt-get", &install).has("sudo", "[ \"$1\" = -n ] && shift && exec \"$@\"");
+    let result = machine.setup("build");
+    assert!(result.succeeded, "{result:?}");
     assert!(machine.log().ends_with(APT_M4), "{}", machine.log());
 
-    let asks = Machine::new(1000).lacks("m4").has("apt-get", "exit 1").has("sudo", "exit 1");
-    let answer = asks.setup("build");
-    assert!(!answer.succeeded, "{answer:?}");
-    assert_eq!(answer.to_type, "sudo apt-get update && sudo apt-get install -y m4");
+    let asks = StubMachine::new(1000).lacks("m4").has("apt-get", "exit 1").has("sudo", "exit 1");
+    let result = asks.setup("build");
+    assert!(!result.succeeded, "{result:?}");
+    assert_eq!(result.to_type, "sudo apt-get update && sudo apt-get install -y m4");
     assert_eq!(asks.log(), "sudo -n true\n", "nothing was installed");
 }
 
@@ -189,11 +191,11 @@ fn a_user_who_may_not_install_is_told_the_one_line() {
         ("dnf", "dnf install -y m4 mesa-vulkan-drivers vulkan-loader"),
         ("pacman", "pacman -Syu --needed m4 vulkan-swrast vulkan-icd-loader"),
     ] {
-        let machine = Machine::new(1000).lacks("m4").lacks_lavapipe().has(manager, "exit 1");
-        let answer = machine.setup("test");
-        assert!(!answer.succeeded && answer.remarks.contains("type this line as root"), "{answer:?}");
-        assert!(answer.remarks.contains("m4, Mesa's Vulkan driver (lavapipe)"), "{answer:?}");
-        assert_eq!(answer.to_type, line);
+        let machine = StubMachine::new(1000).lacks("m4").lacks_lavapipe().has(manager, "exit 1");
+        let result = machine.setup("test");
+        assert!(!result.succeeded && result.remarks.contains("type this line as root"), "{result:?}");
+        assert!(result.remarks.contains("m4, Mesa's Vulkan driver (lavapipe)"), "{result:?}");
+        assert_eq!(result.to_type, line);
         assert_eq!(machine.log(), "");
     }
 }
@@ -205,18 +207,18 @@ fn each_package_manager_is_called_in_its_own_way() {
         ("pacman", 0, "pacman -S --needed --noconfirm m4\n"),
         ("brew", 501, "brew install m4\n"),
     ] {
-        let machine = Machine::new(user).lacks("m4");
-        let gives = machine.gives("m4");
-        let machine = machine.has(manager, &gives);
-        let answer = machine.setup("build");
-        assert!(answer.succeeded, "{answer:?}");
+        let machine = StubMachine::new(user).lacks("m4");
+        let install = machine.install_command("m4");
+        let machine = machine.has(manager, &install);
+        let result = machine.setup("build");
+        assert!(result.succeeded, "{result:?}");
         assert_eq!(machine.log(), call);
     }
 }
 
 #[test]
 fn the_vulkan_driver_is_wanted_for_tests_only_and_never_on_macos() {
-    let without = || Machine::new(1000).lacks_lavapipe().has("apt-get", "exit 1");
+    let without = || StubMachine::new(1000).lacks_lavapipe().has("apt-get", "exit 1");
     assert!(without().setup("build").succeeded);
     assert!(!without().setup("test").succeeded);
     let machine = without();
@@ -227,13 +229,13 @@ fn the_vulkan_driver_is_wanted_for_tests_only_and_never_on_macos() {
 const PEERS: &[&str] = &["python3", "redis-server", "etcd", "nats-server"];
 
 #[test]
-fn what_quorate_is_measured_against_is_wanted_for_that_only() {
-    let without = || Machine::new(1000).lacks("python3").has("apt-get", "exit 1");
+fn benchmark_peers_are_required_only_for_the_comparison() {
+    let without = || StubMachine::new(1000).lacks("python3").has("apt-get", "exit 1");
     assert!(without().setup("build").succeeded);
-    let answer = without().setup("peers");
-    assert!(!answer.succeeded && answer.remarks.contains("Redis, etcd, NATS's server"), "{answer:?}");
+    let result = without().setup("peers");
+    assert!(!result.succeeded && result.remarks.contains("Redis, etcd, NATS's server"), "{result:?}");
     assert_eq!(
-        answer.to_type,
+        result.to_type,
         "apt-get update && apt-get install -y python3 python3-venv redis-server etcd-server nats-server"
     );
 
@@ -241,33 +243,33 @@ fn what_quorate_is_measured_against_is_wanted_for_that_only() {
     for program in PEERS {
         machine.stub(program, "exit 0");
     }
-    let answer = machine.setup("peers");
-    assert!(answer.succeeded, "{answer:?}");
+    let result = machine.setup("peers");
+    assert!(result.succeeded, "{result:?}");
     assert_eq!(machine.log(), "");
 }
 
 #[test]
 fn a_python_that_is_too_old_or_has_no_venv_counts_as_missing() {
-    let machine = Machine::new(1000).has("dnf", "exit 1");
+    let machine = StubMachine::new(1000).has("dnf", "exit 1");
     for program in PEERS {
         machine.stub(program, "exit 0");
     }
     machine.stub("python3", "exit 1");
-    let answer = machine.setup("peers");
+    let result = machine.setup("peers");
     assert!(
-        !answer.succeeded && answer.remarks.contains("lacks Python 3.11 or newer with venv"),
-        "{answer:?}"
+        !result.succeeded && result.remarks.contains("lacks Python 3.11 or newer with venv"),
+        "{result:?}"
     );
-    assert_eq!(answer.to_type, "dnf install -y python3");
+    assert_eq!(result.to_type, "dnf install -y python3");
 }
 
 #[test]
 fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
-    let machine = Machine::new(1000).has("venv-python", "exit 1");
+    let machine = StubMachine::new(1000).has("venv-python", "exit 1");
     fs::write(machine.lints().join("installed"), "ruff==0.1.0").unwrap();
     assert!(machine.setup("build").succeeded, "a build needs neither");
-    let answer = machine.setup("test");
-    assert!(!answer.succeeded && answer.remarks.contains("could not be installed"), "{answer:?}");
+    let result = machine.setup("test");
+    assert!(!result.succeeded && result.remarks.contains("could not be installed"), "{result:?}");
 
     let machine = machine.has("venv-python", "exit 0");
     assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
@@ -275,7 +277,7 @@ fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
 }
 
 #[test]
-fn ready_made_gmp_is_installed_only_where_it_is_new_enough_and_takes_no_question() {
+fn packaged_gmp_is_installed_only_if_it_is_new_enough_and_needs_no_prompt() {
     let installed = "apt-get install -y --no-install-recommends libgmp-dev libmpfr-dev\n";
     for (user, version, log) in [
         (0, "2:6.3.0+dfsg-3", installed),
@@ -283,126 +285,127 @@ fn ready_made_gmp_is_installed_only_where_it_is_new_enough_and_takes_no_question
         (0, "(none)", ""),
         (1000, "2:6.3.0+dfsg-3", ""),
     ] {
-        let machine = Machine::new(user).has("apt-get", "exit 0");
+        let machine = StubMachine::new(user).has("apt-get", "exit 0");
         machine.stub("apt-cache", &format!("echo '  Candidate: {version}'"));
-        let answer = machine.setup("build");
-        assert!(answer.succeeded && answer.to_type.is_empty(), "{answer:?}");
+        let result = machine.setup("build");
+        assert!(result.succeeded && result.to_type.is_empty(), "{result:?}");
         assert_eq!(machine.log(), log, "user {user}, version {version}");
     }
 }
 
 #[test]
 fn python_with_venv_is_installed_for_tests() {
-    let machine = Machine::new(0).lacks("python3");
-    let gives = machine.gives("python3");
-    let machine = machine.has("apt-get", &gives);
-    let answer = machine.setup("test");
-    assert!(answer.succeeded, "{answer:?}");
+    let machine = StubMachine::new(0).lacks("python3");
+    let install = machine.install_command("python3");
+    let machine = machine.has("apt-get", &install);
+    let result = machine.setup("test");
+    assert!(result.succeeded, "{result:?}");
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends python3 python3-venv\n");
-    assert!(Machine::new(0).lacks("python3").setup("build").succeeded, "nothing else needs it");
+    assert!(StubMachine::new(0).lacks("python3").setup("build").succeeded, "nothing else needs it");
 }
 
 #[test]
-fn a_browser_is_installed_for_tests_where_that_takes_no_question() {
-    let machine = Machine::new(0).lacks("chromedriver");
-    let gives = machine.gives("chromedriver");
-    let machine = machine.has("apt-get", &gives);
+fn a_browser_is_installed_for_tests_if_that_needs_no_prompt() {
+    let machine = StubMachine::new(0).lacks("chromedriver");
+    let install = machine.install_command("chromedriver");
+    let machine = machine.has("apt-get", &install);
     assert!(machine.setup("test").succeeded);
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends chromium chromium-driver\n");
 
-    for machine in [Machine::new(1000).has("apt-get", "exit 1"), Machine::new(0).has("dnf", "exit 1")] {
+    for machine in [StubMachine::new(1000).has("apt-get", "exit 1"), StubMachine::new(0).has("dnf", "exit 1")]
+    {
         let machine = machine.lacks("chromium");
-        let answer = machine.setup("test");
-        assert!(answer.succeeded && answer.to_type.is_empty(), "{answer:?}");
+        let result = machine.setup("test");
+        assert!(result.succeeded && result.to_type.is_empty(), "{result:?}");
         assert_eq!(machine.log(), "", "nothing was installed");
     }
-    let unknown = Machine::new(0).lacks("chromium").has("apt-get", "exit 100");
+    let unknown = StubMachine::new(0).lacks("chromium").has("apt-get", "exit 100");
     assert!(unknown.setup("test").succeeded, "its tests are skipped");
 }
 
 #[test]
 fn a_driver_that_gets_installed_is_found() {
-    let machine = Machine::new(0).lacks_lavapipe();
-    let gives = machine.gives("lavapipe");
-    let machine = machine.has("apt-get", &gives);
-    let answer = machine.setup("test");
-    assert!(answer.succeeded, "{answer:?}");
+    let machine = StubMachine::new(0).lacks_lavapipe();
+    let install = machine.install_command("lavapipe");
+    let machine = machine.has("apt-get", &install);
+    let result = machine.setup("test");
+    assert!(result.succeeded, "{result:?}");
     assert_eq!(machine.log(), "apt-get install -y --no-install-recommends mesa-vulkan-drivers\n");
 }
 
 #[test]
 fn homebrew_is_never_run_as_root() {
-    let machine = Machine::new(0).lacks("m4").has("brew", "exit 1");
-    let answer = machine.setup("build");
-    assert!(!answer.succeeded && answer.remarks.contains("as a user who is not root"), "{answer:?}");
-    assert_eq!((answer.to_type.as_str(), machine.log().as_str()), ("brew install m4", ""));
+    let machine = StubMachine::new(0).lacks("m4").has("brew", "exit 1");
+    let result = machine.setup("build");
+    assert!(!result.succeeded && result.remarks.contains("as a user who is not root"), "{result:?}");
+    assert_eq!((result.to_type.as_str(), machine.log().as_str()), ("brew install m4", ""));
 }
 
 #[test]
 fn macos_without_a_compiler_is_sent_to_its_command_line_tools() {
-    let machine = Machine::new(501).lacks("cc").lacks("m4").has("brew", "exit 1");
+    let machine = StubMachine::new(501).lacks("cc").lacks("m4").has("brew", "exit 1");
     machine.stub("uname", "echo Darwin");
-    let answer = machine.setup("build");
-    assert!(!answer.succeeded, "{answer:?}");
-    assert_eq!((answer.to_type.as_str(), machine.log().as_str()), ("xcode-select --install", ""));
+    let result = machine.setup("build");
+    assert!(!result.succeeded, "{result:?}");
+    assert_eq!((result.to_type.as_str(), machine.log().as_str()), ("xcode-select --install", ""));
 }
 
 #[test]
 fn a_compiler_that_cannot_link_counts_as_missing() {
-    let machine = Machine::new(1000).has("apt-get", "exit 1");
+    let machine = StubMachine::new(1000).has("apt-get", "exit 1");
     machine.stub("cc", "exit 1");
-    let answer = machine.setup("build");
-    assert!(answer.remarks.contains("lacks a C compiler that links"), "{answer:?}");
-    assert_eq!(answer.to_type, "apt-get update && apt-get install -y gcc libc6-dev");
+    let result = machine.setup("build");
+    assert!(result.remarks.contains("lacks a C compiler that links"), "{result:?}");
+    assert_eq!(result.to_type, "apt-get update && apt-get install -y gcc libc6-dev");
 }
 
 #[test]
 fn homebrew_on_linux_is_not_asked_for_a_compiler_called_cc() {
-    let machine = Machine::new(1000).lacks("cc").has("brew", "echo \"$PATH\"");
-    let answer = machine.setup("build");
-    assert!(!answer.succeeded && answer.remarks.contains("install it your way"), "{answer:?}");
+    let machine = StubMachine::new(1000).lacks("cc").has("brew", "echo \"$PATH\"");
+    let result = machine.setup("build");
+    assert!(!result.succeeded && result.remarks.contains("install it your way"), "{result:?}");
     assert_eq!(machine.log(), "");
 }
 
 #[test]
 fn an_installation_that_changes_nothing_is_a_failure() {
-    let machine = Machine::new(0).lacks("m4").has("dnf", "exit 0");
-    let answer = machine.setup("build");
+    let machine = StubMachine::new(0).lacks("m4").has("dnf", "exit 0");
+    let result = machine.setup("build");
     assert!(
-        !answer.succeeded && answer.remarks.contains("still missing after the installation: m4"),
-        "{answer:?}"
+        !result.succeeded && result.remarks.contains("still missing after the installation: m4"),
+        "{result:?}"
     );
-    assert_eq!(answer.to_type, "dnf install -y m4");
+    assert_eq!(result.to_type, "dnf install -y m4");
 }
 
 #[test]
 fn a_machine_without_any_package_manager_is_told_what_it_lacks() {
-    let answer = Machine::new(0).lacks("m4").lacks("make").setup("build");
+    let result = StubMachine::new(0).lacks("m4").lacks("make").setup("build");
     assert!(
-        !answer.succeeded && answer.remarks.contains("lacks make, m4, and no package manager"),
-        "{answer:?}"
+        !result.succeeded && result.remarks.contains("lacks make, m4, and no package manager"),
+        "{result:?}"
     );
 }
 
 #[test]
 fn rust_that_is_missing_or_too_old_is_named_with_its_remedy() {
-    let answer = Machine::new(1000).lacks("cargo").setup("build");
-    assert!(!answer.succeeded && answer.remarks.contains("lacks cargo (Rust 1."), "{answer:?}");
-    assert!(answer.to_type.contains("https://sh.rustup.rs"), "{answer:?}");
+    let result = StubMachine::new(1000).lacks("cargo").setup("build");
+    assert!(!result.succeeded && result.remarks.contains("lacks cargo (Rust 1."), "{result:?}");
+    assert!(result.to_type.contains("https://sh.rustup.rs"), "{result:?}");
 
-    let machine = Machine::new(1000).has("rustup", "exit 1");
+    let machine = StubMachine::new(1000).has("rustup", "exit 1");
     machine.stub("cargo", "echo 'cargo 1.9.0 (0000000 2016-01-01)'");
-    let answer = machine.setup("build");
-    assert!(!answer.succeeded && answer.remarks.contains("cargo is version 1.9.0"), "{answer:?}");
+    let result = machine.setup("build");
+    assert!(!result.succeeded && result.remarks.contains("cargo is version 1.9.0"), "{result:?}");
     assert_eq!(
-        (answer.to_type.as_str(), machine.log().as_str()),
+        (result.to_type.as_str(), machine.log().as_str()),
         ("rustup update stable && rustup default stable", "")
     );
 }
 
 #[test]
 fn lints_and_formatting_are_wanted_for_tests_and_added_by_rustup() {
-    let machine = Machine::new(1000).has("rustup", "exit 0");
+    let machine = StubMachine::new(1000).has("rustup", "exit 0");
     machine.stub("cargo", "[ \"$1\" = --version ] || exit 101\necho 'cargo 1.999.0'");
     assert!(machine.setup("build").succeeded);
     assert_eq!(machine.log(), "");
@@ -412,10 +415,10 @@ fn lints_and_formatting_are_wanted_for_tests_and_added_by_rustup() {
 
 #[test]
 fn an_unknown_purpose_is_refused() {
-    let answer = Machine::new(0).setup("everything");
+    let result = StubMachine::new(0).setup("everything");
     assert!(
-        !answer.succeeded
-            && answer
+        !result.succeeded
+            && result
                 .remarks
                 .contains("usage: scripts/setup build|lints|test|peers|packages (got 'everything')")
     );

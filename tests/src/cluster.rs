@@ -192,7 +192,7 @@ impl Cluster {
 
     /// Runs a client command to completion.
     #[must_use]
-    pub fn ask(&self, arguments: &[&str]) -> Output {
+    pub fn run_client(&self, arguments: &[&str]) -> Output {
         run(&mut self.client(arguments))
     }
 
@@ -202,8 +202,8 @@ impl Cluster {
     /// If the worker is not listed.
     #[must_use]
     pub fn worker_status(&self, name: &str) -> Value {
-        let told = self.ask(&["workers", "--json"]);
-        let workers: Vec<Value> = serde_json::from_slice(&told.stdout).expect("JSON");
+        let output = self.run_client(&["workers", "--json"]);
+        let workers: Vec<Value> = serde_json::from_slice(&output.stdout).expect("JSON");
         workers.into_iter().find(|worker| worker["name"] == name).expect("it is known")
     }
 
@@ -212,13 +212,16 @@ impl Cluster {
     /// # Panics
     /// On timeout.
     pub fn wait_for_worker(&self, name: &str, is_reached: impl Fn(&Value) -> bool) -> Value {
-        let deadline = std::time::Instant::now() + crate::process::PATIENCE;
+        let deadline = std::time::Instant::now() + crate::process::TIMEOUT;
         loop {
             let status = self.worker_status(name);
             if is_reached(&status) {
                 return status;
             }
-            assert!(std::time::Instant::now() < deadline, "{name} never reached the expected state: {status}");
+            assert!(
+                std::time::Instant::now() < deadline,
+                "{name} never reached the expected state: {status}"
+            );
         }
     }
 
@@ -227,8 +230,8 @@ impl Cluster {
     /// # Panics
     /// If there are no results.
     #[must_use]
-    pub fn results(&self) -> Results {
-        Results::read(&self.folder.path().join("out"))
+    pub fn results(&self) -> ResultFiles {
+        ResultFiles::read(&self.folder.path().join("out"))
     }
 }
 
@@ -250,7 +253,7 @@ fn serve(folder: &Path, state: &str, listen: &str) -> (Process, String) {
 
 /// The contents of a results directory.
 #[derive(Debug)]
-pub struct Results {
+pub struct ResultFiles {
     /// `value.txt`, or an empty string if no task was accepted and the file is missing.
     pub value: String,
     /// `report.json`.
@@ -259,7 +262,7 @@ pub struct Results {
     pub ballots: Value,
 }
 
-impl Results {
+impl ResultFiles {
     /// Reads a results directory.
     ///
     /// # Panics

@@ -13,7 +13,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
-    process::{PATIENCE, Process, command, run, succeeds},
+    process::{Process, TIMEOUT, command, run, succeeds},
     slow_wire::SlowWire,
 };
 
@@ -21,16 +21,16 @@ use crate::{
 const CLOCK: &str = "clock.so";
 
 /// The coordinators of a group, each of which may be running or stopped.
-pub struct Group {
+pub struct CoordinatorGroup {
     folder: TempDir,
-    members: Vec<Member>,
+    members: Vec<GroupProcess>,
     /// Whether all traffic to the members goes through a `SlowWire`.
     is_slow: bool,
     /// Each member's clock offset in seconds. Empty if all clocks are correct.
     clocks_ahead_s: Vec<i64>,
 }
 
-struct Member {
+struct GroupProcess {
     /// The advertised address.
     address: String,
     /// The listen address.
@@ -42,13 +42,13 @@ struct Member {
     port: Option<UdpSocket>,
 }
 
-impl Member {
+impl GroupProcess {
     fn hold_port(&mut self) {
         self.port = UdpSocket::bind(&self.listen).ok();
     }
 }
 
-impl Group {
+impl CoordinatorGroup {
     /// Starts `count` coordinators, and waits until all are voting members.
     ///
     /// # Panics
@@ -58,7 +58,7 @@ impl Group {
         Self::start_with(count, false, &[])
     }
 
-    /// As [`Group::start`], with each behind a [`SlowWire`].
+    /// As [`CoordinatorGroup::start`], with each behind a [`SlowWire`].
     ///
     /// # Panics
     /// If the group does not form.
@@ -67,7 +67,7 @@ impl Group {
         Self::start_with(count, true, &[])
     }
 
-    /// As [`Group::start`], with one coordinator for each clock offset in `ahead_s`, in seconds.
+    /// As [`CoordinatorGroup::start`], with one coordinator for each clock offset in `ahead_s`, in seconds.
     ///
     /// # Panics
     /// If the group does not form, or there is no C compiler.
@@ -107,7 +107,7 @@ impl Group {
     /// If the command fails.
     #[must_use]
     pub fn token(&self) -> String {
-        succeeds(&self.typed(0, &["token", "--coordinator"]))
+        succeeds(&self.run_on_member(0, &["token", "--coordinator"]))
     }
 
     /// Restarts a stopped coordinator, or starts a new one if `number` is the next index.
@@ -119,7 +119,7 @@ impl Group {
             let wire = self.is_slow.then(SlowWire::new);
             let address = wire.as_ref().map(SlowWire::address).unwrap_or_default();
             let listen = "127.0.0.1:0".to_owned();
-            self.members.push(Member { address, listen, wire, process: None, port: None });
+            self.members.push(GroupProcess { address, listen, wire, process: None, port: None });
         }
         self.free_port(number);
         let member = &self.members[number];
@@ -137,7 +137,7 @@ impl Group {
         let member = &mut self.members[number];
         listen.expect("the line names the address").clone_into(&mut member.listen);
         match &member.wire {
-            Some(wire) => wire.lead_to(&member.listen),
+            Some(wire) => wire.set_target(&member.listen),
             None => member.address.clone_from(&member.listen),
         }
         member.process = Some(process);
@@ -187,7 +187,7 @@ impl Group {
     ///
     /// # Panics
     /// If the coordinator is not running, or does not exit in time.
-    pub fn ended(&mut self, number: usize) -> (Option<i32>, String) {
+    pub fn wait_for_exit(&mut self, number: usize) -> (Option<i32>, String) {
         let member = &mut self.members[number];
         let ended = member.process.take().expect("it runs").wait();
         member.hold_port();
@@ -203,17 +203,17 @@ impl Group {
             self.members.iter_mut().filter_map(|member| member.process.take()).collect();
         running.iter().for_each(Process::interrupt);
         for process in running {
-            let (code, said) = process.wait();
-            assert_eq!(code, Some(0), "{said}");
+            let (code, output) = process.wait();
+            assert_eq!(code, Some(0), "{output}");
         }
-        self.members.iter_mut().for_each(Member::hold_port);
+        self.members.iter_mut().for_each(GroupProcess::hold_port);
     }
 
     /// Runs a command with a member's state directory, as if on that member's machine.
     #[must_use]
-    pub fn typed(&self, number: usize, arguments: &[&str]) -> Output {
-        let mut typed = command("coordinator");
-        run(typed.args(arguments).arg("--state-dir").arg(self.state_dir(number)).current_dir(self.folder()))
+    pub fn run_on_member(&self, number: usize, arguments: &[&str]) -> Output {
+        let mut local = command("coordinator");
+        run(local.args(arguments).arg("--state-dir").arg(self.state_dir(number)).current_dir(self.folder()))
     }
 
     /// Builds a client command that knows the addresses of all members.
@@ -228,14 +228,14 @@ impl Group {
 
     /// Runs a client command to completion.
     #[must_use]
-    pub fn ask(&self, arguments: &[&str]) -> Output {
+    pub fn run_client(&self, arguments: &[&str]) -> Output {
         run(&mut self.client(arguments))
     }
 
     /// Returns the output of `coordinator members --json`, or an empty list if the command fails.
     #[must_use]
     pub fn members(&self) -> Vec<Value> {
-        serde_json::from_slice(&self.ask(&["members", "--json"]).stdout).unwrap_or_default()
+        serde_json::from_slice(&self.run_client(&["members", "--json"]).stdout).unwrap_or_default()
     }
 
     /// Polls the member list until `is_reached` holds.
@@ -243,20 +243,20 @@ impl Group {
     /// # Panics
     /// On timeout.
     pub fn wait_for(&self, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let members = self.members();
             if is_reached(&members) {
                 return;
             }
-            assert!(Instant::now() < deadline, "{what}: {members:?}{}", self.last_words());
+            assert!(Instant::now() < deadline, "{what}: {members:?}{}", self.recent_output());
         }
     }
 
     /// Returns the most recent output of each running coordinator.
-    fn last_words(&self) -> String {
+    fn recent_output(&self) -> String {
         let running = self.members.iter().filter_map(|member| Some((member, member.process.as_ref()?)));
-        let words = running.map(|(member, process)| [&member.address, &*process.last_words()].join(":\n"));
+        let words = running.map(|(member, process)| [&member.address, &*process.recent_output()].join(":\n"));
         words.fold(String::new(), |all, words| all + "\n" + &words)
     }
 
@@ -266,7 +266,7 @@ impl Group {
     /// On timeout.
     #[must_use]
     pub fn leader(&self) -> usize {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let members = self.members();
             let leader = members.iter().find(|member| member["leads"] == true);
@@ -276,7 +276,7 @@ impl Group {
             if let Some(leader) = leader {
                 return leader;
             }
-            assert!(Instant::now() < deadline, "no leader: {members:?}{}", self.last_words());
+            assert!(Instant::now() < deadline, "no leader: {members:?}{}", self.recent_output());
         }
     }
 
@@ -284,7 +284,7 @@ impl Group {
     #[must_use]
     pub fn workers(&self, names: &[&str]) -> Vec<Process> {
         let worker = |name: &&str| {
-            let token = succeeds(&self.typed(0, &["token", "--operator", name]));
+            let token = succeeds(&self.run_on_member(0, &["token", "--operator", name]));
             let mut worker = command("worker");
             worker.args(["--name", name, "--threads", "1", "--log", "info", "--join", &token, "--state-dir"]);
             let mut worker = Process::start(worker.arg(self.folder().join(name)));
@@ -300,19 +300,19 @@ impl Group {
     /// If the ledger is not valid.
     #[must_use]
     pub fn verified(&self, number: usize) -> Value {
-        let told = self.verified_now(number);
-        assert_eq!(told["sound"], true, "{told}");
-        told
+        let output = self.verified_now(number);
+        assert_eq!(output["sound"], true, "{output}");
+        output
     }
 
-    /// As [`Group::verified`], for a ledger that may still be incomplete.
+    /// As [`CoordinatorGroup::verified`], for a ledger that may still be incomplete.
     ///
     /// # Panics
     /// If the command prints no JSON.
     #[must_use]
     pub fn verified_now(&self, number: usize) -> Value {
-        let told = self.typed(number, &["ledger", "verify", "--json"]);
-        serde_json::from_slice(&told.stdout).unwrap_or_else(|error| panic!("{error}: {told:?}"))
+        let output = self.run_on_member(number, &["ledger", "verify", "--json"]);
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
     }
 }
 

@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::process::program;
 
 /// The `/etc/hosts` of every host. `many.example.org` has several addresses, all on loopback.
-const NAMES: &str = "127.0.0.1 localhost\n10.77.0.1 big.example.org\n\
+const HOSTS_FILE: &str = "127.0.0.1 localhost\n10.77.0.1 big.example.org\n\
                      127.0.0.1 many.example.org\n127.0.0.2 many.example.org\n127.0.0.3 many.example.org\n";
 
 /// Returns the lines of the code blocks under `heading` in a documentation page, in order.
@@ -33,14 +33,14 @@ pub fn commands(page: &str, heading: &str) -> Vec<String> {
 }
 
 /// A set of hosts, each with its own home directory.
-pub struct Network {
+pub struct NamespaceNetwork {
     hosts: &'static [&'static str],
     /// The prefix of the namespace names.
     prefix: String,
     folder: TempDir,
 }
 
-impl Network {
+impl NamespaceNetwork {
     /// Creates the network. The first host is `big.example.org`, and each host resolves `many.example.org` to
     /// itself. If this user cannot create namespaces, prints a notice to standard error and returns `None`.
     ///
@@ -82,9 +82,9 @@ impl Network {
             ip(&["-n", &name, "link", "set", "lo", "up"])?;
             fs::create_dir(network.home(host)).expect("a fresh name");
             // `ip netns exec` mounts these files into `/etc`.
-            fs::create_dir_all(network.names(host)).map_err(|error| error.to_string())?;
-            for (name, text) in [("hosts", NAMES), ("host.conf", "multi on\n")] {
-                fs::write(network.names(host).join(name), text).map_err(|error| error.to_string())?;
+            fs::create_dir_all(network.etc_dir(host)).map_err(|error| error.to_string())?;
+            for (name, text) in [("hosts", HOSTS_FILE), ("host.conf", "multi on\n")] {
+                fs::write(network.etc_dir(host).join(name), text).map_err(|error| error.to_string())?;
             }
         }
         Ok(network)
@@ -94,7 +94,7 @@ impl Network {
         format!("{}-{host}", self.prefix)
     }
 
-    fn names(&self, host: &str) -> PathBuf {
+    fn etc_dir(&self, host: &str) -> PathBuf {
         Path::new("/etc/netns").join(self.namespace(host))
     }
 
@@ -109,7 +109,7 @@ impl Network {
     /// # Panics
     /// If the programs were not built.
     #[must_use]
-    pub fn typed(&self, host: &str, line: &str) -> Command {
+    pub fn shell(&self, host: &str, line: &str) -> Command {
         let programs = program("coordinator").parent().expect("it is in a folder").display().to_string();
         let path = std::env::var("PATH").unwrap_or_default();
         let mut command = Command::new("ip");
@@ -156,20 +156,20 @@ impl Network {
     }
 }
 
-impl Drop for Network {
+impl Drop for NamespaceNetwork {
     fn drop(&mut self) {
         for host in self.hosts.iter().chain(&["bridge"]) {
             // Errors are ignored, because the namespace may never have been created.
             let _ = ip(&["netns", "delete", &self.namespace(host)]);
-            let _ = fs::remove_dir_all(self.names(host));
+            let _ = fs::remove_dir_all(self.etc_dir(host));
         }
     }
 }
 
 fn ip(arguments: &[&str]) -> Result<(), String> {
     let output = Command::new("ip").args(arguments).output().map_err(|error| format!("ip: {error}"))?;
-    let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    if output.status.success() { Ok(()) } else { Err(format!("ip {}: {said}", arguments.join(" "))) }
+    let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    if output.status.success() { Ok(()) } else { Err(format!("ip {}: {stderr}", arguments.join(" "))) }
 }
 
 fn is_root() -> bool {

@@ -14,7 +14,7 @@ use std::{
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
 /// The timeout for everything that a test waits for.
-pub const PATIENCE: Duration = Duration::from_mins(3);
+pub const TIMEOUT: Duration = Duration::from_mins(3);
 
 /// Returns the path of one of the workspace's binaries, in the test's target directory.
 ///
@@ -68,10 +68,10 @@ pub fn printed(output: &Output) -> String {
 /// Calls `observe` until its result satisfies `is_expected`, and returns that result.
 ///
 /// # Panics
-/// After [`PATIENCE`].
+/// After [`TIMEOUT`].
 #[track_caller]
 pub fn until<T: std::fmt::Debug>(mut observe: impl FnMut() -> T, is_expected: impl Fn(&T) -> bool) -> T {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let seen = observe();
         if is_expected(&seen) {
@@ -123,7 +123,7 @@ impl Process {
     /// # Panics
     /// If no such line arrives in time.
     pub fn wait_for_any(&mut self, texts: &[&str]) -> String {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {
@@ -147,7 +147,7 @@ impl Process {
 
     /// Returns the last 40 lines of output, for a failure message. Consumes all unread lines.
     #[must_use]
-    pub fn last_words(&self) -> String {
+    pub fn recent_output(&self) -> String {
         let lines: Vec<String> = self.seen.iter().cloned().chain(self.lines.try_iter()).collect();
         lines[lines.len().saturating_sub(40)..].join("\n")
     }
@@ -172,19 +172,19 @@ impl Process {
         self.signal("INT");
     }
 
-    /// Suspends the process, like a machine that goes to sleep, until [`Process::go_on`].
+    /// Suspends the process, like a machine that goes to sleep, until [`Process::resume`].
     ///
     /// # Panics
     /// If the signal cannot be sent.
-    pub fn stop(&self) {
+    pub fn suspend(&self) {
         self.signal("STOP");
     }
 
-    /// Resumes the process after [`Process::stop`].
+    /// Resumes the process after [`Process::suspend`].
     ///
     /// # Panics
     /// If the signal cannot be sent.
-    pub fn go_on(&self) {
+    pub fn resume(&self) {
         self.signal("CONT");
     }
 
@@ -224,15 +224,15 @@ impl Process {
     /// # Panics
     /// If the process does not exit in time.
     pub fn wait(self) -> (Option<i32>, String) {
-        self.wait_within(PATIENCE)
+        self.wait_within(TIMEOUT)
     }
 
     /// As [`Process::wait`], with a custom timeout.
     ///
     /// # Panics
-    /// If the process does not exit within `patience`.
-    pub fn wait_within(mut self, patience: Duration) -> (Option<i32>, String) {
-        self.finish(patience)
+    /// If the process does not exit within `timeout`.
+    pub fn wait_within(mut self, timeout: Duration) -> (Option<i32>, String) {
+        self.finish(timeout)
     }
 
     /// Sends SIGINT if the process is still running, and waits for it to exit.
@@ -243,11 +243,11 @@ impl Process {
         if matches!(self.child.try_wait(), Ok(None)) {
             self.interrupt();
         }
-        self.finish(PATIENCE);
+        self.finish(TIMEOUT);
     }
 
-    fn finish(&mut self, patience: Duration) -> (Option<i32>, String) {
-        let deadline = Instant::now() + patience;
+    fn finish(&mut self, timeout: Duration) -> (Option<i32>, String) {
+        let deadline = Instant::now() + timeout;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {

@@ -12,10 +12,10 @@ use std::{
 
 pub struct Relay {
     address: SocketAddr,
-    state: Arc<State>,
+    state: Arc<RelayState>,
 }
 
-struct State {
+struct RelayState {
     /// All datagrams are dropped until this time.
     cut_until: Mutex<Option<Instant>>,
     /// The worker's source address, once it has sent a datagram.
@@ -23,7 +23,7 @@ struct State {
     ended: AtomicBool,
 }
 
-impl State {
+impl RelayState {
     fn is_cut(&self) -> bool {
         let cut_until = self.cut_until.lock().unwrap_or_else(PoisonError::into_inner);
         cut_until.is_some_and(|until| Instant::now() < until)
@@ -41,7 +41,7 @@ impl Relay {
         let back = UdpSocket::bind("127.0.0.1:0").expect("a free port");
         back.connect(coordinator).expect("a loopback address");
         let address = front.local_addr().expect("it is bound");
-        let state = Arc::new(State {
+        let state = Arc::new(RelayState {
             cut_until: Mutex::new(None),
             worker: Mutex::new(None),
             ended: AtomicBool::new(false),
@@ -51,17 +51,17 @@ impl Relay {
         }
         let (front_too, back_too) =
             (front.try_clone().expect("a socket"), back.try_clone().expect("a socket"));
-        let (there, here) = (Arc::clone(&state), Arc::clone(&state));
+        let (upstream, downstream) = (Arc::clone(&state), Arc::clone(&state));
         thread::spawn(move || {
-            pump(&there, &front, |bytes, from| {
-                *there.worker.lock().unwrap_or_else(PoisonError::into_inner) = Some(from);
+            pump(&upstream, &front, |bytes, from| {
+                *upstream.worker.lock().unwrap_or_else(PoisonError::into_inner) = Some(from);
                 // QUIC tolerates lost datagrams.
                 let _ = back_too.send(bytes);
             });
         });
         thread::spawn(move || {
-            pump(&here, &back, |bytes, _| {
-                if let Some(worker) = *here.worker.lock().unwrap_or_else(PoisonError::into_inner) {
+            pump(&downstream, &back, |bytes, _| {
+                if let Some(worker) = *downstream.worker.lock().unwrap_or_else(PoisonError::into_inner) {
                     let _ = front_too.send_to(bytes, worker);
                 }
             });
@@ -87,7 +87,7 @@ impl Drop for Relay {
     }
 }
 
-fn pump(state: &State, socket: &UdpSocket, forward: impl Fn(&[u8], SocketAddr)) {
+fn pump(state: &RelayState, socket: &UdpSocket, forward: impl Fn(&[u8], SocketAddr)) {
     let mut buffer = vec![0; 65_536];
     while !state.ended.load(Ordering::Relaxed) {
         if let Ok((length, from)) = socket.recv_from(&mut buffer)

@@ -15,11 +15,11 @@ use std::{
 /// The one-way delay.
 const DELAY: Duration = Duration::from_millis(10);
 /// One in this many datagrams is dropped in each direction.
-const LOST_OF: usize = 50;
+const DROP_ONE_IN: usize = 50;
 /// The capacity of the channel to the delivery thread.
-const UNDERWAY_MAX: usize = 4096;
+const IN_FLIGHT_MAX: usize = 4096;
 /// How often the proxy's threads check whether the test has ended.
-const PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct SlowWire {
     address: SocketAddr,
@@ -28,9 +28,9 @@ pub struct SlowWire {
 }
 
 /// A datagram in flight.
-struct Sent {
+struct DelayedDatagram {
     due: Instant,
-    by: Arc<UdpSocket>,
+    socket: Arc<UdpSocket>,
     to: SocketAddr,
     bytes: Vec<u8>,
 }
@@ -45,24 +45,24 @@ impl SlowWire {
         let front = Arc::new(socket());
         let address = front.local_addr().expect("it is bound");
         let (target, has_ended) = (Arc::<OnceLock<SocketAddr>>::default(), Arc::<AtomicBool>::default());
-        let (sender, sent) = sync_channel(UNDERWAY_MAX);
+        let (sender, sent) = sync_channel(IN_FLIGHT_MAX);
         thread::spawn(move || deliver(&sent));
         let wire = Self { address, target: Arc::clone(&target), has_ended: Arc::clone(&has_ended) };
         thread::spawn(move || {
             // Use one socket per peer, so that the coordinator can tell the peers apart.
             let mut backs: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
-            carry(&front, &has_ended, |bytes, peer| {
+            receive_loop(&front, &has_ended, |bytes, peer| {
                 let Some(to) = target.get().copied() else { return };
                 let by = backs.entry(peer).or_insert_with(|| {
                     let back = Arc::new(socket());
                     let (there, front, ended, sender) =
                         (Arc::clone(&back), Arc::clone(&front), Arc::clone(&has_ended), sender.clone());
                     thread::spawn(move || {
-                        carry(&there, &ended, |bytes, _| post(&sender, &front, peer, bytes));
+                        receive_loop(&there, &ended, |bytes, _| enqueue(&sender, &front, peer, bytes));
                     });
                     back
                 });
-                post(&sender, by, to, bytes);
+                enqueue(&sender, by, to, bytes);
             });
         });
         wire
@@ -78,7 +78,7 @@ impl SlowWire {
     ///
     /// # Panics
     /// If `coordinator` is not a socket address.
-    pub fn lead_to(&self, coordinator: &str) {
+    pub fn set_target(&self, coordinator: &str) {
         // A second call is ignored, because the address stays the same after a restart.
         let _ = self.target.set(coordinator.parse().expect("a loopback address"));
     }
@@ -98,39 +98,40 @@ impl Drop for SlowWire {
 
 fn socket() -> UdpSocket {
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
-    socket.set_read_timeout(Some(PAUSE)).expect("a positive time");
+    socket.set_read_timeout(Some(POLL_INTERVAL)).expect("a positive time");
     socket
 }
 
 /// Passes received datagrams to `forward`, except for the dropped ones.
-fn carry(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl FnMut(&[u8], SocketAddr)) {
+fn receive_loop(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl FnMut(&[u8], SocketAddr)) {
     let (mut buffer, mut count) = (vec![0; 65_536], 0);
     while !has_ended.load(Ordering::Relaxed) {
         let Ok((length, from)) = socket.recv_from(&mut buffer) else { continue };
         count += 1;
-        if count % LOST_OF > 0 {
+        if count % DROP_ONE_IN > 0 {
             forward(&buffer[..length], from);
         }
     }
 }
 
-fn post(sender: &SyncSender<Sent>, by: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
-    let sent = Sent { due: Instant::now() + DELAY, by: Arc::clone(by), to, bytes: bytes.to_vec() };
+fn enqueue(sender: &SyncSender<DelayedDatagram>, by: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
+    let sent =
+        DelayedDatagram { due: Instant::now() + DELAY, socket: Arc::clone(by), to, bytes: bytes.to_vec() };
     // The receiver is gone once the proxy has ended.
     let _ = sender.send(sent);
 }
 
 /// Sends each datagram when it is due. All have the same delay, so their order is preserved.
-fn deliver(sent: &Receiver<Sent>) {
-    let mut underway: VecDeque<Sent> = VecDeque::new();
+fn deliver(sent: &Receiver<DelayedDatagram>) {
+    let mut in_flight: VecDeque<DelayedDatagram> = VecDeque::new();
     loop {
-        let left = underway.front().map(|first| first.due.saturating_duration_since(Instant::now()));
-        match sent.recv_timeout(left.unwrap_or(PAUSE)) {
-            Ok(next) => underway.push_back(next),
+        let left = in_flight.front().map(|first| first.due.saturating_duration_since(Instant::now()));
+        match sent.recv_timeout(left.unwrap_or(POLL_INTERVAL)) {
+            Ok(next) => in_flight.push_back(next),
             Err(RecvTimeoutError::Timeout) => {
-                if let Some(Sent { by, to, bytes, .. }) = underway.pop_front() {
+                if let Some(DelayedDatagram { socket, to, bytes, .. }) = in_flight.pop_front() {
                     // The recipient may be gone.
-                    let _ = by.send_to(&bytes, to);
+                    let _ = socket.send_to(&bytes, to);
                 }
             }
             Err(RecvTimeoutError::Disconnected) => return,

@@ -34,7 +34,7 @@ use crate::{
     checkpoints::CheckpointStore,
     config,
     memory::{self, Reservation},
-    programs::{AtHome, NoSandbox},
+    programs::{LocalPrograms, NoSandbox},
 };
 
 /// The arguments of `worker compute`.
@@ -90,10 +90,7 @@ pub enum AloneError {
     Engine { index: u64, reason: String },
     /// A task needs more memory than is available.
     #[error("task {index} does not fit here: {error}")]
-    TooLarge {
-        index: u64,
-        error: TooLarge,
-    },
+    TooLarge { index: u64, error: TooLarge },
     #[error("cannot start the computing threads: {0}; try fewer with --threads")]
     Threads(#[from] rayon::ThreadPoolBuildError),
     /// The job has a program, but no sandbox is available.
@@ -105,7 +102,7 @@ impl AloneError {
     /// Returns the exit code, from the table in `program::exit`.
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Job(UnusableJob::Wrong(_)) | Self::Formula { .. } | Self::Exists(_) => 2,
+            Self::Job(UnusableJob::Invalid(_)) | Self::Formula { .. } | Self::Exists(_) => 2,
             Self::Engine { .. } => 3,
             Self::Job(UnusableJob::Unreadable { .. })
             | Self::File { .. }
@@ -150,7 +147,7 @@ pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
 /// # Errors
 /// Returns [`AloneError::Engine`] if the engine fails, and [`AloneError::TooLarge`] if there is too little
 /// memory. Both report task index 0.
-pub fn outcome_of(task: &Task, programs: Option<&Arc<AtHome>>) -> Result<Vec<u8>, AloneError> {
+pub fn outcome_of(task: &Task, programs: Option<&Arc<LocalPrograms>>) -> Result<Vec<u8>, AloneError> {
     let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
     let _memory = reserve(0, (task, formula), config::threads_available())?;
     let outcome = engine::run_on_cpu(task, formula, &control_with(programs));
@@ -159,11 +156,11 @@ pub fn outcome_of(task: &Task, programs: Option<&Arc<AtHome>>) -> Result<Vec<u8>
 }
 
 /// Returns a `Control` through which a task can run the job's programs.
-fn control_with(programs: Option<&Arc<AtHome>>) -> Control {
+fn control_with(programs: Option<&Arc<LocalPrograms>>) -> Control {
     let control = Control::default();
     if let Some(programs) = programs {
-        let programs: Arc<AtHome> = Arc::clone(programs);
-        control.run_programs_by(programs);
+        let programs: Arc<LocalPrograms> = Arc::clone(programs);
+        control.set_program_runner(programs);
     }
     control
 }
@@ -184,7 +181,7 @@ fn compute_all(
     (pool, threads): (&rayon::ThreadPool, NonZeroUsize),
 ) -> Result<Timing, AloneError> {
     let checkpoints = open_checkpoints(arguments)?;
-    let programs = AtHome::of(plan)?;
+    let programs = LocalPrograms::of(plan)?;
     let failed = |source| AloneError::File {
         action: "write",
         path: arguments.out.clone().unwrap_or_default(),
@@ -209,7 +206,7 @@ fn compute_all(
         }
         let _memory = reserve(index, (&task, formula), threads)?;
         let control = control_with(programs.as_ref());
-        let _keeper = checkpoints.as_ref().map(|store| store.lend(&control, &task.id(), formula));
+        let _checkpoint_guard = checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
         let outcome = pool.install(|| engine::run_on_cpu(&task, formula, &control));
         let outcome = outcome.map_err(|error| AloneError::Engine { index, reason: error.to_string() })?;
         for phase in control.phases() {
@@ -219,7 +216,7 @@ fn compute_all(
             }
         }
         if let Some(programs) = &programs {
-            programs.note(index, &outcome);
+            programs.record(index, &outcome);
             first_refused.extend(plan.refused_runs(index, &outcome));
             first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         }
@@ -235,10 +232,10 @@ fn compute_all(
 
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
 fn open_checkpoints(arguments: &Compute) -> Result<Option<Arc<CheckpointStore>>, AloneError> {
-    let Some(folder) = &arguments.checkpoints else { return Ok(None) };
-    let store = CheckpointStore::open(folder, arguments.checkpoint_every);
-    let failed = |source| AloneError::File { action: "keep checkpoints in", path: folder.clone(), source };
-    store.try_out().map_err(failed)?;
+    let Some(directory) = &arguments.checkpoints else { return Ok(None) };
+    let store = CheckpointStore::open(directory, arguments.checkpoint_every);
+    let failed = |source| AloneError::File { action: "keep checkpoints in", path: directory.clone(), source };
+    store.check_writable().map_err(failed)?;
     Ok(Some(store))
 }
 

@@ -21,12 +21,12 @@ use std::{
 };
 
 use compute::{
-    checkpoint::{Checkpoints, Event, Shelf},
+    checkpoint::{CheckpointEvent, CheckpointStorage, Checkpoints},
     control::Control,
 };
 use tracing::{debug, info, warn};
-use transport::folder::sync_names;
-use wire::{formula::Formula, names::TaskId};
+use transport::directory::sync_directory;
+use wire::{formula::Formula, ids::TaskId};
 
 /// The default checkpoint interval: the maximum compute time that a crash may lose.
 pub const CHECKPOINT_EVERY_DEFAULT: Duration = Duration::from_secs(10);
@@ -37,18 +37,18 @@ pub const CHECKPOINT_BYTES_MAX: u64 = 16 * 1024 * 1024 * 1024;
 pub const CHECKPOINT_AGE_MAX: Duration = Duration::from_hours(7 * 24);
 
 /// The file name prefix of a piece that is being written.
-const UNFINISHED: &str = "unfinished";
+const TEMPORARY_PREFIX: &str = "unfinished";
 
 /// The checkpoints of one state directory.
 #[derive(Debug)]
 pub struct CheckpointStore {
-    folder: PathBuf,
-    every: Duration,
+    directory: PathBuf,
+    interval: Duration,
     bytes_max: u64,
     /// The owners of the directories that running computations use, by directory name.
     in_use: Mutex<BTreeMap<String, Owner>>,
     /// The number of the next owner.
-    lent: AtomicU64,
+    next_owner: AtomicU64,
 }
 
 /// The computation that owns a checkpoint directory.
@@ -60,32 +60,32 @@ struct Owner {
 
 /// Removes a computation's checkpoints when dropped, unless the computation was cancelled.
 #[derive(Debug)]
-pub struct Keeper {
-    folder: Folder,
+pub struct CheckpointGuard {
+    directory: CheckpointDir,
     control: Control,
 }
 
 impl CheckpointStore {
     /// Opens the `checkpoints` directory in `state_dir` and removes expired checkpoints. A computation writes
-    /// nothing until it has run for `every`.
-    pub fn open(state_dir: &Path, every: Duration) -> Arc<Self> {
+    /// nothing until it has run for `interval`.
+    pub fn open(state_dir: &Path, interval: Duration) -> Arc<Self> {
         let store = Self {
-            folder: state_dir.join("checkpoints"),
-            every,
+            directory: state_dir.join("checkpoints"),
+            interval,
             bytes_max: CHECKPOINT_BYTES_MAX,
             in_use: Mutex::default(),
-            lent: AtomicU64::new(0),
+            next_owner: AtomicU64::new(0),
         };
-        store.remove_old();
+        store.remove_expired();
         Arc::new(store)
     }
 
-    fn remove_old(&self) {
+    fn remove_expired(&self) {
         let oldest = SystemTime::now().checked_sub(CHECKPOINT_AGE_MAX);
-        for (folder, used) in self.folders() {
-            if Some(used) < oldest && !self.is_in_use(&folder) {
-                info!(folder = %folder.display(), "removing an expired checkpoint");
-                remove_folder(&folder);
+        for (directory, used) in self.directories() {
+            if Some(used) < oldest && !self.is_in_use(&directory) {
+                info!(folder = %directory.display(), "removing an expired checkpoint");
+                remove_directory(&directory);
             }
         }
     }
@@ -94,60 +94,63 @@ impl CheckpointStore {
         self.in_use.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_in_use(&self, folder: &Path) -> bool {
-        folder.file_name().and_then(|name| name.to_str()).is_some_and(|name| self.in_use().contains_key(name))
+    fn is_in_use(&self, directory: &Path) -> bool {
+        directory
+            .file_name()
+            .and_then(|name| name.to_str())
+            .is_some_and(|name| self.in_use().contains_key(name))
     }
 
     /// Checks that the directory is writable.
     ///
     /// # Errors
     /// Returns the I/O error from creating the directory or a file in it.
-    pub fn try_out(&self) -> io::Result<()> {
-        fs::create_dir_all(&self.folder)?;
-        tempfile::tempfile_in(&self.folder).map(drop)
+    pub fn check_writable(&self) -> io::Result<()> {
+        fs::create_dir_all(&self.directory)?;
+        tempfile::tempfile_in(&self.directory).map(drop)
     }
 
     /// Attaches the checkpoints of a task and formula to `control`, and returns a guard that removes them at
     /// the end. If another computation of the same task and formula is running, it remains their owner unless
     /// it has been cancelled.
     #[must_use]
-    pub fn lend(self: &Arc<Self>, control: &Control, task: &TaskId, formula: Formula) -> Keeper {
-        self.remove_old();
+    pub fn attach(self: &Arc<Self>, control: &Control, task: &TaskId, formula: Formula) -> CheckpointGuard {
+        self.remove_expired();
         let name = format!("{task}-{formula}");
-        let number = self.lent.fetch_add(1, Ordering::Relaxed);
+        let number = self.next_owner.fetch_add(1, Ordering::Relaxed);
         {
             let mut in_use = self.in_use();
             if in_use.get(&name).is_none_or(|other| other.control.check().is_err()) {
                 in_use.insert(name.clone(), Owner { number, control: control.clone() });
             }
         }
-        let folder = Folder { store: Arc::clone(self), name, number };
-        control.keep_checkpoints(Checkpoints::new(Arc::new(folder.clone()), self.every));
-        Keeper { folder, control: control.clone() }
+        let directory = CheckpointDir { store: Arc::clone(self), name, number };
+        control.set_checkpoints(Checkpoints::new(Arc::new(directory.clone()), self.interval));
+        CheckpointGuard { directory, control: control.clone() }
     }
 
     /// Lists the tasks' directories with their modification times.
-    fn folders(&self) -> Vec<(PathBuf, SystemTime)> {
-        let Ok(entries) = fs::read_dir(&self.folder) else { return Vec::new() };
-        let folders = entries.filter_map(|entry| {
+    fn directories(&self) -> Vec<(PathBuf, SystemTime)> {
+        let Ok(entries) = fs::read_dir(&self.directory) else { return Vec::new() };
+        let directories = entries.filter_map(|entry| {
             let entry = entry.ok()?;
             Some((entry.path(), entry.metadata().ok()?.modified().ok()?))
         });
-        folders.collect()
+        directories.collect()
     }
 
     /// Evicts unused directories, oldest first, until `bytes` more fit within the limit.
-    fn make_room(&self, bytes: u64) -> io::Result<()> {
-        let mut folders = self.folders();
-        folders.sort_by_key(|(_, used)| *used);
-        let mut held: u64 = folders.iter().map(|(folder, _)| bytes_of(folder)).sum();
-        for (folder, _) in folders {
+    fn evict_for(&self, bytes: u64) -> io::Result<()> {
+        let mut directories = self.directories();
+        directories.sort_by_key(|(_, used)| *used);
+        let mut held: u64 = directories.iter().map(|(directory, _)| bytes_of(directory)).sum();
+        for (directory, _) in directories {
             if held.saturating_add(bytes) <= self.bytes_max {
                 break;
             }
-            if !self.is_in_use(&folder) {
-                held -= bytes_of(&folder);
-                remove_folder(&folder);
+            if !self.is_in_use(&directory) {
+                held -= bytes_of(&directory);
+                remove_directory(&directory);
             }
         }
         if held.saturating_add(bytes) <= self.bytes_max {
@@ -158,45 +161,45 @@ impl CheckpointStore {
     }
 }
 
-fn remove_folder(folder: &Path) {
-    match fs::remove_dir_all(folder) {
+fn remove_directory(directory: &Path) {
+    match fs::remove_dir_all(directory) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            warn!(folder = %folder.display(), %error, "cannot remove a checkpoint");
+            warn!(folder = %directory.display(), %error, "cannot remove a checkpoint");
         }
         Ok(()) | Err(_) => {}
     }
 }
 
-fn bytes_of(folder: &Path) -> u64 {
-    let Ok(entries) = fs::read_dir(folder) else { return 0 };
+fn bytes_of(directory: &Path) -> u64 {
+    let Ok(entries) = fs::read_dir(directory) else { return 0 };
     entries.filter_map(|entry| Some(entry.ok()?.metadata().ok()?.len())).sum()
 }
 
-impl Drop for Keeper {
+impl Drop for CheckpointGuard {
     fn drop(&mut self) {
-        let Self { folder, control } = self;
-        if !folder.is_ours() {
+        let Self { directory, control } = self;
+        if !directory.is_ours() {
             return;
         }
         if control.check().is_ok() {
-            remove_folder(&folder.path());
+            remove_directory(&directory.path());
         }
-        folder.store.in_use().remove(&folder.name);
+        directory.store.in_use().remove(&directory.name);
     }
 }
 
 /// One computation's handle to its checkpoint directory.
 #[derive(Debug, Clone)]
-struct Folder {
+struct CheckpointDir {
     store: Arc<CheckpointStore>,
     name: String,
     /// The computation's `Owner::number`.
     number: u64,
 }
 
-impl Folder {
+impl CheckpointDir {
     fn path(&self) -> PathBuf {
-        self.store.folder.join(&self.name)
+        self.store.directory.join(&self.name)
     }
 
     /// Returns whether this computation, rather than a duplicate of it, owns the directory.
@@ -205,14 +208,14 @@ impl Folder {
     }
 }
 
-impl Shelf for Folder {
+impl CheckpointStorage for CheckpointDir {
     fn names(&self) -> Vec<String> {
         if !self.is_ours() {
             return Vec::new();
         }
         let Ok(entries) = fs::read_dir(self.path()) else { return Vec::new() };
         let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        let (unfinished, names) = names.partition::<Vec<_>, _>(|name| name.starts_with(UNFINISHED));
+        let (unfinished, names) = names.partition::<Vec<_>, _>(|name| name.starts_with(TEMPORARY_PREFIX));
         for name in unfinished {
             self.remove(&name);
         }
@@ -239,17 +242,17 @@ impl Shelf for Folder {
         if !self.is_ours() {
             return Err(io::Error::other("another computation of the same task owns these checkpoints"));
         }
-        self.store.make_room(bytes)?;
+        self.store.evict_for(bytes)?;
         let path = self.path();
         fs::create_dir_all(&path)?;
-        let unfinished = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(&path)?;
+        let unfinished = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempfile_in(&path)?;
         let mut buffered = BufWriter::new(unfinished);
         fill(&mut buffered)?;
         let whole = buffered.into_inner()?;
         whole.as_file().sync_all()?;
         whole.persist(path.join(name))?;
         // Makes the rename durable.
-        sync_names(&path)
+        sync_directory(&path)
     }
 
     fn remove(&self, name: &str) {
@@ -259,16 +262,18 @@ impl Shelf for Folder {
         }
     }
 
-    fn tell(&self, event: &Event<'_>) {
+    fn notify(&self, event: &CheckpointEvent<'_>) {
         match event {
-            Event::Resumed { kind, from, to } => {
+            CheckpointEvent::Resumed { kind, from, to } => {
                 info!(kind, from, to, "resumed from a checkpoint");
             }
-            Event::Kept { kind, from, to, bytes } => debug!(kind, from, to, bytes, "kept a checkpoint"),
-            Event::Refused { name, fault } => {
+            CheckpointEvent::Saved { kind, from, to, bytes } => {
+                debug!(kind, from, to, bytes, "kept a checkpoint")
+            }
+            CheckpointEvent::Rejected { name, fault } => {
                 warn!(name, %fault, "a checkpoint is not used, and that part is computed again");
             }
-            Event::Full { error } => warn!(
+            CheckpointEvent::Full { error } => warn!(
                 %error,
                 "a checkpoint cannot be written: the computation continues, but a crash would lose all work since the last one"
             ),
@@ -286,13 +291,13 @@ mod tests {
         TaskId(Digest([number; 32]))
     }
 
-    fn shelf(store: &Arc<CheckpointStore>, number: u8) -> (Folder, Keeper) {
-        let keeper = store.lend(&Control::default(), &task(number), Formula::Chudnovsky);
-        (keeper.folder.clone(), keeper)
+    fn attach(store: &Arc<CheckpointStore>, number: u8) -> (CheckpointDir, CheckpointGuard) {
+        let guard = store.attach(&Control::default(), &task(number), Formula::Chudnovsky);
+        (guard.directory.clone(), guard)
     }
 
-    fn write(shelf: &Folder, name: &str, bytes: usize) -> io::Result<()> {
-        shelf.write(name, bytes as u64, &mut |into| into.write_all(&vec![7; bytes]))
+    fn write(handle: &CheckpointDir, name: &str, bytes: usize) -> io::Result<()> {
+        handle.write(name, bytes as u64, &mut |into| into.write_all(&vec![7; bytes]))
     }
 
     fn store(state_dir: &Path, bytes_max: u64) -> Arc<CheckpointStore> {
@@ -302,44 +307,44 @@ mod tests {
     }
 
     #[test]
-    fn a_piece_is_read_as_it_was_written_and_goes_with_its_computation() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = store(folder.path(), 1000);
-        let (shelf, keeper) = shelf(&store, 1);
-        write(&shelf, "a", 100).expect("there is room");
+    fn a_piece_round_trips_and_is_removed_with_its_computation() {
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let store = store(directory.path(), 1000);
+        let (handle, guard) = attach(&store, 1);
+        write(&handle, "a", 100).expect("there is room");
         assert_eq!(
-            (shelf.names(), shelf.read("a", 100).expect("it is there")),
+            (handle.names(), handle.read("a", 100).expect("it is there")),
             (vec!["a".to_owned()], vec![7; 100])
         );
-        assert!(shelf.read("a", 99).is_err());
-        drop(keeper);
-        assert!(!shelf.path().exists());
+        assert!(handle.read("a", 99).is_err());
+        drop(guard);
+        assert!(!handle.path().exists());
     }
 
     #[test]
-    fn what_a_cancelled_computation_has_finished_waits_for_the_next() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let first = store(folder.path(), 1000);
-        let (before, keeper) = shelf(&first, 1);
+    fn checkpoints_of_a_cancelled_computation_are_retained() {
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let first = store(directory.path(), 1000);
+        let (before, guard) = attach(&first, 1);
         write(&before, "a", 100).expect("there is room");
         fs::write(before.path().join("unfinished-1"), [0; 10]).expect("there is room");
-        keeper.control.cancel();
-        drop(keeper);
-        let second = store(folder.path(), 1000);
-        let (after, _keeper) = shelf(&second, 1);
+        guard.control.cancel();
+        drop(guard);
+        let second = store(directory.path(), 1000);
+        let (after, _guard) = attach(&second, 1);
         assert_eq!(after.names(), ["a"]);
         assert_eq!(bytes_of(&after.path()), 100, "the unfinished piece is removed");
     }
 
     #[test]
-    fn what_waits_makes_room_for_what_runs_and_nothing_grows_beyond_the_bound() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = store(folder.path(), 1000);
-        let (waiting, keeper) = shelf(&store, 1);
+    fn unused_checkpoints_are_evicted_and_the_size_limit_holds() {
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let store = store(directory.path(), 1000);
+        let (waiting, guard) = attach(&store, 1);
         write(&waiting, "a", 600).expect("there is room");
-        keeper.control.cancel();
-        drop(keeper);
-        let ((left, _left), (right, _right)) = (shelf(&store, 2), shelf(&store, 3));
+        guard.control.cancel();
+        drop(guard);
+        let ((left, _left), (right, _right)) = (attach(&store, 2), attach(&store, 3));
         write(&left, "b", 600).expect("room was made");
         assert!(!waiting.path().exists());
         let refused = write(&right, "c", 600).expect_err("both directories are in use");
@@ -348,10 +353,10 @@ mod tests {
     }
 
     #[test]
-    fn the_same_task_computed_twice_at_once_is_kept_once() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = store(folder.path(), 1000);
-        let ((first, _first), (second, spare)) = (shelf(&store, 1), shelf(&store, 1));
+    fn only_one_of_two_identical_computations_writes_checkpoints() {
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let store = store(directory.path(), 1000);
+        let ((first, _first), (second, spare)) = (attach(&store, 1), attach(&store, 1));
         write(&first, "a", 100).expect("there is room");
         assert!(write(&second, "a", 100).is_err() && second.names().is_empty());
         drop(spare);
@@ -359,13 +364,13 @@ mod tests {
     }
 
     #[test]
-    fn who_computes_again_what_was_cancelled_has_its_pieces_before_that_has_noticed() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let store = store(folder.path(), 1000);
-        let (first, cancelled) = shelf(&store, 1);
+    fn a_retry_takes_over_from_a_cancelled_computation_that_still_runs() {
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let store = store(directory.path(), 1000);
+        let (first, cancelled) = attach(&store, 1);
         write(&first, "a", 100).expect("there is room");
         cancelled.control.cancel();
-        let (second, _second) = shelf(&store, 1);
+        let (second, _second) = attach(&store, 1);
         assert_eq!(second.names(), ["a"]);
         first.remove("a");
         drop(cancelled);

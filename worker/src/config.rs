@@ -2,7 +2,7 @@
 
 use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 
-use job::drill::{Conduct, Misbehaviour};
+use job::drill::{DrillBehaviour, Misbehaviour};
 use program::known::KnownCoordinator;
 use tokio_util::sync::CancellationToken;
 use transport::ConnectionConfig;
@@ -58,7 +58,7 @@ pub struct WorkerConfig {
     pub misbehaviour: Option<Misbehaviour>,
     /// Whether the worker persists its long outcomes and its coordinator across restarts. Otherwise, outcomes
     /// stay in memory while they fit.
-    pub outlives: bool,
+    pub persistent: bool,
     pub connection: ConnectionConfig,
     /// When this is cancelled, the worker finishes its leases, requests no new ones, and then stops.
     pub drain: CancellationToken,
@@ -66,8 +66,8 @@ pub struct WorkerConfig {
 
 impl WorkerConfig {
     /// Returns the drill's behaviour, or honest behaviour if there is no drill.
-    pub fn conduct(&self) -> Conduct {
-        self.misbehaviour.as_ref().map_or(Conduct::HONEST, |drill| drill.conduct)
+    pub fn conduct(&self) -> DrillBehaviour {
+        self.misbehaviour.as_ref().map_or(DrillBehaviour::HONEST, |drill| drill.behaviour)
     }
 
     /// Returns the maximum number of concurrent heavy tasks. Each uses all threads where it can, so a few
@@ -90,7 +90,7 @@ impl WorkerConfig {
 /// Returns the GPUs in service, followed by the CPU.
 pub(crate) fn engines(gpus: &dyn Gpus) -> Vec<EngineIntroduction> {
     let mut engines = gpus.introductions();
-    engines.push(EngineIntroduction { engine: Engine::Cpu, device: compute::engine::processor_name() });
+    engines.push(EngineIntroduction { engine: Engine::Cpu, device: compute::engine::cpu_name() });
     engines
 }
 
@@ -100,10 +100,10 @@ pub fn threads_available() -> NonZeroUsize {
 
 /// Returns the host name, which is the default worker name.
 pub fn host_name() -> String {
-    let told = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let told = told.or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
+    let raw = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
+    let raw = raw.or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
     let mut name: String =
-        told.trim().chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')).collect();
+        raw.trim().chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')).collect();
     name.truncate(NAME_BYTES_MAX);
     if name.is_empty() { "worker".to_owned() } else { name }
 }

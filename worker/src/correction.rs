@@ -1,7 +1,7 @@
 //! Applies corrections. A dissenter replaces its outcome only if a certificate proves that another outcome
 //! was accepted.
 
-use record::verdict::{Certificate, CertificateError};
+use record::verdict::{Certificate, TaskCertificateError};
 use transport::{Connection, blob, blob::BlobError};
 use wire::{
     ballot::ReplicaId,
@@ -18,10 +18,10 @@ pub enum CorrectionError {
     #[error("the correction did not arrive: {0}")]
     Fetch(#[from] BlobError),
     #[error("the correction is rejected because its certificate is invalid: {0}")]
-    Certificate(#[from] CertificateError),
+    Certificate(#[from] TaskCertificateError),
     /// The certificate is valid, but for another task or digest.
     #[error("the correction is rejected because its certificate is about another task or digest")]
-    Foreign,
+    Mismatch,
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -32,7 +32,7 @@ pub enum CorrectionError {
 ///
 /// # Errors
 /// Returns a [`CorrectionError`] and leaves the stored outcome unchanged.
-pub async fn obey(
+pub async fn apply(
     connection: &Connection,
     store: &OutcomeStore,
     replica: ReplicaId,
@@ -44,7 +44,7 @@ pub async fn obey(
     let certificate = Certificate::check(&bytes, quorum)?;
     let proven = (certificate.job, certificate.index, certificate.task, certificate.accepted);
     if proven != (replica.job, replica.index, replica.task, accepted) {
-        return Err(CorrectionError::Foreign);
+        return Err(CorrectionError::Mismatch);
     }
     let outcome = blob::fetch(connection, BlobName::Outcome(accepted), OUTCOME_BYTES_MAX).await?;
     store.correct(replica.task, accepted, outcome)?;

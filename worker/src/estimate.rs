@@ -40,12 +40,14 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
 /// `None` if a sample makes no progress.
 #[expect(clippy::cast_precision_loss, reason = "an estimate")]
 pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
-    let (places, began) = (plan.tasks().min(SAMPLES.into()), Instant::now());
+    let (sample_count, began) = (plan.tasks().min(SAMPLES.into()), Instant::now());
     let (mut total_s, mut samples) = (0.0, 0_u64);
     // Bit-reversed order spreads even the first few samples over the job.
     let order = (0..SAMPLES).map(|number| u64::from(number.reverse_bits() >> (8 - SAMPLES.ilog2())));
-    for place in order.filter(|place| *place < places).take_while(|_| began.elapsed() < SAMPLING_MAX) {
-        let task = plan.task(place * plan.tasks() / places)?;
+    for position in
+        order.filter(|position| *position < sample_count).take_while(|_| began.elapsed() < SAMPLING_MAX)
+    {
+        let task = plan.task(position * plan.tasks() / sample_count)?;
         samples += 1;
         let time = |formula| match task.decimals() {
             Some(decimals) => seconds_of_decimals(&task, formula, decimals),
@@ -64,7 +66,7 @@ fn seconds_of_decimals(task: &Task, formula: Formula, decimals: u64) -> Option<f
     let mut sample = decimals.min(1000);
     loop {
         let began = Instant::now();
-        engine::run_on_cpu(&task.beginning(sample)?, formula, &Control::default()).ok()?;
+        engine::run_on_cpu(&task.prefix(sample)?, formula, &Control::default()).ok()?;
         let elapsed = began.elapsed();
         if sample == decimals || elapsed >= SAMPLE_MIN {
             return Some(elapsed.as_secs_f64() * cost(decimals) / cost(sample));
@@ -91,9 +93,9 @@ fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
 pub fn disagreement(plan: &Plan) -> Option<String> {
     const DECIMALS: u64 = 200;
     let task = plan.task(0)?;
-    let task = task.beginning(task.decimals()?.min(DECIMALS))?;
+    let task = task.prefix(task.decimals()?.min(DECIMALS))?;
     let compute =
         |formula| -> Option<Outcome> { engine::run_on_cpu(&task, formula, &Control::default()).ok() };
     let [one, other] = *task.formulas().first_chunk()?;
-    plan.describe_parting(0, [&compute(one)?, &compute(other)?])
+    plan.describe_dispute(0, [&compute(one)?, &compute(other)?])
 }

@@ -1,14 +1,14 @@
 //! Executes leases: each waits for a slot, runs on one of the worker's thread pools, and yields an outcome to
 //! be signed.
 //!
-//! Light tasks and questions each have a queue with its own threads ([`line`]), so they run alongside heavy
+//! Light tasks and questions each have a queue with its own threads ([`light_queue`]), so they run alongside heavy
 //! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
 //! a slot and for memory ([`crate::memory`]). A cancelled computation that does not stop is abandoned with
-//! its thread pool (`crews`).
+//! its thread pool (`pools`).
 
 mod audit;
-mod crews;
-mod line;
+mod light_queue;
+mod pools;
 
 use std::{
     num::NonZeroUsize,
@@ -26,7 +26,7 @@ use compute::{
     engine::{self, EngineError},
 };
 use job::{
-    drill::Conduct,
+    drill::DrillBehaviour,
     outcome::Outcome,
     task::{Task, Weight},
 };
@@ -41,10 +41,10 @@ use wire::{
     digest::Digest,
     domain::Engine,
     formula::Formula,
+    ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, TASK_BYTES_MAX},
     memory::TooLarge,
     message::{BlobName, EngineIntroduction, Lease},
-    names::TaskId,
 };
 
 use crate::{
@@ -53,10 +53,10 @@ use crate::{
     gpus::Gpus,
     memory::{self, NoMemory, Reservation},
     programs,
-    store::{OutcomeStore, Role, StoreError},
+    store::{OutcomeClass, OutcomeStore, StoreError},
 };
-use crews::{Crew, Crews};
-use line::Line;
+use light_queue::LightQueue;
+use pools::{ComputePool, ComputePools};
 
 /// The number of light tasks that count as one heavy task. Coordinators use the same ratio when leasing.
 pub const LIGHT_PER_HEAVY: u32 = 64;
@@ -66,9 +66,9 @@ const QUEUED_BYTES_MAX: usize = 4096;
 /// The minimum number of threads for questions, so that one slow question does not block the next.
 const QUESTION_THREADS_MIN: usize = 2;
 /// How often the executor checks whether a heavy task was cancelled.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A cancelled task that still runs after this many checks is considered stuck.
-const LOOKS_MAX: u32 = 3;
+const CANCEL_POLLS_MAX: u32 = 3;
 
 /// The result of executing one replica.
 #[derive(Debug)]
@@ -104,14 +104,14 @@ pub enum NotComputed {
     /// The task needs more memory than is available.
     TooLarge(TooLarge),
     /// A self-check detected a hardware fault.
-    Broken(HardwareFault),
+    Hardware(HardwareFault),
 }
 
 /// The parameters of a leased replica, without its task.
 #[derive(Debug)]
-struct Work {
+struct ReplicaWork {
     replica: ReplicaId,
-    way: (Engine, Formula),
+    method: (Engine, Formula),
     /// Whether to store a witness for audits.
     witness: bool,
     /// The number of agreeing ballots that a verdict needs.
@@ -129,7 +129,7 @@ fn read_task(id: TaskId, bytes: &[u8]) -> Result<Task, NotComputed> {
 
 /// Decodes a fetched task. The fetch has already checked the bytes against the task's id.
 fn read_fetched_task(bytes: &[u8]) -> Result<Task, NotComputed> {
-    Task::from_bytes_with_their_id(bytes).map_err(|error| NotComputed::Failed(error.to_string()))
+    Task::from_hashed_bytes(bytes).map_err(|error| NotComputed::Failed(error.to_string()))
 }
 
 /// Returns the lease's inline task, or fetches the task as a blob.
@@ -152,7 +152,7 @@ fn panicked() -> NotComputed {
 
 #[derive(Debug, Clone)]
 pub struct Executor {
-    crews: Arc<Crews>,
+    pools: Arc<ComputePools>,
     threads: NonZeroUsize,
     /// One permit for each heavy task that may run.
     slots: Arc<Semaphore>,
@@ -161,13 +161,13 @@ pub struct Executor {
     checkpoints: Arc<CheckpointStore>,
     gpus: Arc<dyn Gpus>,
     /// `None` if this worker runs no user programs.
-    programs: Option<Arc<programs::Library>>,
-    conduct: Conduct,
+    programs: Option<Arc<programs::ProgramCache>>,
+    conduct: DrillBehaviour,
     /// Counts outcomes, for a drill that starts lying after a given number.
     outcomes: Arc<AtomicU64>,
     completed: mpsc::Sender<Vec<Completed>>,
-    light: Arc<Line>,
-    questions: Arc<Line>,
+    light: Arc<LightQueue>,
+    questions: Arc<LightQueue>,
     runtime: Handle,
 }
 
@@ -183,21 +183,21 @@ impl Executor {
         completed: mpsc::Sender<Vec<Completed>>,
         runtime: Handle,
     ) -> Result<Self, rayon::ThreadPoolBuildError> {
-        let crews = Arc::new(Crews::new(config.threads)?);
+        let pools = Arc::new(ComputePools::new(config.threads)?);
         let slots_total = config.slots() as usize;
         let slots = Arc::new(Semaphore::new(slots_total));
         let gpus = Arc::clone(&config.gpus);
         let programs = config
             .sandboxes
             .as_ref()
-            .map(|sandboxes| Arc::new(programs::Library::new(Arc::clone(sandboxes), runtime.clone())));
+            .map(|sandboxes| Arc::new(programs::ProgramCache::new(Arc::clone(sandboxes), runtime.clone())));
         let checkpoints = CheckpointStore::open(&config.state_dir, config.checkpoint_every);
-        let light = Line::new("light", config.threads, 1)?;
-        let questions = Line::new("question", config.threads, QUESTION_THREADS_MIN)?;
+        let light = LightQueue::new("light", config.threads, 1)?;
+        let questions = LightQueue::new("question", config.threads, QUESTION_THREADS_MIN)?;
         let (threads, conduct) = (config.threads, config.conduct());
         let outcomes = Arc::default();
         Ok(Self {
-            crews,
+            pools,
             threads,
             slots,
             slots_total,
@@ -220,15 +220,15 @@ impl Executor {
         if let Some(programs) = &self.programs {
             programs.connect(connection);
         }
-        let (mut light, mut questions, mut alone) =
+        let (mut light, mut questions, mut unqueued) =
             (Vec::with_capacity(leases.len()), Vec::new(), Vec::new());
         let is_delayed = !self.conduct.delay.is_zero();
         for (lease, control) in leases {
             let Lease { replica, engine, formula, task, audit, witness, quorum, question, .. } = lease;
-            let work = Work { replica, way: (engine, formula), witness, quorum, control };
+            let work = ReplicaWork { replica, method: (engine, formula), witness, quorum, control };
             if let Some(order) = audit {
                 let (executor, connection) = (self.clone(), connection.clone());
-                self.end_alone(work, |work| executor.audit(work, order, task, connection));
+                self.spawn_work(work, |work| executor.audit(work, order, task, connection));
                 continue;
             }
             match task {
@@ -237,25 +237,25 @@ impl Executor {
                         && !is_delayed
                         && (question || bytes.len() <= QUEUED_BYTES_MAX) =>
                 {
-                    let line = if question { &mut questions } else { &mut light };
-                    line.push((work, bytes));
+                    let queue = if question { &mut questions } else { &mut light };
+                    queue.push((work, bytes));
                 }
-                task => alone.push((work, task)),
+                task => unqueued.push((work, task)),
             }
         }
-        for (work, bytes) in alone {
+        for (work, bytes) in unqueued {
             let (executor, connection) = (self.clone(), connection.clone());
-            self.end_alone(
+            self.spawn_work(
                 work,
                 |work| async move { executor.fetch_and_execute(work, bytes, connection).await },
             );
         }
-        self.questions.join(questions, self);
-        self.light.join(light, self);
+        self.questions.enqueue(questions, self);
+        self.light.enqueue(light, self);
     }
 
     /// Spawns a tokio task that awaits one computation and sends its result to the service.
-    fn end_alone<F>(&self, work: Work, end: impl FnOnce(Work) -> F)
+    fn spawn_work<F>(&self, work: ReplicaWork, end: impl FnOnce(ReplicaWork) -> F)
     where
         F: Future<Output = Result<Computed, NotComputed>> + Send + 'static,
     {
@@ -270,7 +270,7 @@ impl Executor {
 
     async fn fetch_and_execute(
         &self,
-        work: Work,
+        work: ReplicaWork,
         bytes: Option<Vec<u8>>,
         connection: Connection,
     ) -> Result<Computed, NotComputed> {
@@ -280,20 +280,20 @@ impl Executor {
     }
 
     /// Computes a task as soon as memory and a slot are available.
-    async fn execute(&self, task: Task, work: Work) -> Result<Computed, NotComputed> {
+    async fn execute(&self, task: Task, work: ReplicaWork) -> Result<Computed, NotComputed> {
         let executor = self.clone();
         // For decimals, a GPU only does the multiplications. The computation itself runs on the CPU and is
         // supervised as usual.
-        let engine = if task.decimals().is_some() { Engine::Cpu } else { work.way.0 };
+        let engine = if task.decimals().is_some() { Engine::Cpu } else { work.method.0 };
         let (weight, control) = (task.weight(), work.control.clone());
-        let bytes = engine::memory_bytes(&task, work.way.1, work.witness, self.threads);
+        let bytes = engine::memory_bytes(&task, work.method.1, work.witness, self.threads);
         let memory = self.reserve(bytes, &control).await?;
         self.in_slot((weight, memory), engine, control, move || executor.compute(&task, &work)).await
     }
 
     /// Returns whether a task that was too large, needing `bytes`, would fit now.
-    pub fn has_room_again(&self, bytes: u64) -> bool {
-        memory::has_room_again(bytes, self.threads)
+    pub fn fits_again(&self, bytes: u64) -> bool {
+        memory::fits_again(bytes, self.threads)
     }
 
     /// Waits until `bytes` of memory are available, and reserves them.
@@ -329,7 +329,7 @@ impl Executor {
                 self.light.pool.spawn_fifo(work);
                 computed.await.map_err(|_| panicked())??
             }
-            Engine::Cpu => self.watch(Arc::new(Mutex::new(Some(work))), computed, &control).await?,
+            Engine::Cpu => self.supervise(Arc::new(Mutex::new(Some(work))), computed, &control).await?,
             // Waiting for a GPU must not occupy a compute thread.
             Engine::Gpu => {
                 drop(task::spawn_blocking(work));
@@ -344,125 +344,131 @@ impl Executor {
 
     /// Runs `work` on the current thread pool and waits for its result. After a cancellation, waits only
     /// briefly before abandoning the pool.
-    async fn watch(
+    async fn supervise(
         &self,
         work: Arc<Mutex<Option<impl FnOnce() + Send + 'static>>>,
         mut computed: oneshot::Receiver<Result<Computed, NotComputed>>,
         control: &Control,
     ) -> Result<Computed, NotComputed> {
         let pending = || work.lock().unwrap_or_else(PoisonError::into_inner);
-        let begin = |crew: &Arc<Crew>| {
+        let begin = |pool: &Arc<ComputePool>| {
             let work = Arc::clone(&work);
-            crew.pool.spawn_fifo(move || {
+            pool.threads.spawn_fifo(move || {
                 let begun = work.lock().unwrap_or_else(PoisonError::into_inner).take();
                 if let Some(work) = begun {
                     work();
                 }
             });
-            crew.want()
+            pool.claim()
         };
-        let mut crew = self.crews.current();
-        let mut wanted = begin(&crew);
-        let mut looks = 0;
+        let mut pool = self.pools.current();
+        let mut claim = begin(&pool);
+        let mut polls = 0;
         loop {
-            if let Ok(ended) = tokio::time::timeout(LOOK_EVERY, &mut computed).await {
+            if let Ok(ended) = tokio::time::timeout(CANCEL_POLL_INTERVAL, &mut computed).await {
                 return ended.map_err(|_| panicked())?;
             }
             if control.check().is_err() {
-                looks += 1;
-                if looks == LOOKS_MAX {
-                    drop((pending().take(), wanted));
-                    self.crews.relieve(&crew);
+                polls += 1;
+                if polls == CANCEL_POLLS_MAX {
+                    drop((pending().take(), claim));
+                    self.pools.retire(&pool);
                     return Err(NotComputed::Cancelled);
                 }
-            } else if crew.is_relieved() && pending().is_some() {
+            } else if pool.is_retired() && pending().is_some() {
                 // The work is still queued in an abandoned pool, so it is resubmitted to the new one.
-                crew = self.crews.current();
-                wanted = begin(&crew);
+                pool = self.pools.current();
+                claim = begin(&pool);
             }
         }
     }
 
     /// Calls `run` on the compute threads, or directly if the caller is one of them.
-    fn on_crew<T: Send>(&self, run: impl FnOnce() -> T + Send) -> T {
-        if rayon::current_thread_index().is_some() { run() } else { self.crews.current().pool.install(run) }
+    fn on_pool<T: Send>(&self, run: impl FnOnce() -> T + Send) -> T {
+        if rayon::current_thread_index().is_some() {
+            run()
+        } else {
+            self.pools.current().threads.install(run)
+        }
     }
 
-    fn compute(&self, task: &Task, work: &Work) -> Result<Computed, NotComputed> {
-        let Work { replica, way: (engine, formula), witness: wants_witness, ref control, .. } = *work;
+    fn compute(&self, task: &Task, work: &ReplicaWork) -> Result<Computed, NotComputed> {
+        let ReplicaWork { replica, method: (engine, formula), witness: wants_witness, ref control, .. } =
+            *work;
         let id = replica.task;
         control.check().map_err(|_| NotComputed::Cancelled)?;
-        let programs = self.lend_programs(task, work);
+        let programs = self.attach_programs(task, work);
         let is_long = task.decimals().is_some() && task.weight() == Weight::Heavy;
         // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
         // may be leased again.
-        let _keeper = is_long.then(|| self.checkpoints.lend(control, &id, formula));
+        let _checkpoint_guard = is_long.then(|| self.checkpoints.attach(control, &id, formula));
         let start = Instant::now();
         let on_gpu = match engine {
             Engine::Gpu => self.gpus.run(task, control).map_err(|_| NotComputed::Cancelled)?,
             Engine::Cpu => None,
         };
         let multiplier = if engine == Engine::Gpu && is_long { self.gpus.multiplier() } else { None };
-        let (truth, witness, engine) = if let Some((outcome, device)) = on_gpu {
+        let (correct, witness, engine) = if let Some((outcome, device)) = on_gpu {
             (outcome, None, EngineIntroduction { engine: Engine::Gpu, device })
         } else {
             let device = multiplier.map(|(multiplier, device)| {
-                control.multiply_by(multiplier);
+                control.set_multiplier(multiplier);
                 device
             });
             let (outcome, witness) = self.compute_on_cpu(task, formula, wants_witness, control)?;
-            let engine = match device.filter(|_| control.multiplied() > 0) {
+            let engine = match device.filter(|_| control.offloaded_products() > 0) {
                 Some(device) => EngineIntroduction { engine: Engine::Gpu, device },
-                None => EngineIntroduction { engine: Engine::Cpu, device: engine::processor_name() },
+                None => EngineIntroduction { engine: Engine::Cpu, device: engine::cpu_name() },
             };
             (outcome, witness, engine)
         };
         let elapsed = start.elapsed();
-        let mut computed = self.keep(truth, (id, Role::of(task)), formula, engine, elapsed)?;
+        let mut computed =
+            self.store_outcome(correct, (id, OutcomeClass::of(task)), formula, engine, elapsed)?;
         if let Some(programs) = programs {
             computed.stderr =
                 std::mem::take(&mut programs.stderr.lock().unwrap_or_else(PoisonError::into_inner));
         }
         if let Some(witness) = witness {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
-            let kept = self.store.put_witness(computed.digest, pieces);
-            kept.map_err(|error: StoreError| NotComputed::Failed(error.to_string()))?;
+            let stored = self.store.put_witness(computed.digest, pieces);
+            stored.map_err(|error: StoreError| NotComputed::Failed(error.to_string()))?;
         }
         Ok(computed)
     }
 
     /// Gives the task access to its job's programs, if it has any.
-    fn lend_programs(&self, task: &Task, work: &Work) -> Option<Arc<programs::OfJob>> {
-        let library = Arc::clone(self.programs.as_ref().filter(|_| task.rules() > 0)?);
-        let of_job = Arc::new(programs::OfJob {
+    fn attach_programs(&self, task: &Task, work: &ReplicaWork) -> Option<Arc<programs::JobPrograms>> {
+        let library = Arc::clone(self.programs.as_ref().filter(|_| task.sandbox_rules() > 0)?);
+        let of_job = Arc::new(programs::JobPrograms {
             library,
             job: work.replica.job,
             quorum: work.quorum,
             stderr: Mutex::default(),
         });
-        work.control.run_programs_by(Arc::<programs::OfJob>::clone(&of_job));
+        work.control.set_program_runner(Arc::<programs::JobPrograms>::clone(&of_job));
         Some(of_job)
     }
 
     /// Stores the outcome, falsified first if a drill requires it.
-    fn keep(
+    fn store_outcome(
         &self,
-        truth: Outcome,
-        (id, role): (TaskId, Role),
+        correct: Outcome,
+        (id, role): (TaskId, OutcomeClass),
         formula: Formula,
         engine: EngineIntroduction,
         elapsed: Duration,
     ) -> Result<Computed, NotComputed> {
-        let others = self.outcomes.fetch_add(1, Ordering::Relaxed);
-        let lies = self.conduct.lies_about(&id, formula, others);
-        let outcome = if lies { truth.falsified() } else { truth };
+        let earlier_outcomes = self.outcomes.fetch_add(1, Ordering::Relaxed);
+        let lies = self.conduct.lies_about(&id, formula, earlier_outcomes);
+        let outcome = if lies { correct.falsified() } else { correct };
         let contradiction =
             self.conduct.equivocates.then(|| Outcome::digest_of_bytes(&outcome.falsified().to_bytes()));
         let bytes = outcome.into_bytes();
         let digest = Outcome::digest_of_bytes(&bytes);
         let short = (bytes.len() <= INLINE_OUTCOME_BYTES_MAX).then(|| bytes.clone());
-        let kept = self.store.put(id, role, digest, bytes);
-        kept.map_err(|error| NotComputed::Failed(error.to_string()))?;
+        let stored = self.store.put(id, role, digest, bytes);
+        stored.map_err(|error| NotComputed::Failed(error.to_string()))?;
         Ok(Computed {
             short,
             digest,
@@ -482,7 +488,7 @@ impl Executor {
         wants_witness: bool,
         control: &Control,
     ) -> Result<(Outcome, Option<Witness>), NotComputed> {
-        let computed = self.on_crew(|| {
+        let computed = self.on_pool(|| {
             if wants_witness {
                 engine::run_on_cpu_with_witness(task, formula, control)
             } else {
@@ -491,7 +497,7 @@ impl Executor {
         });
         computed.map_err(|error| match error {
             EngineError::Cancelled(_) => NotComputed::Cancelled,
-            EngineError::Hardware(fault) => NotComputed::Broken(fault),
+            EngineError::Hardware(fault) => NotComputed::Hardware(fault),
             EngineError::Impossible(reason) => NotComputed::Failed(reason.to_string()),
         })
     }

@@ -6,7 +6,7 @@ use std::{fmt, future::Future, ops::Range, pin::Pin, sync::Arc};
 use compute::{
     control::{Cancelled, Control},
     multiplier::Multiplier,
-    residues::{HypergeometricSeries, Modulus, StretchResidues},
+    residues::{HypergeometricSeries, Modulus, RangeResidues},
 };
 use job::{outcome::Outcome, task::Task};
 use tokio::sync::mpsc;
@@ -14,10 +14,10 @@ use tokio_util::sync::CancellationToken;
 use wire::message::EngineIntroduction;
 
 /// A GPU's result, with the device name for ballots. `None` if no GPU can do the work.
-pub type OnGpu<T> = Option<(T, String)>;
+pub type GpuAnswer<T> = Option<(T, String)>;
 
 /// A background task that runs until it is stopped.
-pub type Keeping = Pin<Box<dyn Future<Output = ()> + Send>>;
+pub type GpuRecovery = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// The GPUs that passed their self-tests.
 pub trait Gpus: fmt::Debug + Send + Sync {
@@ -28,7 +28,7 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Returns [`Cancelled`] if the task is cancelled.
-    fn run(&self, task: &Task, control: &Control) -> Result<OnGpu<Outcome>, Cancelled>;
+    fn run(&self, task: &Task, control: &Control) -> Result<GpuAnswer<Outcome>, Cancelled>;
 
     /// Sums a range of a series modulo primes, for an audit.
     ///
@@ -37,17 +37,17 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        range: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<OnGpu<Vec<StretchResidues>>, Cancelled>;
+    ) -> Result<GpuAnswer<Vec<RangeResidues>>, Cancelled>;
 
     /// Returns a multiplier of long integers for a CPU computation, with the device name for ballots. Returns
     /// `None` if the CPU is faster.
-    fn multiplier(&self) -> OnGpu<Arc<dyn Multiplier>>;
+    fn multiplier(&self) -> GpuAnswer<Arc<dyn Multiplier>>;
 
     /// Reopens failed GPUs until `stop` is cancelled. Signals `returned` whenever one is back in service.
-    fn keep(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> Keeping;
+    fn recover(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> GpuRecovery;
 }
 
 /// The implementation for a CPU-only worker.
@@ -59,7 +59,7 @@ impl Gpus for NoGpus {
         Vec::new()
     }
 
-    fn run(&self, _: &Task, _: &Control) -> Result<OnGpu<Outcome>, Cancelled> {
+    fn run(&self, _: &Task, _: &Control) -> Result<GpuAnswer<Outcome>, Cancelled> {
         Ok(None)
     }
 
@@ -69,15 +69,15 @@ impl Gpus for NoGpus {
         _: Range<u64>,
         _: &[Modulus],
         _: &Control,
-    ) -> Result<OnGpu<Vec<StretchResidues>>, Cancelled> {
+    ) -> Result<GpuAnswer<Vec<RangeResidues>>, Cancelled> {
         Ok(None)
     }
 
-    fn multiplier(&self) -> OnGpu<Arc<dyn Multiplier>> {
+    fn multiplier(&self) -> GpuAnswer<Arc<dyn Multiplier>> {
         None
     }
 
-    fn keep(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> Keeping {
+    fn recover(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> GpuRecovery {
         Box::pin(async move {
             stop.cancelled().await;
             drop(returned);

@@ -5,12 +5,12 @@ use std::{convert::Infallible, io, time::Duration};
 
 use program::known::{KnownCoordinator, KnownCoordinators};
 use tracing::{debug, warn};
-use transport::{Connection, blob::fetch_head, lookout::Coordinators, task};
+use transport::{Connection, blob::fetch_head, leader_watch::CoordinatorAddresses, task};
 
 use crate::config::WorkerConfig;
 
 /// How often the worker fetches the ledger head.
-const LOOK_EVERY: Duration = Duration::from_mins(1);
+const HEAD_POLL_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Returns whether the coordinator has admitted this worker before.
 pub(crate) async fn is_known(config: &WorkerConfig) -> bool {
@@ -19,49 +19,51 @@ pub(crate) async fn is_known(config: &WorkerConfig) -> bool {
 }
 
 /// Records the coordinator after it has admitted the worker.
-pub(crate) async fn note(config: &WorkerConfig) {
-    note_address(config, config.coordinator.address.clone()).await;
+pub(crate) async fn record(config: &WorkerConfig) {
+    record_address(config, config.coordinator.address.clone()).await;
 }
 
-async fn note_address(config: &WorkerConfig, address: String) {
+async fn record_address(config: &WorkerConfig, address: String) {
     let coordinator = KnownCoordinator { address, key: config.coordinator.key };
-    let noted = with_known(config, move |known| known.note(coordinator)).await;
-    if let Some(Err(error)) = noted {
+    let recorded = with_known(config, move |known| known.record(coordinator)).await;
+    if let Some(Err(error)) = recorded {
         warn!(%error, "cannot record the coordinator: the worker will need a token again after a restart");
     }
 }
 
 /// Polls the ledger head, and warns once per connection if it does not extend the recorded head. Also records
 /// changes to the addresses of a coordinator group.
-pub(crate) async fn follow(
+pub(crate) async fn watch_ledger(
     config: &WorkerConfig,
     connection: &Connection,
-    coordinators: Option<Coordinators>,
+    coordinators: Option<CoordinatorAddresses>,
 ) -> Infallible {
-    if !config.outlives {
+    if !config.persistent {
         // The cluster ends with this worker, so there is no later ledger to compare.
         return std::future::pending().await;
     }
-    let (mut is_told, mut noted) = (false, config.coordinator.address.clone());
+    let (mut has_warned, mut recorded) = (false, config.coordinator.address.clone());
     loop {
-        if let Some(now) = coordinators.as_ref().and_then(Coordinators::now).filter(|now| *now != noted) {
-            note_address(config, now.clone()).await;
-            noted = now;
+        if let Some(now) =
+            coordinators.as_ref().and_then(CoordinatorAddresses::now).filter(|now| *now != recorded)
+        {
+            record_address(config, now.clone()).await;
+            recorded = now;
         }
         if let Some(head) = fetch_head(connection).await {
             let key = config.coordinator.key;
-            let compared = with_known(config, move |known| known.compare(key, &head)).await;
+            let compared = with_known(config, move |known| known.check_head(key, &head)).await;
             debug!(entries = head.head.tree.size, "looked at the ledger");
             match compared {
-                Some(Ok(Some(older))) if !is_told => {
+                Some(Ok(Some(older))) if !has_warned => {
                     warn!("{older}");
-                    is_told = true;
+                    has_warned = true;
                 }
                 Some(Err(error)) => debug!(%error, "cannot record the ledger head"),
                 _ => {}
             }
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(HEAD_POLL_INTERVAL).await;
     }
 }
 
@@ -71,7 +73,7 @@ async fn with_known<T: Send + 'static>(
     config: &WorkerConfig,
     work: impl FnOnce(KnownCoordinators) -> io::Result<T> + Send + 'static,
 ) -> Option<io::Result<T>> {
-    let known = config.outlives.then(|| KnownCoordinators::in_folder(&config.state_dir))?;
+    let known = config.persistent.then(|| KnownCoordinators::in_folder(&config.state_dir))?;
     // The panic hook has already printed any panic.
     task::spawn_blocking(move || work(known)).await.ok()
 }

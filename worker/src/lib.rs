@@ -12,7 +12,8 @@
 extern crate program as _;
 
 pub mod alone;
-mod answers;
+mod ballot_batcher;
+mod ballot_cache;
 pub mod checkpoints;
 pub mod config;
 pub mod correction;
@@ -26,4 +27,3 @@ pub mod programs;
 mod quorums;
 pub mod service;
 pub mod store;
-mod voice;

@@ -11,9 +11,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{
-    Backoff, CloseCode, ConnectError, Connection, ConnectionLost, FrameReader, FrameWriter, Lookout, Opening,
-    Origin, Stream, blob, connect_from, lookout,
-    lookout::{Coordinators, Leader},
+    Backoff, ClientEndpoints, CloseCode, ConnectError, Connection, ConnectionLost, FrameReader, FrameWriter,
+    LeaderWatch, Opening, Stream, blob, connect_from, leader_watch,
+    leader_watch::{CoordinatorAddresses, KnownLeader},
     task,
 };
 use wire::{
@@ -58,41 +58,41 @@ pub enum LinkEvent {
 /// Keeps the worker connected until `stop` is cancelled or the coordinator refuses it permanently.
 ///
 /// A failure to join is logged once, and again only when its reason changes.
-pub async fn keep(
+pub async fn run(
     mut config: WorkerConfig,
     key: SecretKey,
     store: Arc<OutcomeStore>,
     events: mpsc::Sender<LinkEvent>,
     stop: CancellationToken,
 ) {
-    let (mut origin, mut backoff) = (Origin::default(), Backoff::new());
-    let (mut has_joined, mut said) = (known::is_known(&config).await, String::new());
-    let mut group = OfGroup::new(&config, &key);
+    let (mut origin, mut backoff) = (ClientEndpoints::default(), Backoff::new());
+    let (mut has_joined, mut last_logged) = (known::is_known(&config).await, String::new());
+    let mut group = LeaderTracker::new(&config, &key);
     loop {
         let attempt = tokio::select! {
             () = stop.cancelled() => return,
-            attempt = attempt(&mut origin, &mut config, &mut group, &key, &store, &events, &stop) => attempt,
+            attempt = run_session(&mut origin, &mut config, &mut group, &key, &store, &events, &stop) => attempt,
         };
         match attempt {
             _ if stop.is_cancelled() => return,
-            Attempt::Stopped => return,
-            Attempt::Moved => {
+            SessionEnd::Stopped => return,
+            SessionEnd::LeaderChanged => {
                 info!("another coordinator is the leader; connecting to it");
                 if events.send(LinkEvent::Down).await.is_err() {
                     return;
                 }
                 continue;
             }
-            Attempt::Lost(reason) => {
-                (has_joined, said) = (true, String::new());
+            SessionEnd::Lost(reason) => {
+                (has_joined, last_logged) = (true, String::new());
                 backoff.reset();
                 warn!(%reason, "the connection to the coordinator is gone; reconnecting");
                 if events.send(LinkEvent::Down).await.is_err() {
                     return;
                 }
             }
-            Attempt::Failed { reason, obstacle } => {
-                if obstacle == Obstacle::Lasting
+            SessionEnd::Failed { reason, kind } => {
+                if kind == JoinFailure::Permanent
                     && has_joined
                     && config.coordinator.credential.take().is_some()
                 {
@@ -102,18 +102,18 @@ pub async fn keep(
                 }
                 // A key mismatch before the first join means that the user gave the wrong token. After a join
                 // it is temporary: it ends when the coordinator runs with its own key again.
-                if obstacle == Obstacle::Lasting || (obstacle == Obstacle::OtherKey && !has_joined) {
+                if kind == JoinFailure::Permanent || (kind == JoinFailure::WrongKey && !has_joined) {
                     // The receiver is closed only when the worker stops.
                     let _ = events.send(LinkEvent::Refused(reason)).await;
                     return;
                 }
-                if obstacle != Obstacle::Passing {
+                if kind != JoinFailure::Transient {
                     backoff.slow_down();
                 }
-                if said != reason {
+                if last_logged != reason {
                     let address = &config.coordinator.address;
                     warn!(%reason, %address, "cannot join; trying again until it works");
-                    said = reason;
+                    last_logged = reason;
                 }
             }
         }
@@ -124,79 +124,79 @@ pub async fn keep(
     }
 }
 
-enum Attempt {
+enum SessionEnd {
     Stopped,
     /// Another coordinator of the group is the leader.
-    Moved,
+    LeaderChanged,
     /// The worker joined, and then lost the connection.
     Lost(String),
     /// The worker did not join.
     Failed {
         reason: String,
-        obstacle: Obstacle,
+        kind: JoinFailure,
     },
 }
 
 /// The kind of failure that prevents a join. It determines whether and how fast the link retries.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Obstacle {
+enum JoinFailure {
     /// A network error, or a coordinator that is starting.
-    Passing,
+    Transient,
     /// The coordinator cannot admit the worker until an administrator changes something.
-    Present,
+    NeedsAdmin,
     /// The node at the coordinator's address has a different key.
-    OtherKey,
+    WrongKey,
     /// The coordinator will never admit this worker.
-    Lasting,
+    Permanent,
 }
 
-impl Obstacle {
+impl JoinFailure {
     fn of(error: &ConnectError) -> Self {
         match error {
-            ConnectError::WrongKey { .. } => Self::OtherKey,
+            ConnectError::WrongKey { .. } => Self::WrongKey,
             ConnectError::OtherVersion { .. }
             | ConnectError::Certificate { .. }
-            | ConnectError::Certificates(_)
-            | ConnectError::Full { .. } => Self::Present,
-            _ => Self::Passing,
+            | ConnectError::OwnCertificates(_)
+            | ConnectError::Full { .. } => Self::NeedsAdmin,
+            _ => Self::Transient,
         }
     }
 }
 
 /// Tracks the leader of a coordinator group. Holds `None` for a single coordinator.
-struct OfGroup(Option<Lookout>);
+struct LeaderTracker(Option<LeaderWatch>);
 
-impl OfGroup {
+impl LeaderTracker {
     fn new(config: &WorkerConfig, key: &SecretKey) -> Self {
         let mut group = Self(None);
-        if lookout::addresses(&config.coordinator.address).nth(1).is_some() {
-            group.look_out(config, key);
+        if leader_watch::addresses(&config.coordinator.address).nth(1).is_some() {
+            group.start_watch(config, key);
         }
         group
     }
 
-    fn look_out(&mut self, config: &WorkerConfig, key: &SecretKey) {
+    fn start_watch(&mut self, config: &WorkerConfig, key: &SecretKey) {
         let coordinator = &config.coordinator;
-        self.0 = Some(Lookout::new(key, coordinator.key, &coordinator.address, &config.connection));
+        self.0 = Some(LeaderWatch::new(key, coordinator.key, &coordinator.address, &config.connection));
     }
 
     /// Returns a live view of the group's addresses.
-    fn coordinators(&self) -> Option<Coordinators> {
-        self.0.as_ref().map(Lookout::coordinators)
+    fn coordinators(&self) -> Option<CoordinatorAddresses> {
+        self.0.as_ref().map(LeaderWatch::coordinators)
     }
 
     /// Returns the leader's address and term. The term is `None` for a single coordinator.
-    async fn leader(&mut self, config: &WorkerConfig) -> Result<(String, Option<u64>), Attempt> {
+    async fn leader(&mut self, config: &WorkerConfig) -> Result<(String, Option<u64>), SessionEnd> {
         let Some(lookout) = &mut self.0 else { return Ok((config.coordinator.address.clone(), None)) };
         match lookout.leader_within(CONNECT_TIMEOUT).await {
-            Ok(Leader { term, address }) => Ok((address, Some(term))),
+            Ok(KnownLeader { term, address }) => Ok((address, Some(term))),
             Err(Some(error)) => {
-                Err(Attempt::Failed { reason: error.to_string(), obstacle: Obstacle::of(&error) })
+                Err(SessionEnd::Failed { reason: error.to_string(), kind: JoinFailure::of(&error) })
             }
             Err(None) => {
                 let reason =
                     "none of the coordinators leads: more than half of them must be there".to_owned();
-                Err(Attempt::Failed { reason, obstacle: Obstacle::Passing })
+                Err(SessionEnd::Failed { reason, kind: JoinFailure::Transient })
             }
         }
     }
@@ -220,22 +220,22 @@ struct Joined {
     coordinators: Vec<String>,
 }
 
-async fn attempt(
-    origin: &mut Origin,
+async fn run_session(
+    origin: &mut ClientEndpoints,
     config: &mut WorkerConfig,
-    group: &mut OfGroup,
+    group: &mut LeaderTracker,
     key: &SecretKey,
     store: &Arc<OutcomeStore>,
     events: &mpsc::Sender<LinkEvent>,
     stop: &CancellationToken,
-) -> Attempt {
+) -> SessionEnd {
     let (address, term) = match group.leader(config).await {
         Ok(found) => found,
         Err(failed) => return failed,
     };
     let joined = tokio::select! {
         joined = join(origin, config, &address, key, events) => joined,
-        () = group.newer_than(term) => return Attempt::Moved,
+        () = group.newer_than(term) => return SessionEnd::LeaderChanged,
     };
     let joined = match joined {
         Ok(joined) => joined,
@@ -245,8 +245,8 @@ async fn attempt(
                 return ended;
             }
             config.coordinator.address = others;
-            group.look_out(config, key);
-            return Attempt::Moved;
+            group.start_watch(config, key);
+            return SessionEnd::LeaderChanged;
         }
     };
     let Joined { connection, stream, operator, heartbeat_ms, coordinators } = joined;
@@ -254,28 +254,28 @@ async fn attempt(
     if !coordinators.is_empty() && (group.0.is_none() || coordinators.join(",") != config.coordinator.address)
     {
         config.coordinator.address = coordinators.join(",");
-        group.look_out(config, key);
+        group.start_watch(config, key);
     }
-    known::note(config).await;
+    known::record(config).await;
     info!(coordinator = %address, %operator, "joined");
     let (outbox, messages) = mpsc::channel(PEER_QUEUE_MAX);
     let heartbeat = Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX));
     let up = LinkEvent::Up { outbox, connection: connection.clone(), operator, heartbeat };
     if events.send(up).await.is_err() {
-        return Attempt::Stopped;
+        return SessionEnd::Stopped;
     }
     let reason = tokio::select! {
         reason = read_messages(stream.reader, events) => reason,
         reason = write_messages(stream.writer, messages) => reason,
         reason = serve_blobs(&connection, store) => reason,
-        never = known::follow(config, &connection, group.coordinators()) => match never {},
+        never = known::watch_ledger(config, &connection, group.coordinators()) => match never {},
         () = group.newer_than(term) => {
             connection.close(CloseCode::Finished, "another coordinator leads");
-            return Attempt::Moved;
+            return SessionEnd::LeaderChanged;
         }
         () = stop.cancelled() => {
-            connection.close_and_tell(CloseCode::ShuttingDown, "the worker stops").await;
-            return Attempt::Stopped;
+            connection.close_and_flush(CloseCode::ShuttingDown, "the worker stops").await;
+            return SessionEnd::Stopped;
         }
     };
     let ended = connection.close_reason();
@@ -283,36 +283,36 @@ async fn attempt(
     connection.close(CloseCode::Finished, "the worker joins again");
     match ended {
         Some(ConnectionLost::ClosedByPeer { code: CloseCode::Refused, reason }) => {
-            Attempt::Failed { reason, obstacle: Obstacle::Lasting }
+            SessionEnd::Failed { reason, kind: JoinFailure::Permanent }
         }
-        _ => Attempt::Lost(reason),
+        _ => SessionEnd::Lost(reason),
     }
 }
 
 /// Joins the coordinator at `address`. On failure, also returns the addresses of other coordinators to try.
 async fn join(
-    origin: &mut Origin,
+    origin: &mut ClientEndpoints,
     config: &WorkerConfig,
     address: &str,
     key: &SecretKey,
     events: &mpsc::Sender<LinkEvent>,
-) -> Result<Joined, (Attempt, Vec<String>)> {
+) -> Result<Joined, (SessionEnd, Vec<String>)> {
     let (coordinator, connecting) = (&config.coordinator, &config.connection);
-    let alone = |attempt| (attempt, Vec::new());
+    let without_redirect = |attempt| (attempt, Vec::new());
     let connected = connect_from(origin, key, coordinator.key, address, CONNECT_TIMEOUT, connecting).await;
     let connection = connected.map_err(|error| {
-        alone(Attempt::Failed { reason: error.to_string(), obstacle: Obstacle::of(&error) })
+        without_redirect(SessionEnd::Failed { reason: error.to_string(), kind: JoinFailure::of(&error) })
     })?;
     // A coordinator may detect that it is full only after the handshake.
     let failed = |reason: String| match connection.close_reason() {
         Some(ConnectionLost::ClosedByPeer { code: CloseCode::Full, reason }) => {
-            alone(Attempt::Failed { reason, obstacle: Obstacle::Present })
+            without_redirect(SessionEnd::Failed { reason, kind: JoinFailure::NeedsAdmin })
         }
-        _ => alone(Attempt::Failed { reason, obstacle: Obstacle::Passing }),
+        _ => without_redirect(SessionEnd::Failed { reason, kind: JoinFailure::Transient }),
     };
     let (reply, resumes) = oneshot::channel();
     if events.send(LinkEvent::Introducing(reply)).await.is_err() {
-        return Err(alone(Attempt::Stopped));
+        return Err(without_redirect(SessionEnd::Stopped));
     }
     let hello = Hello {
         protocol_version: PROTOCOL_VERSION,
@@ -325,7 +325,7 @@ async fn join(
             resumes: resumes.await.unwrap_or_default(),
             memory_bytes: memory::available_bytes(threads_available()),
             answers: Version::NEWEST.number(),
-            programs: if config.sandboxes.is_some() { job::programs::RULES } else { 0 },
+            programs: if config.sandboxes.is_some() { job::programs::SANDBOX_RULES } else { 0 },
         }),
     };
     let mut stream = match connection.open_stream(&Opening::Control(hello)).await {
@@ -337,13 +337,13 @@ async fn join(
             Ok(Joined { connection, stream, operator, heartbeat_ms, coordinators })
         }
         Ok(Welcome::Refused { reason, temporary, coordinators }) => {
-            let obstacle = match temporary {
+            let kind = match temporary {
                 // Another coordinator will be the leader shortly.
-                true if !coordinators.is_empty() => Obstacle::Passing,
-                true => Obstacle::Present,
-                false => Obstacle::Lasting,
+                true if !coordinators.is_empty() => JoinFailure::Transient,
+                true => JoinFailure::NeedsAdmin,
+                false => JoinFailure::Permanent,
             };
-            Err((Attempt::Failed { reason, obstacle }, coordinators))
+            Err((SessionEnd::Failed { reason, kind }, coordinators))
         }
         Err(error) => Err(failed(error.to_string())),
     }

@@ -8,7 +8,7 @@
 //! `vm.overcommit_memory = 2`, `memory.max` and `memory.high` of the enclosing cgroups, and the limits on
 //! address space and data (`ulimit -v`, `ulimit -d`). Memory that a running task has allocated counts once,
 //! as part of its reservation. Allocators reuse address space and never return it, so the last two limits are
-//! measured once, before the first task. All workers in a process share one `Memory`.
+//! measured once, before the first task. All workers in a process share one `MemoryBudget`.
 
 use std::{
     fs,
@@ -22,23 +22,23 @@ use compute::{control::Control, engine::EXPRESSION_BYTES};
 use wire::memory::TooLarge;
 
 /// How often a task that waits for memory retries and checks for cancellation.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The address space that a worker uses before its first task, excluding thread stacks.
 const START_BYTES: u64 = 8 * 1024 * 1024;
 /// The address space of one thread's stack.
 const THREAD_BYTES: u64 = 2 * 1024 * 1024 + 64 * 1024;
 
-static MEMORY: Memory = Memory { taken: Mutex::new(Taken { reserved: 0, idle: 0 }) };
+static MEMORY: MemoryBudget = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
 /// The address space that was free before the first task, if it is limited.
 static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
 
 #[derive(Debug)]
-struct Memory {
-    taken: Mutex<Taken>,
+struct MemoryBudget {
+    state: Mutex<ReservedMemory>,
 }
 
 #[derive(Debug)]
-struct Taken {
+struct ReservedMemory {
     /// The bytes that running tasks have reserved.
     reserved: u64,
     /// The bytes that the process used when no task was running.
@@ -65,9 +65,9 @@ struct Bound {
     own: u64,
 }
 
-impl Memory {
-    fn taken(&self) -> MutexGuard<'_, Taken> {
-        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+impl MemoryBudget {
+    fn lock(&self) -> MutexGuard<'_, ReservedMemory> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reserves `needed_bytes`. Returns `Ok(None)` if the task must wait for other tasks, and an error if it
@@ -78,39 +78,39 @@ impl Memory {
         threads: NonZeroUsize,
         (memory, address_space): (Option<Bound>, Option<u64>),
     ) -> Result<Option<Reservation>, TooLarge> {
-        let mut taken = self.taken();
-        if taken.reserved == 0 {
-            taken.idle = memory.map_or(0, |memory| memory.own);
+        let mut state = self.lock();
+        if state.reserved == 0 {
+            state.idle = memory.map_or(0, |memory| memory.own);
         }
-        let available_bytes = taken.available(threads, (memory, address_space));
-        let reserved = taken.reserved;
+        let available_bytes = state.available(threads, (memory, address_space));
+        let reserved = state.reserved;
         if needed_bytes > available_bytes {
             return Err(TooLarge { needed_bytes, available_bytes });
         }
         if needed_bytes > available_bytes.saturating_sub(reserved) {
             return Ok(None);
         }
-        taken.reserved += needed_bytes;
+        state.reserved += needed_bytes;
         Ok(Some(Reservation(needed_bytes)))
     }
 }
 
-impl Taken {
+impl ReservedMemory {
     /// Returns the bytes that would be available for tasks if none were running.
     fn available(&self, threads: NonZeroUsize, (memory, address_space): (Option<Bound>, Option<u64>)) -> u64 {
-        let whole = |Bound { free, own }: Bound| {
+        let total = |Bound { free, own }: Bound| {
             free.saturating_add(own.saturating_sub(self.idle).min(self.reserved))
         };
-        let whole = memory.map(whole).into_iter().chain(address_space).min().unwrap_or(u64::MAX);
+        let total = memory.map(total).into_iter().chain(address_space).min().unwrap_or(u64::MAX);
         // Expressions reserve nothing, so leave space for one on each thread, up to half of the total.
-        let kept_free = EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(whole / 2);
-        whole - kept_free
+        let headroom = EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(total / 2);
+        total - headroom
     }
 }
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        MEMORY.taken().reserved -= self.0;
+        MEMORY.lock().reserved -= self.0;
     }
 }
 
@@ -124,15 +124,15 @@ pub(crate) fn reserve_now(bytes: u64, threads: NonZeroUsize) -> Result<Option<Re
 
 /// Returns the bytes available for tasks when none is running, or `None` if the system does not report it.
 pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
-    let available = MEMORY.taken().available(threads, (memory(), *ADDRESS_SPACE));
+    let available = MEMORY.lock().available(threads, (memory(), *ADDRESS_SPACE));
     (available < u64::MAX).then_some(available)
 }
 
 /// Returns whether a task that was too large would fit now. Requires a margin of one eighth, because other
 /// processes' usage fluctuates.
-pub(crate) fn has_room_again(bytes: u64, threads: NonZeroUsize) -> bool {
+pub(crate) fn fits_again(bytes: u64, threads: NonZeroUsize) -> bool {
     let bounds = (memory(), *ADDRESS_SPACE);
-    MEMORY.taken().available(threads, bounds) > bytes.saturating_add(bytes / 8)
+    MEMORY.lock().available(threads, bounds) > bytes.saturating_add(bytes / 8)
 }
 
 /// Waits until other tasks have released enough memory, and reserves it. Smaller tasks may overtake this one.
@@ -150,7 +150,7 @@ pub(crate) async fn reserve(
         if reserved.is_some() {
             return Ok(reserved);
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
@@ -162,7 +162,7 @@ pub(crate) async fn reserve(
     .free_bytes / 1_000_000,
     .needed_bytes.div_ceil(1_000_000)
 )]
-pub struct NoRoom {
+pub struct AddressSpaceTooSmall {
     free_bytes: u64,
     needed_bytes: u64,
     threads: usize,
@@ -171,14 +171,14 @@ pub struct NoRoom {
 /// Checks that the worker's threads fit in the address space, because a failed thread spawn ends the process.
 ///
 /// # Errors
-/// Returns [`NoRoom`] if the address space limit is too low.
-pub fn check_room(threads: NonZeroUsize) -> Result<(), NoRoom> {
+/// Returns [`AddressSpaceTooSmall`] if the address space limit is too low.
+pub fn check_address_space(threads: NonZeroUsize) -> Result<(), AddressSpaceTooSmall> {
     // There are three compute pools. The remaining threads do network and file I/O.
     let all = 3 * threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
     let needed_bytes = START_BYTES + all * THREAD_BYTES;
     match *ADDRESS_SPACE {
         Some(free_bytes) if free_bytes < needed_bytes => {
-            Err(NoRoom { free_bytes, needed_bytes, threads: threads.get() })
+            Err(AddressSpaceTooSmall { free_bytes, needed_bytes, threads: threads.get() })
         }
         _ => Ok(()),
     }
@@ -187,7 +187,7 @@ pub fn check_room(threads: NonZeroUsize) -> Result<(), NoRoom> {
 /// Re-executes the process with allocator settings for a limited address space. By default, both allocators
 /// reserve far more address space than they use, which leaves none for tasks. They read their settings from
 /// the environment before `main`.
-pub fn start_again_in_little_room() {
+pub fn reexec_if_memory_limited() {
     #[cfg(target_os = "linux")]
     {
         /// The size of mimalloc's arena reservations in KiB, and the maximum number of glibc's 64 MB arenas.
@@ -196,12 +196,12 @@ pub fn start_again_in_little_room() {
         if !is_limited || CLAIMS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
             return;
         }
-        start_again(CLAIMS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
+        reexec(CLAIMS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
     }
 }
 
 /// Re-executes this process with additional environment variables. Returns only on failure.
-pub fn start_again<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
+pub fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
     use std::os::unix::process::CommandExt;
 
     let Ok(program) = std::env::current_exe() else { return };
@@ -223,10 +223,10 @@ fn kib(text: &str, name: &str) -> Option<u64> {
 /// report them.
 fn memory() -> Option<Bound> {
     let machine = fs::read_to_string("/proc/meminfo").ok()?;
-    let free = left_to_machine(&machine, is_commit_limited())?;
+    let free = machine_free_bytes(&machine, is_commit_limited())?;
     let own = kib(&fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")?;
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let free = left_to_groups(&groups, Path::new("/sys/fs/cgroup")).map_or(free, |left| left.min(free));
+    let free = cgroups_free_bytes(&groups, Path::new("/sys/fs/cgroup")).map_or(free, |left| left.min(free));
     Some(Bound { free, own })
 }
 
@@ -236,7 +236,7 @@ fn is_commit_limited() -> bool {
 }
 
 /// Returns the free bytes according to the contents of `/proc/meminfo`.
-fn left_to_machine(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
+fn machine_free_bytes(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
     /// The defaults of `vm.user_reserve_kbytes` and `vm.admin_reserve_kbytes`, which the kernel subtracts
     /// from the commit limit.
     const RESERVES_BYTES: u64 = (128 + 8) * 1024 * 1024;
@@ -266,32 +266,35 @@ fn address_space() -> Option<Bound> {
 
 /// Returns the minimum free memory of the process's cgroups and their ancestors. `groups` holds the contents
 /// of `/proc/self/cgroup`, and `mounted` is the cgroup mount point.
-fn left_to_groups(groups: &str, mounted: &Path) -> Option<u64> {
+fn cgroups_free_bytes(groups: &str, mounted: &Path) -> Option<u64> {
     let of_line = |line: &str| {
         let mut parts = line.splitn(3, ':');
         let (_, controllers, path) = (parts.next()?, parts.next()?, parts.next()?);
-        let is_second = controllers.is_empty();
-        if !is_second && !controllers.split(',').any(|controller| controller == "memory") {
+        let is_v2 = controllers.is_empty();
+        if !is_v2 && !controllers.split(',').any(|controller| controller == "memory") {
             return None;
         }
-        let top = if is_second { mounted.to_owned() } else { mounted.join("memory") };
+        let top = if is_v2 { mounted.to_owned() } else { mounted.join("memory") };
         // In a container, the ancestors may be hidden, and the process's own cgroup appears as the root.
         let own = top.join(path.trim_start_matches('/'));
         let own = if own.is_dir() { own } else { top.clone() };
-        own.ancestors().take_while(|folder| folder.starts_with(&top)).filter_map(left_to_group).min()
+        own.ancestors()
+            .take_while(|directory| directory.starts_with(&top))
+            .filter_map(cgroup_free_bytes)
+            .min()
     };
     groups.lines().filter_map(of_line).min()
 }
 
 /// Returns a cgroup's limit minus its usage. Reclaimable page cache does not count as usage.
-fn left_to_group(folder: &Path) -> Option<u64> {
-    let number = |name: &str| fs::read_to_string(folder.join(name)).ok()?.trim().parse::<u64>().ok();
+fn cgroup_free_bytes(directory: &Path) -> Option<u64> {
+    let number = |name: &str| fs::read_to_string(directory.join(name)).ok()?.trim().parse::<u64>().ok();
     // Above `memory.high` the kernel throttles a process almost to a halt.
     let limit =
         ["memory.max", "memory.high", "memory.limit_in_bytes"].into_iter().filter_map(number).min()?;
     let used = ["memory.current", "memory.usage_in_bytes"].into_iter().find_map(number)?;
-    let told = fs::read_to_string(folder.join("memory.stat")).unwrap_or_default();
-    let files: u64 = told
+    let stat = fs::read_to_string(directory.join("memory.stat")).unwrap_or_default();
+    let files: u64 = stat
         .lines()
         .filter_map(|line| line.split_once(' '))
         .filter(|(name, _)| matches!(*name, "inactive_file" | "active_file"))
@@ -308,8 +311,8 @@ mod tests {
     fn the_commit_limit_counts_only_where_the_kernel_enforces_it() {
         let meminfo =
             "MemAvailable: 8388608 kB\nSwapFree: 0 kB\nCommitLimit: 4194304 kB\nCommitted_AS: 3145728 kB\n";
-        assert_eq!(left_to_machine(meminfo, false), Some(8 << 30));
-        assert_eq!(left_to_machine(meminfo, true), Some((1024 - 136) << 20));
+        assert_eq!(machine_free_bytes(meminfo, false), Some(8 << 30));
+        assert_eq!(machine_free_bytes(meminfo, true), Some((1024 - 136) << 20));
     }
 
     #[test]
@@ -320,16 +323,16 @@ mod tests {
         {
             fs::write(group.path().join(name), value).expect("a file");
         }
-        assert_eq!(left_to_groups("0::/\n", group.path()), Some(4000));
+        assert_eq!(cgroups_free_bytes("0::/\n", group.path()), Some(4000));
     }
 
     const MEGABYTE: u64 = 1_000_000;
 
     #[test]
-    fn a_group_leaves_what_it_and_those_above_it_have_left() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+    fn the_tightest_limit_of_a_cgroup_and_its_ancestors_applies() {
+        let directory = tempfile::tempdir().expect("a temporary folder");
         let write = |name: &str, text: &str| {
-            let path = folder.path().join(name);
+            let path = directory.path().join(name);
             fs::create_dir_all(path.parent().expect("it has a folder")).expect("the folder is writable");
             fs::write(path, text).expect("the folder is writable");
         };
@@ -340,15 +343,15 @@ mod tests {
         write("jobs/one/memory.current", "100\n");
         write("memory/old/memory.limit_in_bytes", "700");
         write("memory/old/memory.usage_in_bytes", "300");
-        let left = |groups: &str| left_to_groups(groups, folder.path());
+        let left = |groups: &str| cgroups_free_bytes(groups, directory.path());
         assert_eq!(left("0::/jobs/one\n"), Some(600));
         assert_eq!(left("0::/\n"), None);
         assert_eq!(left("5:cpu,memory:/old\n4:pids:/old\n0::/jobs\n"), Some(400));
     }
 
     #[test]
-    fn a_task_waits_for_what_others_have_and_is_refused_what_nobody_has() {
-        let memory = Memory { taken: Mutex::new(Taken { reserved: 0, idle: 0 }) };
+    fn a_task_waits_for_reserved_memory_and_is_refused_if_it_can_never_fit() {
+        let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
         let ask = |megabytes: u64, free: u64, own: u64| {
             let bound = Bound { free: free * MEGABYTE, own: own * MEGABYTE };
             let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, (Some(bound), None));

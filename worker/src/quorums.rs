@@ -12,7 +12,7 @@ const QUORUMS_MAX: usize = 64 * 1024;
 pub(crate) struct Quorums(VecDeque<(ReplicaId, u32)>);
 
 impl Quorums {
-    pub(crate) fn note(&mut self, replica: ReplicaId, quorum: u32) {
+    pub(crate) fn record(&mut self, replica: ReplicaId, quorum: u32) {
         if self.0.len() == QUORUMS_MAX {
             self.0.pop_front();
         }

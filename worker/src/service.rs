@@ -7,19 +7,19 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use compute::control::{Control, FaultDrill, HardwareFault, Site};
-use job::drill::{Conduct, MachineFault};
+use job::drill::{DrillBehaviour, MachineFault};
 use tokio::{sync::mpsc, time::MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{
     Connection,
-    claim::{self, InUse},
     identity::{self, IdentityError},
+    state_lock::{self, InUse},
     task::{self, BoxFuture},
 };
 use wire::{
     ballot::{Ballot, ReplicaId},
-    bundle::Said,
+    bundle::BundleItem,
     digest::Digest,
     domain::{Engine, FailureDomain},
     formula::Formula,
@@ -29,7 +29,8 @@ use wire::{
 };
 
 use crate::{
-    answers::{self, Answers, Question},
+    ballot_batcher::BallotBatcher,
+    ballot_cache::{self, BallotCache, ComputationKey},
     config::{self, WorkerConfig},
     correction,
     executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed},
@@ -37,11 +38,10 @@ use crate::{
     link::{self, LinkEvent},
     quorums::Quorums,
     store::{OutcomeStore, StoreError},
-    voice::Voice,
 };
 
 /// The maximum number of replicas in progress: twice the number that a coordinator may lease.
-const UNDER_WAY_MAX: usize = (SLOTS_MAX * LIGHT_PER_HEAVY * 2) as usize;
+const RUNNING_MAX: usize = (SLOTS_MAX * LIGHT_PER_HEAVY * 2) as usize;
 /// The maximum number of replicas in one heartbeat, so that it fits in a frame.
 const HEARTBEAT_REPLICAS_MAX: usize = 512;
 
@@ -64,7 +64,7 @@ pub enum WorkerError {
     Refused(String),
     /// A self-check detected faulty CPU or memory.
     #[error(transparent)]
-    Broken(#[from] HardwareFault),
+    Hardware(#[from] HardwareFault),
 }
 
 /// Runs a worker until `stop` is cancelled.
@@ -77,8 +77,8 @@ pub fn run(config: WorkerConfig, stop: CancellationToken) -> BoxFuture<'static, 
 
 async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Result<(), WorkerError> {
     let key = identity::load_or_create(&config.state_dir)?;
-    let _claimed = claim::claim(&config.state_dir)?;
-    let store = Arc::new(OutcomeStore::open(&config.state_dir, config.outlives)?);
+    let _claimed = state_lock::lock_state_dir(&config.state_dir)?;
+    let store = Arc::new(OutcomeStore::open(&config.state_dir, config.persistent)?);
     let (completed, completions) = mpsc::channel(PEER_QUEUE_MAX);
     let runtime = tokio::runtime::Handle::current();
     let executor = Executor::new(&config, Arc::clone(&store), completed, runtime)?;
@@ -88,10 +88,10 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     info!(worker = %key.node_id(), name = %config.name, threads = config.threads, "starting");
     let (events, link_events) = mpsc::channel(PEER_QUEUE_MAX);
     let linked =
-        task::spawn(link::keep(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
+        task::spawn(link::run(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
     let (corrected, corrections) = mpsc::channel(PEER_QUEUE_MAX);
     let (returned, returns) = mpsc::channel(1);
-    let kept = tokio::spawn(Arc::clone(&config.gpus).keep(returned, stop.child_token()));
+    let recovery = tokio::spawn(Arc::clone(&config.gpus).recover(returned, stop.child_token()));
     let service = Service {
         conduct: config.conduct(),
         engines: config.engines(),
@@ -99,43 +99,45 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         key,
         store,
         executor,
-        peer: None,
+        session: None,
         domain: FailureDomain {
             operator: "".into(),
             engine: Engine::Cpu,
             formula: Formula::Direct,
-            device: compute::engine::processor_name().into(),
+            device: compute::engine::cpu_name().into(),
             build: WorkerConfig::build().into(),
         },
-        under_way: BTreeMap::new(),
+        running: BTreeMap::new(),
         uncounted: BTreeMap::new(),
-        voice: Voice::default(),
-        answers: Answers::default(),
+        batcher: BallotBatcher::default(),
+        ballot_cache: BallotCache::default(),
         resumed: BTreeMap::new(),
-        renamed: BTreeMap::new(),
+        reassigned: BTreeMap::new(),
         quorums: Quorums::default(),
         corrected,
         too_large: None,
-        broken: None,
+        hardware_fault: None,
         drain: Drain::No,
     };
-    let result = service.own(link_events, completions, corrections, returns, (&config.drain, &stop)).await;
+    let result =
+        service.event_loop(link_events, completions, corrections, returns, (&config.drain, &stop)).await;
     stop.cancel();
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = linked.await;
     // The same holds for the GPU recovery task.
-    let _ = kept.await;
+    let _ = recovery.await;
     result
 }
 
 /// Returns the `Control` for a computation, with an injected memory fault if the drill requires one.
-fn control_of(conduct: &Conduct) -> Control {
-    let spoilt = FaultDrill { site: Site::Merge, number: 0, bit: 7, repeats: true, noticed: true };
-    if conduct.fault == Some(MachineFault::Memory) { Control::with_drill(spoilt) } else { Control::default() }
+fn control_of(conduct: &DrillBehaviour) -> Control {
+    let drill =
+        FaultDrill { site: Site::Merge, result_index: 0, bit: 7, repeats: true, checks_enabled: true };
+    if conduct.fault == Some(MachineFault::Memory) { Control::with_drill(drill) } else { Control::default() }
 }
 
 struct Service {
-    conduct: Conduct,
+    conduct: DrillBehaviour,
     /// The engines as last reported to the coordinator.
     engines: Vec<EngineIntroduction>,
     gpus: Arc<dyn Gpus>,
@@ -143,27 +145,27 @@ struct Service {
     store: Arc<OutcomeStore>,
     executor: Executor,
     /// The coordinator, while the link is up.
-    peer: Option<Peer>,
+    session: Option<CoordinatorSession>,
     /// The failure domain common to all ballots. Engine, device and formula are set per ballot. The
     /// coordinator sends the operator before the first lease.
     domain: FailureDomain,
-    under_way: BTreeMap<ReplicaId, UnderWay>,
+    running: BTreeMap<ReplicaId, RunningReplica>,
     /// Ballots, sent or not, that the coordinator has not yet counted.
-    uncounted: BTreeMap<ReplicaId, Vec<Said<Ballot>>>,
+    uncounted: BTreeMap<ReplicaId, Vec<BundleItem<Ballot>>>,
     /// Ballots to send at the end of this iteration of the event loop.
-    voice: Voice,
+    batcher: BallotBatcher,
     /// Ballots for replicas that the coordinator lost in a crash.
-    answers: Answers,
+    ballot_cache: BallotCache,
     /// The replicas that were running or uncounted when the link came up, by computation.
-    resumed: BTreeMap<Question, ReplicaId>,
+    resumed: BTreeMap<ComputationKey, ReplicaId>,
     /// Maps the replica for which a computation started to the replica that it now serves.
-    renamed: BTreeMap<ReplicaId, ReplicaId>,
+    reassigned: BTreeMap<ReplicaId, ReplicaId>,
     quorums: Quorums,
     corrected: mpsc::Sender<(ReplicaId, Digest)>,
     /// The smallest memory requirement, in bytes, of any task refused since the worker joined.
     too_large: Option<u64>,
     /// Once a hardware fault is set, the worker computes nothing more.
-    broken: Option<HardwareFault>,
+    hardware_fault: Option<HardwareFault>,
     drain: Drain,
 }
 
@@ -180,24 +182,24 @@ enum Drain {
 }
 
 /// A replica that is being computed.
-struct UnderWay {
+struct RunningReplica {
     control: Control,
     /// Whether a witness is stored for audits.
     witness: bool,
     /// `None` for an audit.
-    question: Option<Question>,
+    key: Option<ComputationKey>,
     /// The replica for which the computation started.
-    begun_as: ReplicaId,
+    started_as: ReplicaId,
 }
 
-struct Peer {
+struct CoordinatorSession {
     outbox: mpsc::Sender<WorkerMessage>,
     connection: Connection,
     heartbeat: Duration,
 }
 
 impl Service {
-    async fn own(
+    async fn event_loop(
         mut self,
         mut link_events: mpsc::Receiver<LinkEvent>,
         mut completions: mpsc::Receiver<Vec<Completed>>,
@@ -211,7 +213,7 @@ impl Service {
         loop {
             tokio::select! {
                 () = stop.cancelled() => {
-                    self.say(WorkerMessage::Goodbye).await;
+                    self.send(WorkerMessage::Goodbye).await;
                     self.stop_computing();
                     return Ok(());
                 }
@@ -223,12 +225,12 @@ impl Service {
                     Some(event) => {
                         let came_up = matches!(event, LinkEvent::Up { .. });
                         self.handle_link(event).await;
-                        if let (true, Some(peer)) = (came_up, &self.peer) {
-                            heartbeat = tokio::time::interval(peer.heartbeat);
+                        if let (true, Some(session)) = (came_up, &self.session) {
+                            heartbeat = tokio::time::interval(session.heartbeat);
                             heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
                         }
                         if came_up {
-                            self.join_again_if_gpus_changed();
+                            self.rejoin_if_gpus_changed();
                         }
                     }
                     None => return Ok(()),
@@ -236,32 +238,32 @@ impl Service {
                 Some(completed) = completions.recv() => {
                     // This comes first, so that a ballot is sent on a connection whose hello listed its
                     // engine.
-                    self.join_again_if_gpus_changed();
+                    self.rejoin_if_gpus_changed();
                     self.complete(completed).await;
-                    while !self.voice.is_full() && let Ok(more) = completions.try_recv() {
+                    while !self.batcher.is_full() && let Ok(more) = completions.try_recv() {
                         self.complete(more).await;
                     }
-                    if let Some(fault) = self.broken {
+                    if let Some(fault) = self.hardware_fault {
                         // Other results may be wrong too, so unsent ballots are discarded.
-                        self.say(WorkerMessage::Goodbye).await;
+                        self.send(WorkerMessage::Goodbye).await;
                         self.stop_computing();
                         return Err(fault.into());
                     }
                 }
                 Some((replica, digest)) = corrections.recv() => {
-                    self.say(WorkerMessage::Corrected { replica, digest }).await;
+                    self.send(WorkerMessage::Corrected { replica, digest }).await;
                 }
-                Some(()) = returns.recv() => self.join_again_if_gpus_changed(),
+                Some(()) = returns.recv() => self.rejoin_if_gpus_changed(),
                 () = &mut drain, if self.drain == Drain::No => {
                     self.drain = Drain::Working;
-                    if self.has_work() { self.beat(Vec::new()).await } else { stop.cancel() }
+                    if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
                 }
                 _ = heartbeat.tick() => {
-                    if self.is_drained() { stop.cancel() } else { self.beat(Vec::new()).await }
+                    if self.is_drained() { stop.cancel() } else { self.send_heartbeat(Vec::new()).await }
                 }
             }
-            for message in self.voice.take(&self.key) {
-                self.say(message).await;
+            for message in self.batcher.take(&self.key) {
+                self.send(message).await;
             }
         }
     }
@@ -269,8 +271,8 @@ impl Service {
     /// Returns whether the coordinator awaits a ballot from this worker or may still fetch a long outcome
     /// from it.
     fn has_work(&self) -> bool {
-        let is_long = |said: &Said<Ballot>| said.outcome.is_none() && said.ballot.audit.is_none();
-        self.peer.is_some() && (!self.under_way.is_empty() || self.uncounted.values().flatten().any(is_long))
+        let is_long = |vote: &BundleItem<Ballot>| vote.outcome.is_none() && vote.ballot.audit.is_none();
+        self.session.is_some() && (!self.running.is_empty() || self.uncounted.values().flatten().any(is_long))
     }
 
     /// Returns whether a draining worker has had no work and served no outcome since the last heartbeat.
@@ -278,7 +280,7 @@ impl Service {
         if self.drain == Drain::No {
             return false;
         }
-        let sent_bytes = self.peer.as_ref().map_or(0, |peer| peer.connection.traffic().sent_bytes);
+        let sent_bytes = self.session.as_ref().map_or(0, |session| session.connection.traffic().sent_bytes);
         let next = if self.has_work() { Drain::Working } else { Drain::Idle { sent_bytes } };
         match (std::mem::replace(&mut self.drain, next), next) {
             (Drain::Idle { sent_bytes: earlier }, Drain::Idle { .. }) => {
@@ -289,38 +291,38 @@ impl Service {
     }
 
     fn stop_computing(&self) {
-        for under_way in self.under_way.values() {
-            under_way.control.cancel();
+        for running in self.running.values() {
+            running.control.cancel();
         }
     }
 
     /// Sends a message to the coordinator if the link is up. Ballots must not be lost, so they also stay in
     /// `uncounted`.
-    async fn say(&self, message: WorkerMessage) {
-        if let Some(peer) = &self.peer {
+    async fn send(&self, message: WorkerMessage) {
+        if let Some(session) = &self.session {
             // The message is dropped if the link has just gone down.
-            let _ = peer.outbox.send(message).await;
+            let _ = session.outbox.send(message).await;
         }
     }
 
     async fn handle_link(&mut self, event: LinkEvent) {
         match event {
             LinkEvent::Introducing(reply) => {
-                self.note_engines();
-                let resumes = self.uncounted.keys().chain(self.under_way.keys()).copied();
+                self.refresh_engines();
+                let resumes = self.uncounted.keys().chain(self.running.keys()).copied();
                 // The link may have abandoned the attempt by now.
                 let _ = reply.send(resumes.take(RESUMES_MAX).collect());
             }
             LinkEvent::Up { outbox, connection, operator, heartbeat } => {
-                self.peer = Some(Peer { outbox, connection, heartbeat });
+                self.session = Some(CoordinatorSession { outbox, connection, heartbeat });
                 self.domain.operator = operator.into();
-                let computing = self.under_way.iter().filter_map(|(id, work)| Some((work.question?, *id)));
-                let said = self.uncounted.values().flatten().filter(|said| said.ballot.audit.is_none());
-                let said = said.map(|said| (answers::answered(&said.ballot), said.ballot.replica));
-                self.resumed = computing.chain(said).collect();
-                self.voice.cast(self.uncounted.values().flatten().cloned());
+                let computing = self.running.iter().filter_map(|(id, work)| Some((work.key?, *id)));
+                let vote = self.uncounted.values().flatten().filter(|vote| vote.ballot.audit.is_none());
+                let vote = vote.map(|vote| (ballot_cache::key_of_ballot(&vote.ballot), vote.ballot.replica));
+                self.resumed = computing.chain(vote).collect();
+                self.batcher.cast(self.uncounted.values().flatten().cloned());
             }
-            LinkEvent::Down => self.peer = None,
+            LinkEvent::Down => self.session = None,
             LinkEvent::Message(message) => self.handle_message(message).await,
             LinkEvent::Refused(_) => {}
         }
@@ -331,7 +333,7 @@ impl Service {
             CoordinatorMessage::Lease(leases) => self.start(leases).await,
             CoordinatorMessage::Cancel { replicas } => {
                 for replica in &replicas {
-                    self.cancelled(replica);
+                    self.cancel(replica);
                 }
             }
             CoordinatorMessage::Counted { replicas } => {
@@ -343,43 +345,45 @@ impl Service {
         }
     }
 
-    fn cancelled(&mut self, replica: &ReplicaId) {
-        if let Some(under_way) = self.under_way.remove(replica) {
-            under_way.control.cancel();
+    fn cancel(&mut self, replica: &ReplicaId) {
+        if let Some(running) = self.running.remove(replica) {
+            running.control.cancel();
             debug!(task = %replica.task, number = replica.number, "stopped: the replica was cancelled");
         }
-        for said in self.uncounted.remove(replica).into_iter().flatten() {
+        for vote in self.uncounted.remove(replica).into_iter().flatten() {
             // An audit's finding concerns another worker's outcome and cannot be reused.
-            if said.ballot.audit.is_none() {
-                self.answers.keep(said);
+            if vote.ballot.audit.is_none() {
+                self.ballot_cache.insert(vote);
             }
         }
     }
 
     async fn start(&mut self, leases: Vec<Lease>) {
-        let Some(connection) = self.peer.as_ref().map(|peer| peer.connection.clone()) else { return };
+        let Some(connection) = self.session.as_ref().map(|session| session.connection.clone()) else {
+            return;
+        };
         let mut to_compute = Vec::with_capacity(leases.len());
         for lease in leases {
             let replica = lease.replica;
             if let Some(reason) = self.refusal(&lease) {
-                self.say(WorkerMessage::Failed { replica, reason }).await;
+                self.send(WorkerMessage::Failed { replica, reason }).await;
                 continue;
             }
-            self.quorums.note(replica, lease.quorum);
-            let question = lease.audit.is_none().then(|| answers::question(&lease));
-            if let Some(question) = question {
-                if self.goes_on(&lease, &question) {
+            self.quorums.record(replica, lease.quorum);
+            let key = lease.audit.is_none().then(|| ballot_cache::key_of_lease(&lease));
+            if let Some(key) = key {
+                if self.reassign(&lease, &key) {
                     continue;
                 }
-                if let Some(said) = self.answers.take(&lease) {
-                    self.answer_again(said);
+                if let Some(vote) = self.ballot_cache.take(&lease) {
+                    self.cast_cached(vote);
                     continue;
                 }
             }
             let control = control_of(&self.conduct);
-            let under_way =
-                UnderWay { control: control.clone(), witness: lease.witness, question, begun_as: replica };
-            if self.under_way.insert(replica, under_way).is_none() {
+            let running =
+                RunningReplica { control: control.clone(), witness: lease.witness, key, started_as: replica };
+            if self.running.insert(replica, running).is_none() {
                 debug!(task = %replica.task, number = replica.number, formula = %lease.formula, "leased");
                 to_compute.push((lease, control));
             }
@@ -390,17 +394,16 @@ impl Service {
     /// Reassigns a running computation to the new `lease`, and returns whether it did. A restarted
     /// coordinator has lost its leases, and leases the same work again before it cancels the old replicas. If
     /// the computation has already finished, its ballot moves to the cache for reuse.
-    fn goes_on(&mut self, lease: &Lease, question: &Question) -> bool {
+    fn reassign(&mut self, lease: &Lease, key: &ComputationKey) -> bool {
         let replica = lease.replica;
-        let Some(earlier) = self.resumed.remove(question).filter(|earlier| earlier.task == replica.task)
-        else {
+        let Some(earlier) = self.resumed.remove(key).filter(|earlier| earlier.task == replica.task) else {
             return false;
         };
-        match self.under_way.remove(&earlier) {
+        match self.running.remove(&earlier) {
             Some(work) if work.witness || !lease.witness => {
                 debug!(task = %replica.task, number = replica.number, "leased again: the running computation continues");
-                self.renamed.insert(work.begun_as, replica);
-                self.under_way.insert(replica, work);
+                self.reassigned.insert(work.started_as, replica);
+                self.running.insert(replica, work);
                 true
             }
             // The new lease requires a witness, which the running computation does not produce.
@@ -409,7 +412,7 @@ impl Service {
                 false
             }
             None => {
-                self.cancelled(&earlier);
+                self.cancel(&earlier);
                 false
             }
         }
@@ -417,8 +420,8 @@ impl Service {
 
     /// Returns the reason to refuse a lease, if there is one.
     fn refusal(&self, lease: &Lease) -> Option<String> {
-        if self.under_way.len() >= UNDER_WAY_MAX {
-            Some(format!("{UNDER_WAY_MAX} replicas are in progress on this worker, which is the limit"))
+        if self.running.len() >= RUNNING_MAX {
+            Some(format!("{RUNNING_MAX} replicas are in progress on this worker, which is the limit"))
         } else if !self.engines.iter().any(|known| known.engine == lease.engine) {
             Some(format!("this worker introduced no engine of the kind {}", lease.engine))
         } else {
@@ -427,61 +430,61 @@ impl Service {
     }
 
     /// Casts a cached ballot for its new replica.
-    fn answer_again(&mut self, mut said: Said<Ballot>) {
-        let replica = said.ballot.replica;
+    fn cast_cached(&mut self, mut vote: BundleItem<Ballot>) {
+        let replica = vote.ballot.replica;
         debug!(task = %replica.task, number = replica.number, "computed before: the answer is signed again");
-        said.ballot.domain.operator.clone_from(&self.domain.operator);
-        self.uncounted.insert(replica, vec![said.clone()]);
-        self.voice.cast([said]);
+        vote.ballot.domain.operator.clone_from(&self.domain.operator);
+        self.uncounted.insert(replica, vec![vote.clone()]);
+        self.batcher.cast([vote]);
     }
 
     /// Refreshes the engine list. Uncounted ballots from a GPU that has since failed are withdrawn, because
     /// they may be wrong.
-    fn note_engines(&mut self) {
+    fn refresh_engines(&mut self) {
         self.engines = config::engines(&*self.gpus);
         let engines = &self.engines;
-        let stands = |said: &Said<Ballot>| {
-            let domain = &said.ballot.domain;
+        let is_valid = |vote: &BundleItem<Ballot>| {
+            let domain = &vote.ballot.domain;
             engines.iter().any(|known| known.engine == domain.engine && *known.device == *domain.device)
         };
-        self.uncounted.retain(|_, said| said.iter().all(stands));
-        self.answers.retain(stands);
+        self.uncounted.retain(|_, vote| vote.iter().all(is_valid));
+        self.ballot_cache.retain(is_valid);
     }
 
     /// Reconnects if a GPU has left or re-entered service, because the coordinator learns a worker's engines
     /// only when it joins.
-    fn join_again_if_gpus_changed(&mut self) {
+    fn rejoin_if_gpus_changed(&mut self) {
         let introduced = self.engines.iter().filter(|known| known.engine == Engine::Gpu);
-        if self.peer.is_some() && !introduced.eq(&self.gpus.introductions()) {
+        if self.session.is_some() && !introduced.eq(&self.gpus.introductions()) {
             info!("joining again to report the changed engines");
             // Dropping the outbox makes the link reconnect.
-            self.peer = None;
-            self.note_engines();
+            self.session = None;
+            self.refresh_engines();
         }
     }
 
     async fn complete(&mut self, completed: Vec<Completed>) {
         for Completed { replica, result } in completed {
-            let replica = self.renamed.remove(&replica).unwrap_or(replica);
+            let replica = self.reassigned.remove(&replica).unwrap_or(replica);
             if matches!(result, Err(NotComputed::Cancelled)) {
                 // The same replica may be running again if its job was paused and resumed.
                 continue;
             }
             // A cancelled replica is not in the map, and needs no ballot.
-            let under_way = self.under_way.remove(&replica);
+            let running = self.running.remove(&replica);
             if self.conduct.is_silent {
                 continue;
             }
-            match (result, under_way) {
+            match (result, running) {
                 (Ok(mut computed), Some(_)) => {
                     if !computed.stderr.is_empty() {
                         let runs =
                             computed.stderr.drain(..).map(|(run, text)| RunStderr { replica, run, text });
-                        self.beat(runs.collect()).await;
+                        self.send_heartbeat(runs.collect()).await;
                     }
-                    let said = self.ballots(replica, computed);
-                    self.uncounted.insert(replica, said.clone());
-                    self.voice.cast(said);
+                    let vote = self.ballots(replica, computed);
+                    self.uncounted.insert(replica, vote.clone());
+                    self.batcher.cast(vote);
                 }
                 (Ok(_), None) | (Err(NotComputed::Cancelled), _) => {}
                 (Err(NotComputed::Failed(reason)), _) => self.fail(replica, reason).await,
@@ -489,9 +492,9 @@ impl Service {
                     self.too_large = self.too_large.into_iter().chain([error.needed_bytes]).min();
                     self.fail(replica, error.to_string()).await;
                 }
-                (Err(NotComputed::Broken(fault)), _) => {
+                (Err(NotComputed::Hardware(fault)), _) => {
                     self.fail(replica, fault.to_string()).await;
-                    self.broken = Some(fault);
+                    self.hardware_fault = Some(fault);
                 }
             }
         }
@@ -501,16 +504,16 @@ impl Service {
     async fn fail(&self, replica: ReplicaId, mut reason: String) {
         reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
         warn!(task = %replica.task, %reason, "cannot run a replica");
-        self.say(WorkerMessage::Failed { replica, reason }).await;
+        self.send(WorkerMessage::Failed { replica, reason }).await;
     }
 
-    fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<Said<Ballot>> {
+    fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {
         let Computed { short, digest, contradiction, formula, engine, elapsed, audited, .. } = computed;
         let FailureDomain { operator, build, .. } = self.domain.clone();
         let domain =
             FailureDomain { operator, engine: engine.engine, formula, device: engine.device.into(), build };
         let compute_us = u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX);
-        let said = |digest, outcome| {
+        let vote = |digest, outcome| {
             let ballot = Ballot {
                 replica,
                 worker: self.key.node_id(),
@@ -519,20 +522,20 @@ impl Service {
                 audit: audited,
                 trace: None,
             };
-            Said { ballot, outcome, compute_us }
+            BundleItem { ballot, outcome, compute_us }
         };
-        let mut all = vec![said(digest, short)];
-        all.extend(contradiction.map(|digest| said(digest, None)));
+        let mut all = vec![vote(digest, short)];
+        all.extend(contradiction.map(|digest| vote(digest, None)));
         all
     }
 
     fn correct(&mut self, replica: ReplicaId, accepted: Digest) {
-        let Some(peer) = &self.peer else { return };
+        let Some(session) = &self.session else { return };
         warn!(task = %replica.task, %accepted, "outvoted: fetching the accepted outcome");
-        let (connection, store) = (peer.connection.clone(), Arc::clone(&self.store));
+        let (connection, store) = (session.connection.clone(), Arc::clone(&self.store));
         let (quorum, corrected) = (self.quorums.of(&replica), self.corrected.clone());
         task::spawn(async move {
-            match correction::obey(&connection, &store, replica, accepted, quorum).await {
+            match correction::apply(&connection, &store, replica, accepted, quorum).await {
                 Ok(()) => {
                     info!(task = %replica.task, "corrected");
                     // The receiver is closed only when the worker stops.
@@ -543,22 +546,21 @@ impl Service {
         });
     }
 
-    async fn beat(&mut self, mut stderr: Vec<RunStderr>) {
+    async fn send_heartbeat(&mut self, mut stderr: Vec<RunStderr>) {
         if self.conduct.is_silent {
             return;
         }
-        if self.peer.is_some() && self.too_large.is_some_and(|bytes| self.executor.has_room_again(bytes)) {
+        if self.session.is_some() && self.too_large.is_some_and(|bytes| self.executor.fits_again(bytes)) {
             info!("joining again: there is memory now for a task that was too large");
-            (self.peer, self.too_large) = (None, None);
+            (self.session, self.too_large) = (None, None);
         }
-        let computing =
-            self.under_way.iter().map(|(replica, under_way)| (*replica, under_way.control.permille()));
-        let under_way: Vec<(ReplicaId, u16)> = computing.collect();
+        let computing = self.running.iter().map(|(replica, running)| (*replica, running.control.permille()));
+        let running: Vec<(ReplicaId, u16)> = computing.collect();
         // An idle worker also sends a heartbeat, with an empty list.
-        let (first, rest) = under_way.split_at(under_way.len().min(HEARTBEAT_REPLICAS_MAX));
+        let (first, rest) = running.split_at(running.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
             let (draining, stderr) = (self.drain != Drain::No, std::mem::take(&mut stderr));
-            self.say(WorkerMessage::Heartbeat { under_way: part.to_vec(), draining, stderr }).await;
+            self.send(WorkerMessage::Heartbeat { under_way: part.to_vec(), draining, stderr }).await;
         }
     }
 }

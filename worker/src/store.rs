@@ -17,9 +17,9 @@ use job::{outcome::Outcome, task::Task};
 use transport::blob::{Blob, BlobSource, BlobStore};
 use wire::{
     digest::Digest,
+    ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     message::BlobName,
-    names::TaskId,
 };
 
 /// The maximum number of outcomes on disk.
@@ -41,37 +41,37 @@ pub struct OutcomeStore {
     /// Witnesses, by the digest of their outcome.
     witnesses: BlobStore,
     /// Whether long outcomes must survive a restart.
-    outlives: bool,
-    kept: Mutex<Kept>,
+    persistent: bool,
+    index: Mutex<OutcomeIndex>,
 }
 
 /// Determines up to what size an outcome stays in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Role {
+pub enum OutcomeClass {
     /// One of a job's many tasks, and cheap to recompute.
     OneOfMany,
     /// A job's only task, or an expensive one.
-    Alone,
+    Standalone,
 }
 
-impl Role {
+impl OutcomeClass {
     #[must_use]
     pub fn of(task: &Task) -> Self {
-        if task.is_one_of_many() { Self::OneOfMany } else { Self::Alone }
+        if task.is_cheap_to_recompute() { Self::OneOfMany } else { Self::Standalone }
     }
 
     /// Larger outcomes are stored as files.
     fn memory_bytes_max(self) -> usize {
         match self {
             Self::OneOfMany => ROW_OUTCOME_BYTES_MAX,
-            Self::Alone => INLINE_OUTCOME_BYTES_MAX,
+            Self::Standalone => INLINE_OUTCOME_BYTES_MAX,
         }
     }
 }
 
 #[derive(Debug, Default)]
-struct Kept {
-    by_task: HashMap<TaskId, Entry>,
+struct OutcomeIndex {
+    by_task: HashMap<TaskId, IndexedOutcome>,
     by_digest: HashMap<Digest, TaskId>,
     files: VecDeque<TaskId>,
     in_memory: VecDeque<TaskId>,
@@ -82,18 +82,18 @@ struct Kept {
 }
 
 #[derive(Debug)]
-struct Entry {
+struct IndexedOutcome {
     digest: Digest,
-    place: Place,
+    location: OutcomeLocation,
 }
 
 #[derive(Debug)]
-enum Place {
+enum OutcomeLocation {
     Memory(Bytes),
     File,
 }
 
-impl Place {
+impl OutcomeLocation {
     /// Returns the memory that the outcome occupies.
     fn bytes(&self) -> usize {
         match self {
@@ -116,33 +116,39 @@ fn failed_in(store: &BlobStore) -> impl FnOnce(io::Error) -> StoreError {
 }
 
 impl OutcomeStore {
-    /// Opens the `outcomes` directory in `state_dir` and indexes the files from earlier runs. `outlives` says
+    /// Opens the `outcomes` directory in `state_dir` and indexes the files from earlier runs. `persistent` says
     /// whether long outcomes must survive a restart.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the directory cannot be created or read.
-    pub fn open(state_dir: &Path, outlives: bool) -> Result<Self, StoreError> {
+    pub fn open(state_dir: &Path, persistent: bool) -> Result<Self, StoreError> {
         let folder = state_dir.join("outcomes");
         let files = BlobStore::spilling(folder.clone(), 0);
         fs::create_dir_all(folder).map_err(failed_in(&files))?;
-        let mut kept = Kept::default();
+        let mut index = OutcomeIndex::default();
         for task in files.on_disk() {
             if let Some(bytes) = files.get(&task, u64::MAX).map_err(failed_in(&files))? {
-                kept.note(TaskId(task), Outcome::digest_of_bytes(&bytes), Place::File);
+                index.insert(TaskId(task), Outcome::digest_of_bytes(&bytes), OutcomeLocation::File);
             }
         }
         let witnesses = BlobStore::spilling(state_dir.join("witnesses"), WITNESS_MEMORY_BYTES_MAX);
         // Old witnesses are not needed, because the coordinator leases the task again after a restart.
         witnesses.remove_unheld();
-        Ok(Self { files, witnesses, outlives, kept: Mutex::new(kept) })
+        Ok(Self { files, witnesses, persistent, index: Mutex::new(index) })
     }
 
     /// Stores a task's outcome, replacing any earlier one.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the write fails. The earlier outcome then remains.
-    pub fn put(&self, task: TaskId, role: Role, digest: Digest, bytes: Vec<u8>) -> Result<(), StoreError> {
-        let in_memory = bytes.len() <= role.memory_bytes_max() || self.has_room_for(bytes.len());
+    pub fn put(
+        &self,
+        task: TaskId,
+        class: OutcomeClass,
+        digest: Digest,
+        bytes: Vec<u8>,
+    ) -> Result<(), StoreError> {
+        let in_memory = bytes.len() <= class.memory_bytes_max() || self.fits_in_memory(bytes.len());
         // Drop the vector's spare capacity, which the memory limit does not count.
         let bytes = if in_memory { bytes.into_boxed_slice().into() } else { bytes.into() };
         self.put_in(in_memory, task, digest, bytes)
@@ -150,9 +156,9 @@ impl OutcomeStore {
 
     /// Returns whether a long outcome of `count` bytes may stay in memory. It must fit in half of the limit,
     /// so that later short outcomes do not evict it.
-    fn has_room_for(&self, count: usize) -> bool {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        !self.outlives && kept.bytes.saturating_add(count) <= MEMORY_BYTES_MAX / 2
+    fn fits_in_memory(&self, count: usize) -> bool {
+        let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        !self.persistent && index.bytes.saturating_add(count) <= MEMORY_BYTES_MAX / 2
     }
 
     /// Replaces a task's stored outcome with the accepted one.
@@ -160,27 +166,30 @@ impl OutcomeStore {
     /// # Errors
     /// As [`OutcomeStore::put`].
     pub fn correct(&self, task: TaskId, accepted: Digest, bytes: Bytes) -> Result<(), StoreError> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        let was_in_memory =
-            kept.by_task.get(&task).is_some_and(|entry| matches!(entry.place, Place::Memory(_)));
-        drop(kept);
-        let role = if was_in_memory { Role::OneOfMany } else { Role::Alone };
-        self.put_in(bytes.len() <= role.memory_bytes_max(), task, accepted, bytes)
+        let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        let was_in_memory = index
+            .by_task
+            .get(&task)
+            .is_some_and(|entry| matches!(entry.location, OutcomeLocation::Memory(_)));
+        drop(index);
+        let class = if was_in_memory { OutcomeClass::OneOfMany } else { OutcomeClass::Standalone };
+        self.put_in(bytes.len() <= class.memory_bytes_max(), task, accepted, bytes)
     }
 
     fn put_in(&self, in_memory: bool, task: TaskId, digest: Digest, bytes: Bytes) -> Result<(), StoreError> {
-        let place = if in_memory {
-            Place::Memory(bytes)
+        let location = if in_memory {
+            OutcomeLocation::Memory(bytes)
         } else {
             self.files.put(task.0, vec![bytes]).map_err(failed_in(&self.files))?;
-            Place::File
+            OutcomeLocation::File
         };
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        let was_file = kept.by_task.get(&task).is_some_and(|entry| matches!(entry.place, Place::File));
+        let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        let was_file =
+            index.by_task.get(&task).is_some_and(|entry| matches!(entry.location, OutcomeLocation::File));
         if in_memory && was_file {
             self.files.remove(&task.0);
         }
-        for old in kept.note(task, digest, place) {
+        for old in index.insert(task, digest, location) {
             self.files.remove(&old.0);
         }
         Ok(())
@@ -191,34 +200,34 @@ impl OutcomeStore {
     /// # Errors
     /// Returns a [`StoreError`] if the write fails.
     pub fn put_witness(&self, outcome: Digest, pieces: Vec<Bytes>) -> Result<(), StoreError> {
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.witnesses.retain(|known| *known != outcome);
-        kept.witnesses.push_back(outcome);
-        let excess = kept.witnesses.len().saturating_sub(WITNESSES_MAX);
-        for replaced in kept.witnesses.drain(..excess).chain([outcome]) {
+        let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        index.witnesses.retain(|known| *known != outcome);
+        index.witnesses.push_back(outcome);
+        let excess = index.witnesses.len().saturating_sub(WITNESSES_MAX);
+        for replaced in index.witnesses.drain(..excess).chain([outcome]) {
             self.witnesses.remove(&replaced);
         }
-        drop(kept);
+        drop(index);
         self.witnesses.put(outcome, pieces).map_err(failed_in(&self.witnesses))
     }
 
     /// Returns the digest of the task's stored outcome.
     pub fn digest_of(&self, task: &TaskId) -> Option<Digest> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.by_task.get(task).map(|entry| entry.digest)
+        let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        index.by_task.get(task).map(|entry| entry.digest)
     }
 
-    fn locate(&self, digest: &Digest) -> Option<Located> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        let task = kept.by_digest.get(digest)?;
-        Some(match &kept.by_task.get(task)?.place {
-            Place::Memory(bytes) => Located::Memory(bytes.clone()),
-            Place::File => Located::File(self.files.path(&task.0)?),
+    fn locate(&self, digest: &Digest) -> Option<OutcomeSource> {
+        let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        let task = index.by_digest.get(digest)?;
+        Some(match &index.by_task.get(task)?.location {
+            OutcomeLocation::Memory(bytes) => OutcomeSource::Memory(bytes.clone()),
+            OutcomeLocation::File => OutcomeSource::File(self.files.path(&task.0)?),
         })
     }
 }
 
-enum Located {
+enum OutcomeSource {
     Memory(Bytes),
     File(PathBuf),
 }
@@ -235,24 +244,24 @@ impl BlobSource for OutcomeStore {
         };
         match self.locate(&digest) {
             None => Ok(None),
-            Some(Located::Memory(bytes)) => Ok(Some(Blob::Memory(bytes))),
-            Some(Located::File(path)) => Blob::from_file(&path).await,
+            Some(OutcomeSource::Memory(bytes)) => Ok(Some(Blob::Memory(bytes))),
+            Some(OutcomeSource::File(path)) => Blob::from_file(&path).await,
         }
     }
 }
 
-impl Kept {
+impl OutcomeIndex {
     /// Indexes an outcome and evicts the oldest ones beyond the limits. Returns the tasks whose files must be
     /// removed.
-    fn note(&mut self, task: TaskId, digest: Digest, place: Place) -> Vec<TaskId> {
-        let is_file = matches!(place, Place::File);
-        self.bytes += place.bytes();
-        if let Some(before) = self.by_task.insert(task, Entry { digest, place }) {
-            self.bytes -= before.place.bytes();
-            self.unname(&before.digest, &task);
-            let was_file = matches!(before.place, Place::File);
+    fn insert(&mut self, task: TaskId, digest: Digest, location: OutcomeLocation) -> Vec<TaskId> {
+        let is_file = matches!(location, OutcomeLocation::File);
+        self.bytes += location.bytes();
+        if let Some(before) = self.by_task.insert(task, IndexedOutcome { digest, location }) {
+            self.bytes -= before.location.bytes();
+            self.unmap_digest(&before.digest, &task);
+            let was_file = matches!(before.location, OutcomeLocation::File);
             if was_file != is_file {
-                self.queue(was_file).retain(|kept| *kept != task);
+                self.queue(was_file).retain(|index| *index != task);
                 self.queue(is_file).push_back(task);
             }
         } else {
@@ -261,12 +270,12 @@ impl Kept {
         self.by_digest.insert(digest, task);
         while self.in_memory.len() > MEMORY_MAX || self.bytes > MEMORY_BYTES_MAX {
             let Some(oldest) = self.in_memory.pop_front() else { break };
-            self.forget(&oldest);
+            self.evict(&oldest);
         }
         let mut removed = Vec::new();
         while self.files.len() > FILES_MAX {
             let Some(oldest) = self.files.pop_front() else { break };
-            self.forget(&oldest);
+            self.evict(&oldest);
             removed.push(oldest);
         }
         removed
@@ -276,16 +285,16 @@ impl Kept {
         if of_files { &mut self.files } else { &mut self.in_memory }
     }
 
-    fn forget(&mut self, task: &TaskId) {
+    fn evict(&mut self, task: &TaskId) {
         if let Some(entry) = self.by_task.remove(task) {
-            self.bytes -= entry.place.bytes();
-            self.unname(&entry.digest, task);
+            self.bytes -= entry.location.bytes();
+            self.unmap_digest(&entry.digest, task);
         }
     }
 
     /// Removes the mapping from `digest` to `task`. If the digest maps to another task with the same outcome,
     /// it stays.
-    fn unname(&mut self, digest: &Digest, task: &TaskId) {
+    fn unmap_digest(&mut self, digest: &Digest, task: &TaskId) {
         if self.by_digest.get(digest) == Some(task) {
             self.by_digest.remove(digest);
         }
@@ -302,8 +311,8 @@ mod tests {
 
     fn get(store: &OutcomeStore, digest: &Digest) -> Option<Vec<u8>> {
         match store.locate(digest)? {
-            Located::Memory(bytes) => Some(bytes.to_vec()),
-            Located::File(path) => fs::read(path).ok(),
+            OutcomeSource::Memory(bytes) => Some(bytes.to_vec()),
+            OutcomeSource::File(path) => fs::read(path).ok(),
         }
     }
 
@@ -314,7 +323,9 @@ mod tests {
 
     fn put(store: &OutcomeStore, number: u8, bytes: &[u8]) -> Digest {
         let digest = Outcome::digest_of_bytes(bytes);
-        store.put(task(number), Role::OneOfMany, digest, bytes.to_vec()).expect("the folder is there");
+        store
+            .put(task(number), OutcomeClass::OneOfMany, digest, bytes.to_vec())
+            .expect("the folder is there");
         digest
     }
 
@@ -333,11 +344,11 @@ mod tests {
     }
 
     #[test]
-    fn what_took_long_to_compute_is_a_file_and_so_is_what_replaces_it() {
+    fn an_expensive_outcome_and_its_correction_are_stored_as_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
         let bytes = vec![1; INLINE_OUTCOME_BYTES_MAX + 1];
-        store.put(task(1), Role::Alone, Outcome::digest_of_bytes(&bytes), bytes).expect("room");
+        store.put(task(1), OutcomeClass::Standalone, Outcome::digest_of_bytes(&bytes), bytes).expect("room");
         let right = vec![2; INLINE_OUTCOME_BYTES_MAX + 2];
         let accepted = Outcome::digest_of_bytes(&right);
         store.correct(task(1), accepted, right.clone().into()).expect("room");
@@ -360,7 +371,7 @@ mod tests {
             id[..8].copy_from_slice(&number.to_le_bytes());
             let bytes = [&id[..], &vec![9; length - id.len()]].concat();
             let digest = Outcome::digest_of_bytes(&bytes);
-            store.put(TaskId(Digest(id)), Role::OneOfMany, digest, bytes).expect("room");
+            store.put(TaskId(Digest(id)), OutcomeClass::OneOfMany, digest, bytes).expect("room");
             digest
         };
         let oldest = put(0);
@@ -371,7 +382,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn witnesses_are_served_from_memory_or_a_file_and_the_oldest_make_room() {
+    async fn witnesses_are_served_from_memory_or_a_file_and_the_oldest_are_evicted() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
         let files = || fs::read_dir(folder.path().join("witnesses")).expect("the folder").count();
@@ -394,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_long_outcome_makes_room() {
+    fn the_oldest_long_outcome_is_evicted() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
         let oldest = fill(&store, FILES_MAX + 1, ROW_OUTCOME_BYTES_MAX + 1);
@@ -403,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_in_memory_is_bounded_by_its_bytes_and_makes_no_files() {
+    fn the_memory_tier_is_bounded_in_bytes_and_writes_no_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
         let room = MEMORY_BYTES_MAX / ROW_OUTCOME_BYTES_MAX;
@@ -415,20 +426,20 @@ mod tests {
     }
 
     #[test]
-    fn what_need_not_outlive_the_worker_stays_in_memory_while_there_is_room() {
+    fn a_transient_worker_holds_long_outcomes_in_memory_while_they_fit() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), false).expect("a fresh folder");
         let files = || fs::read_dir(folder.path().join("outcomes")).expect("the folder").count();
-        let kept = |number: u8, length: usize| {
+        let index = |number: u8, length: usize| {
             let bytes = vec![number; length];
             let digest = Outcome::digest_of_bytes(&bytes);
-            store.put(task(number), Role::Alone, digest, bytes).expect("room");
+            store.put(task(number), OutcomeClass::Standalone, digest, bytes).expect("room");
             digest
         };
-        let in_memory = |digest: Digest| matches!(store.locate(&digest), Some(Located::Memory(_)));
-        let (long, on_disk) = (kept(1, MEMORY_BYTES_MAX / 2), kept(2, ROW_OUTCOME_BYTES_MAX + 1));
+        let in_memory = |digest: Digest| matches!(store.locate(&digest), Some(OutcomeSource::Memory(_)));
+        let (long, on_disk) = (index(1, MEMORY_BYTES_MAX / 2), index(2, ROW_OUTCOME_BYTES_MAX + 1));
         assert_eq!((files(), in_memory(long), in_memory(on_disk)), (1, true, false));
-        let short = kept(1, 8);
+        let short = index(1, 8);
         assert_eq!((in_memory(long), in_memory(short), files()), (false, true, 1));
     }
 }

@@ -20,21 +20,21 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::SecretKey,
+    ids::JobId,
     message::BlobName,
-    names::JobId,
 };
 use worker::{
     correction,
-    store::{OutcomeStore, Role},
+    store::{OutcomeClass, OutcomeStore},
 };
 
 /// A mock coordinator that serves this certificate and this outcome for every request.
-struct Hands {
+struct FixedBlobs {
     certificate: Vec<u8>,
     outcome: Vec<u8>,
 }
 
-impl BlobSource for Hands {
+impl BlobSource for FixedBlobs {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         Ok(Some(Blob::Memory(match name {
             BlobName::Certificate(..) => self.certificate.clone().into(),
@@ -78,9 +78,13 @@ fn certificate(accepted: Digest, winning: Vec<SignedBallot>) -> Certificate {
     }
 }
 
-/// Lets a worker fetch a correction from `hands`. Returns the result and the digest that the worker stores
+/// Lets a worker fetch a correction from `blobs`. Returns the result and the digest that the worker stores
 /// afterwards.
-async fn obey(hands: Hands, accepted: Digest, quorum: u32) -> (Result<(), String>, Option<Digest>) {
+async fn apply_correction(
+    blobs: FixedBlobs,
+    accepted: Digest,
+    quorum: u32,
+) -> (Result<(), String>, Option<Digest>) {
     let coordinator = key(100);
     let config = ListenerConfig::default();
     let mut listener = Listener::bind(&coordinator, ([127, 0, 0, 1], 0).into(), config).expect("a free port");
@@ -89,37 +93,39 @@ async fn obey(hands: Hands, accepted: Digest, quorum: u32) -> (Result<(), String
         let connection: Connection = listener.accept().await.expect("the worker connects");
         while let Ok(mut stream) = connection.accept_stream().await {
             let Ok(Opening::Blob(request)) = stream.opening().await else { return };
-            blob::serve(stream, request, &hands).await.expect("the worker reads");
+            blob::serve(stream, request, &blobs).await.expect("the worker reads");
         }
     });
     let folder = tempfile::tempdir().expect("a temporary folder");
     let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
     let mine = Outcome::Digits("3.15".to_owned()).to_bytes();
-    store.put(replica().task, Role::OneOfMany, Outcome::digest_of_bytes(&mine), mine.clone()).expect("room");
+    store
+        .put(replica().task, OutcomeClass::OneOfMany, Outcome::digest_of_bytes(&mine), mine.clone())
+        .expect("room");
     let connection = connect(&key(1), coordinator.node_id(), &address, Duration::from_secs(10)).await;
     let connection = connection.expect("the coordinator listens");
-    let result = correction::obey(&connection, &store, replica(), accepted, quorum).await;
+    let result = correction::apply(&connection, &store, replica(), accepted, quorum).await;
     serving.abort();
     (result.map_err(|error| error.to_string()), store.digest_of(&replica().task))
 }
 
-fn truth() -> (Vec<u8>, Digest) {
+fn correct_outcome() -> (Vec<u8>, Digest) {
     let bytes = Outcome::Digits("3.14".to_owned()).to_bytes();
     let digest = Outcome::digest_of_bytes(&bytes);
     (bytes, digest)
 }
 
 #[tokio::test]
-async fn a_certificate_with_the_quorum_of_the_lease_is_obeyed() {
-    let (outcome, accepted) = truth();
+async fn a_certificate_with_the_quorum_of_the_lease_is_applied() {
+    let (outcome, accepted) = correct_outcome();
     let winning = vec![ballot(2, replica(), accepted), ballot(3, replica(), accepted)];
-    let hands = Hands { certificate: certificate(accepted, winning).to_bytes(), outcome };
-    assert_eq!(obey(hands, accepted, 2).await, (Ok(()), Some(accepted)));
+    let blobs = FixedBlobs { certificate: certificate(accepted, winning).to_bytes(), outcome };
+    assert_eq!(apply_correction(blobs, accepted, 2).await, (Ok(()), Some(accepted)));
 }
 
 #[tokio::test]
-async fn a_coordinator_that_lies_about_the_verdict_is_not_obeyed() {
-    let (outcome, accepted) = truth();
+async fn a_correction_with_a_false_certificate_is_rejected() {
+    let (outcome, accepted) = correct_outcome();
     let mine = Outcome::digest_of_bytes(&Outcome::Digits("3.15".to_owned()).to_bytes());
     let elsewhere = ReplicaId { job: JobId([9; 16]), ..replica() };
     let mut forged = ballot(3, replica(), accepted);
@@ -139,23 +145,23 @@ async fn a_coordinator_that_lies_about_the_verdict_is_not_obeyed() {
             "another job, task or digest",
         ),
     ];
-    for (lie, winning, says) in lies {
-        let hands =
-            Hands { certificate: certificate(accepted, winning).to_bytes(), outcome: outcome.clone() };
-        let (result, stored) = obey(hands, accepted, 2).await;
-        assert!(result.as_ref().is_err_and(|error| error.contains(says)), "{lie}: {result:?}");
+    for (lie, winning, expected) in lies {
+        let blobs =
+            FixedBlobs { certificate: certificate(accepted, winning).to_bytes(), outcome: outcome.clone() };
+        let (result, stored) = apply_correction(blobs, accepted, 2).await;
+        assert!(result.as_ref().is_err_and(|error| error.contains(expected)), "{lie}: {result:?}");
         assert_eq!(stored, Some(mine), "{lie}: the stored outcome is unchanged");
     }
 }
 
 #[tokio::test]
 async fn an_outcome_that_is_not_the_accepted_one_is_not_stored() {
-    let (_, accepted) = truth();
+    let (_, accepted) = correct_outcome();
     let mine = Outcome::digest_of_bytes(&Outcome::Digits("3.15".to_owned()).to_bytes());
     let winning = vec![ballot(2, replica(), accepted), ballot(3, replica(), accepted)];
     let wrong = Outcome::Digits("3.99".to_owned()).to_bytes();
-    let hands = Hands { certificate: certificate(accepted, winning).to_bytes(), outcome: wrong };
-    let (result, stored) = obey(hands, accepted, 2).await;
+    let blobs = FixedBlobs { certificate: certificate(accepted, winning).to_bytes(), outcome: wrong };
+    let (result, stored) = apply_correction(blobs, accepted, 2).await;
     assert!(result.is_err());
     assert_eq!(stored, Some(mine));
 }

@@ -6,7 +6,7 @@
 //! The single rate comes with the bytes on the wire and the CPU time of each stage.
 //!
 //! This crate implements `coordinator bench agreement`, so it cannot depend on the coordinator. It reaches a
-//! cluster through the [`Cluster`] trait, and the caller supplies the function that writes to the ledger.
+//! cluster through the [`BenchTarget`] trait, and the caller supplies the function that writes to the ledger.
 #![forbid(unsafe_code)]
 
 mod load;
@@ -21,21 +21,21 @@ use serde::Serialize;
 use wire::status::{JobProgress, WorkerStatus};
 
 pub use load::{CHECK, Latency, Rate};
-pub use plot::{Point, draw, draw_costs};
-pub use stages::{Stages, take_apart};
+pub use plot::{SweepPoint, draw, draw_costs};
+pub use stages::{Stages, measure_stages};
 
 /// The batched measurement sends this many times more checks, because each costs far less.
-const BATCHED_MORE: u32 = 20;
+const BATCHED_FACTOR: u32 = 20;
 /// The batch sizes in a plot.
 const SWEEP_BATCHES: [u32; 6] = [1, 4, 16, 64, 256, 1024];
 /// The worker counts in a plot.
 const SWEEP_WORKERS: [u32; 4] = [3, 10, 30, 100];
 /// One point of a plot uses the normal number of checks divided by this.
-const SWEEP_LESS: u32 = 4;
+const SWEEP_DIVISOR: u32 = 4;
 
 /// The client operations that the benchmark needs from a cluster.
-pub trait Cluster: Sync {
-    type Error: From<Unexpected>;
+pub trait BenchTarget: Sync {
+    type Error: From<MeasurementError>;
 
     /// Submits a job and waits for its last verdict.
     fn decide(
@@ -54,9 +54,9 @@ pub trait Cluster: Sync {
 /// Why a measurement failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Unexpected(pub String);
+pub struct MeasurementError(pub String);
 
-impl Unexpected {
+impl MeasurementError {
     fn of(error: &impl ToString) -> Self {
         Self(error.to_string())
     }
@@ -79,12 +79,12 @@ pub struct Load {
     pub rounds: NonZeroU32,
     /// Run only this measurement
     #[arg(long, value_enum)]
-    pub only: Option<Part>,
+    pub only: Option<AgreementMetric>,
 }
 
 /// A measurement that can be run by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Part {
+pub enum AgreementMetric {
     /// Verdicts per second, with one check per task
     Single,
     /// Checks per second, with many checks per task
@@ -95,14 +95,14 @@ pub enum Part {
 
 /// The results of the benchmark.
 #[derive(Debug, Serialize)]
-pub struct Figures {
+pub struct AgreementResults {
     pub check: &'static str,
     /// The number of checks per task in the batched measurement.
     pub batch: u32,
     /// The rate with one check per task.
     pub single: Option<Rate>,
     /// The network traffic of the single measurement.
-    pub wire: Option<Wire>,
+    pub wire: Option<WireTraffic>,
     /// The rate with `batch` checks per task.
     pub batched: Option<Rate>,
     pub latency: Option<Latency>,
@@ -110,7 +110,7 @@ pub struct Figures {
 
 /// The traffic between the coordinator and its workers for single checks.
 #[derive(Debug, Clone, Copy, Serialize)]
-pub struct Wire {
+pub struct WireTraffic {
     /// UDP payload bytes per verdict, in both directions and over all workers.
     pub bytes_per_verdict: f64,
     pub ballots_per_bundle: f64,
@@ -120,37 +120,40 @@ pub struct Wire {
 ///
 /// # Errors
 /// Fails if a request to the cluster fails or a verdict is not the expected one.
-pub async fn measure<C: Cluster>(cluster: &C, load: &Load) -> Result<Figures, C::Error> {
+pub async fn measure<C: BenchTarget>(cluster: &C, load: &Load) -> Result<AgreementResults, C::Error> {
     let (items, batch) = (load.items.get(), load.batch.get());
     let wants = |part| load.only.is_none_or(|only| only == part);
     // Warm up threads, caches and congestion windows.
     load::rate(cluster, items.min(1000), 1).await?;
     let (mut single, mut batched, mut wires) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..load.rounds.get() {
-        if wants(Part::Single) {
+        if wants(AgreementMetric::Single) {
             let before = cluster.workers().await?;
             single.push(load::rate(cluster, items, 1).await?);
             wires.push(wire(&before, &cluster.workers().await?, items));
         }
-        if wants(Part::Batched) {
-            let checks = items.saturating_mul(BATCHED_MORE).max(batch);
+        if wants(AgreementMetric::Batched) {
+            let checks = items.saturating_mul(BATCHED_FACTOR).max(batch);
             batched.push(load::rate(cluster, checks, batch).await?);
         }
     }
-    let latency =
-        if wants(Part::Latency) { Some(load::latency(cluster, load.singles.get(), 1).await?) } else { None };
+    let latency = if wants(AgreementMetric::Latency) {
+        Some(load::latency(cluster, load.singles.get(), 1).await?)
+    } else {
+        None
+    };
     let (single, batched) = (load::median(single), load::median(batched));
-    Ok(Figures { check: CHECK, batch, single, wire: wires.pop(), batched, latency })
+    Ok(AgreementResults { check: CHECK, batch, single, wire: wires.pop(), batched, latency })
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of one run are far below 2^53")]
-fn wire(before: &[WorkerStatus], after: &[WorkerStatus], verdicts: u32) -> Wire {
+fn wire(before: &[WorkerStatus], after: &[WorkerStatus], verdicts: u32) -> WireTraffic {
     let sum = |of: fn(&WorkerStatus) -> u64| {
         let total = |workers: &[WorkerStatus]| workers.iter().map(of).sum::<u64>();
         total(after).saturating_sub(total(before)) as f64
     };
     let bytes = sum(|worker| worker.sent_bytes) + sum(|worker| worker.received_bytes);
-    Wire {
+    WireTraffic {
         bytes_per_verdict: bytes / f64::from(verdicts),
         ballots_per_bundle: sum(|worker| worker.ballots) / sum(|worker| worker.bundles).max(1.0),
     }
@@ -167,14 +170,14 @@ pub fn sweep() -> impl Iterator<Item = (u32, u32)> {
 ///
 /// # Errors
 /// Fails if a request to the cluster fails or a verdict is not the expected one.
-pub async fn point<C: Cluster>(
+pub async fn point<C: BenchTarget>(
     cluster: &C,
     load: &Load,
     (batch, workers): (u32, u32),
-) -> Result<Point, C::Error> {
-    let checks = (load.items.get() / SWEEP_LESS).max(1).saturating_mul(batch.min(BATCHED_MORE));
+) -> Result<SweepPoint, C::Error> {
+    let checks = (load.items.get() / SWEEP_DIVISOR).max(1).saturating_mul(batch.min(BATCHED_FACTOR));
     load::rate(cluster, (checks / 10).max(1), batch).await?;
     let rate = load::rate(cluster, checks, batch).await?;
-    let latency = load::latency(cluster, (load.singles.get() / SWEEP_LESS).max(1), batch).await?;
-    Ok(Point { batch, workers, rate, latency })
+    let latency = load::latency(cluster, (load.singles.get() / SWEEP_DIVISOR).max(1), batch).await?;
+    Ok(SweepPoint { batch, workers, rate, latency })
 }

@@ -8,7 +8,7 @@ use job::ask_job_text;
 use serde::Serialize;
 use wire::status::JobState;
 
-use crate::{Cluster, Unexpected};
+use crate::{BenchTarget, MeasurementError};
 
 /// The expression that the benchmark verifies.
 pub const CHECK: &str = "2 * 2 * 2 * 2 == 16";
@@ -52,7 +52,7 @@ pub(super) fn job_text(batch: u32) -> String {
 ///
 /// # Errors
 /// Fails if a request to the cluster fails or a check is not accepted.
-pub(super) async fn rate<C: Cluster>(cluster: &C, checks: u32, batch: u32) -> Result<Rate, C::Error> {
+pub(super) async fn rate<C: BenchTarget>(cluster: &C, checks: u32, batch: u32) -> Result<Rate, C::Error> {
     let lines = format!("{CHECK}\n").repeat(checks as usize);
     let cpu_before_s = cpu_s();
     let started = Instant::now();
@@ -61,7 +61,7 @@ pub(super) async fn rate<C: Cluster>(cluster: &C, checks: u32, batch: u32) -> Re
     let cpu_us = cpu_s().zip(cpu_before_s).map(|(after_s, before_s)| (after_s - before_s) * 1e6);
     if progress.state != JobState::Reconciled {
         let reason = format!("{} of {} tasks were not accepted", progress.unaccepted, progress.tasks);
-        return Err(Unexpected(reason).into());
+        return Err(MeasurementError(reason).into());
     }
     // A job has far fewer than 2^32 tasks.
     let tasks = u32::try_from(progress.tasks).unwrap_or(u32::MAX);
@@ -96,11 +96,15 @@ fn cpu_s() -> Option<f64> {
 ///
 /// # Errors
 /// Fails if a request to the cluster fails or a task has no accepted outcome.
-pub(super) async fn latency<C: Cluster>(cluster: &C, items: u32, batch: u32) -> Result<Latency, C::Error> {
+pub(super) async fn latency<C: BenchTarget>(
+    cluster: &C,
+    items: u32,
+    batch: u32,
+) -> Result<Latency, C::Error> {
     let text = job_text(batch);
     let lines = Bytes::from(format!("{CHECK}\n").repeat(batch as usize));
     let mut times =
-        Histogram::<u64>::new_with_bounds(1, 60_000_000, 3).map_err(|error| Unexpected::of(&error))?;
+        Histogram::<u64>::new_with_bounds(1, 60_000_000, 3).map_err(|error| MeasurementError::of(&error))?;
     let alone = ask_job_text(CHECK);
     for _ in 0..items {
         let started = Instant::now();

@@ -19,7 +19,7 @@ const SIZE: (u32, u32) = (1200, 840);
 
 /// One point of the sweep.
 #[derive(Debug, Clone, Serialize)]
-pub struct Point {
+pub struct SweepPoint {
     /// The number of checks per task.
     pub batch: u32,
     pub workers: u32,
@@ -29,26 +29,26 @@ pub struct Point {
 }
 
 /// A named series of points in a panel.
-type Line = (&'static str, Vec<(f64, f64)>);
+type PlotSeries = (&'static str, Vec<(f64, f64)>);
 type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
-type Drawn = Result<(), Box<dyn std::error::Error + Send + Sync>>;
+type DrawResult = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 
 /// Draws the sweep into an SVG file. The points with the fewest workers are plotted against the batch size,
 /// and the points with one check per task against the number of workers.
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn draw(points: &[Point], path: &Path) -> Drawn {
+pub fn draw(points: &[SweepPoint], path: &Path) -> DrawResult {
     let title = format!("Quorate: `{CHECK}`, majority of three, signed, on one machine");
     let root = SVGBackend::new(path, SIZE).into_drawing_area();
     root.fill(&WHITE)?;
     let root = root.titled(&title, TextStyle::from(("sans-serif", 22)))?;
     let areas = root.split_evenly((2, 2));
     let workers = points.iter().map(|point| point.workers).min().unwrap_or(0);
-    let of_batches: Vec<&Point> = points.iter().filter(|point| point.workers == workers).collect();
-    let of_workers: Vec<&Point> = points.iter().filter(|point| point.batch == 1).collect();
-    let batch = |point: &Point| f64::from(point.batch);
-    let crew = |point: &Point| f64::from(point.workers);
+    let of_batches: Vec<&SweepPoint> = points.iter().filter(|point| point.workers == workers).collect();
+    let of_workers: Vec<&SweepPoint> = points.iter().filter(|point| point.batch == 1).collect();
+    let batch = |point: &SweepPoint| f64::from(point.batch);
+    let worker_count = |point: &SweepPoint| f64::from(point.workers);
     let [rate_by_batch, latency_by_batch, rate_by_workers, latency_by_workers] = &areas[..] else {
         return Ok(());
     };
@@ -58,8 +58,16 @@ pub fn draw(points: &[Point], path: &Path) -> Drawn {
         ("one task on an idle cluster, ms", "checks in a task"),
         &times(&of_batches, batch),
     )?;
-    panel(rate_by_workers, ("checks decided a second, one in a task", "workers"), &rates(&of_workers, crew))?;
-    panel(latency_by_workers, ("one check on an idle cluster, ms", "workers"), &times(&of_workers, crew))?;
+    panel(
+        rate_by_workers,
+        ("checks decided a second, one in a task", "workers"),
+        &rates(&of_workers, worker_count),
+    )?;
+    panel(
+        latency_by_workers,
+        ("one check on an idle cluster, ms", "workers"),
+        &times(&of_workers, worker_count),
+    )?;
     root.present()?;
     Ok(())
 }
@@ -69,7 +77,7 @@ pub fn draw(points: &[Point], path: &Path) -> Drawn {
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn draw_costs(panels: &[(u32, Vec<Line>)], path: &Path) -> Drawn {
+pub fn draw_costs(panels: &[(u32, Vec<PlotSeries>)], path: &Path) -> DrawResult {
     let root = SVGBackend::new(path, SIZE).into_drawing_area();
     root.fill(&WHITE)?;
     for ((colluding, lines), area) in panels.iter().zip(root.split_evenly((panels.len(), 1))) {
@@ -79,13 +87,13 @@ pub fn draw_costs(panels: &[(u32, Vec<Line>)], path: &Path) -> Drawn {
     Ok(root.present()?)
 }
 
-fn rates(points: &[&Point], place: impl Fn(&Point) -> f64) -> Vec<Line> {
-    vec![("rate", points.iter().map(|point| (place(point), point.rate.checks_per_s)).collect())]
+fn rates(points: &[&SweepPoint], x_of: impl Fn(&SweepPoint) -> f64) -> Vec<PlotSeries> {
+    vec![("rate", points.iter().map(|point| (x_of(point), point.rate.checks_per_s)).collect())]
 }
 
-fn times(points: &[&Point], place: impl Fn(&Point) -> f64) -> Vec<Line> {
+fn times(points: &[&SweepPoint], x_of: impl Fn(&SweepPoint) -> f64) -> Vec<PlotSeries> {
     let line =
-        |of: fn(&Latency) -> f64| points.iter().map(|point| (place(point), of(&point.latency))).collect();
+        |of: fn(&Latency) -> f64| points.iter().map(|point| (x_of(point), of(&point.latency))).collect();
     vec![
         ("p50", line(|times| times.p50_ms)),
         ("p99", line(|times| times.p99_ms)),
@@ -101,7 +109,7 @@ fn decades(values: impl Iterator<Item = f64>) -> Range<f64> {
     low..10_f64.powf(high.log10().ceil()).max(low * 10.0)
 }
 
-fn panel(area: &Area<'_>, (title, below): (&str, &str), lines: &[Line]) -> Drawn {
+fn panel(area: &Area<'_>, (title, x_label): (&str, &str), lines: &[PlotSeries]) -> DrawResult {
     let all = || lines.iter().flat_map(|(_, points)| points);
     let (x, y) = (decades(all().map(|point| point.0)), decades(all().map(|point| point.1)));
     let mut chart = ChartBuilder::on(area)
@@ -110,7 +118,7 @@ fn panel(area: &Area<'_>, (title, below): (&str, &str), lines: &[Line]) -> Drawn
         .x_label_area_size(40)
         .y_label_area_size(70)
         .build_cartesian_2d(x.log_scale(), y.log_scale())?;
-    chart.configure_mesh().x_desc(below).light_line_style(BLACK.mix(0.04)).draw()?;
+    chart.configure_mesh().x_desc(x_label).light_line_style(BLACK.mix(0.04)).draw()?;
     for (number, (name, points)) in lines.iter().enumerate() {
         let color = Palette99::pick(number).to_rgba();
         let line = chart.draw_series(LineSeries::new(points.iter().copied(), color.stroke_width(2)))?;

@@ -12,18 +12,18 @@ use serde::Serialize;
 use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{AuthenticBallot, Ballot, ReplicaId},
-    bundle::{BallotBundle, Said},
+    bundle::{BallotBundle, BundleItem},
     codec,
     digest::{Digest, Domain},
     domain::{Engine, FailureDomain},
     identity::{NodeId, SecretKey},
+    ids::JobId,
     limits::FRAME_BYTES_MAX,
     message::{CoordinatorMessage, EngineIntroduction, Lease, WorkerMessage},
-    names::JobId,
 };
 
 use crate::{
-    Unexpected,
+    MeasurementError,
     load::{CHECK, job_text},
 };
 
@@ -52,26 +52,27 @@ pub struct Stages {
 ///
 /// # Errors
 /// Fails if the entries cannot be written or the vote stalls.
-pub fn take_apart(
+pub fn measure_stages(
     bundle: u32,
-    mut write: impl FnMut(&[Entry]) -> Result<(), Unexpected>,
-) -> Result<Stages, Unexpected> {
-    let mut vote = Vote::new().map_err(|error| Unexpected::of(&error))?;
+    mut write: impl FnMut(&[Entry]) -> Result<(), MeasurementError>,
+) -> Result<Stages, MeasurementError> {
+    let mut vote = StageHarness::new().map_err(|error| MeasurementError::of(&error))?;
     let mut stages = Stages { bundle, ..Stages::default() };
     let mut entries: Vec<Entry> = Vec::new();
     while vote.decided < VERDICTS {
         let before = vote.decided;
         for worker in 0..vote.workers.len() {
-            vote.turn(worker, bundle as usize, &mut stages).map_err(|error| Unexpected::of(&error))?;
+            vote.run_worker(worker, bundle as usize, &mut stages)
+                .map_err(|error| MeasurementError::of(&error))?;
         }
         entries.append(&mut vote.entries);
         while entries.len() >= COMMIT_ENTRIES {
-            let rest = entries.split_off(COMMIT_ENTRIES);
-            let commit = std::mem::replace(&mut entries, rest);
+            let remainder = entries.split_off(COMMIT_ENTRIES);
+            let commit = std::mem::replace(&mut entries, remainder);
             timed(&mut stages.ledger_us, || write(&commit))?;
         }
         if vote.decided == before && vote.workers.iter().all(|worker| worker.leases.is_empty()) {
-            return Err(Unexpected::of(&"the vote stalled"));
+            return Err(MeasurementError::of(&"the vote stalled"));
         }
     }
     let verdicts = f64::from(vote.decided);
@@ -83,15 +84,15 @@ pub fn take_apart(
 
 /// Runs `work` and adds its CPU time to `sum_us`.
 fn timed<T>(sum_us: &mut f64, work: impl FnOnce() -> T) -> T {
-    let before_us = processor_us();
+    let before_us = cpu_us();
     let done = work();
-    *sum_us += processor_us() - before_us;
+    *sum_us += cpu_us() - before_us;
     done
 }
 
 /// Returns the CPU microseconds of this thread on Linux, of the process on other Unix systems, and 0
 /// elsewhere.
-fn processor_us() -> f64 {
+fn cpu_us() -> f64 {
     #[cfg(unix)]
     {
         use nix::sys::resource::{UsageWho, getrusage};
@@ -108,16 +109,13 @@ fn processor_us() -> f64 {
 }
 
 #[cfg(unix)]
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "seconds and microseconds of CPU time are far below 2^53"
-)]
+#[expect(clippy::cast_precision_loss, reason = "seconds and microseconds of CPU time are far below 2^53")]
 fn to_f64(time: i64) -> f64 {
     time as f64
 }
 
 /// A vote on single checks without a network.
-struct Vote {
+struct StageHarness {
     machine: Machine,
     plan: Arc<Plan>,
     workers: Vec<Voter>,
@@ -133,9 +131,9 @@ struct Voter {
     counted: Vec<ReplicaId>,
 }
 
-struct Planned(Arc<Plan>);
+struct BenchTasks(Arc<Plan>);
 
-impl Tasks for Planned {
+impl Tasks for BenchTasks {
     fn count(&self) -> u64 {
         self.0.tasks()
     }
@@ -145,7 +143,7 @@ impl Tasks for Planned {
     }
 }
 
-impl Vote {
+impl StageHarness {
     fn new() -> Result<Self, Box<dyn std::error::Error>> {
         let spec = JobSpec::parse(&job_text(1))?;
         let plan =
@@ -173,16 +171,16 @@ impl Vote {
             machine.handle(joined, 0)?;
             workers.push(Voter { key, domain, leases: Vec::new(), counted: Vec::new() });
         }
-        let by_id = workers.iter().enumerate().map(|(place, voter)| (voter.key.node_id(), place)).collect();
-        let tasks = Box::new(Planned(Arc::clone(&plan)));
+        let by_id = workers.iter().enumerate().map(|(slot, voter)| (voter.key.node_id(), slot)).collect();
+        let tasks = Box::new(BenchTasks(Arc::clone(&plan)));
         machine.handle(Input::synthetic_job(JobId([1; 16]), spec.policy, tasks), 0)?;
         let mut vote = Self { machine, plan, workers, by_id, entries: Vec::new(), decided: 0 };
-        vote.obey();
+        vote.drain_outputs();
         Ok(vote)
     }
 
     /// Delivers the pending messages to one worker, which then casts a bundle of ballots.
-    fn turn(
+    fn run_worker(
         &mut self,
         worker: usize,
         bundle: usize,
@@ -199,8 +197,8 @@ impl Vote {
             for lease in &mut leases {
                 lease.task = plan.task(lease.replica.index).map(|task| task.to_bytes());
             }
-            there_and_back(&CoordinatorMessage::Lease(leases.clone()))?;
-            there_and_back(&CoordinatorMessage::Counted { replicas })
+            round_trip(&CoordinatorMessage::Lease(leases.clone()))?;
+            round_trip(&CoordinatorMessage::Counted { replicas })
         })?;
         let said = leases.iter().map(|lease| {
             let digest = Digest::of(Domain::Outcome, &lease.replica.index.to_le_bytes());
@@ -212,27 +210,27 @@ impl Vote {
                 audit: None,
                 trace: None,
             };
-            Said { ballot, outcome: Some(vec![0; 24]), compute_us: 1 }
+            BundleItem { ballot, outcome: Some(vec![0; 24]), compute_us: 1 }
         });
         let said = said.collect();
         let signed = timed(&mut stages.crypto_us, || BallotBundle::sign(said, key));
         let message = WorkerMessage::Cast(signed);
-        let WorkerMessage::Cast(heard) = timed(&mut stages.codec_us, || there_and_back(&message))? else {
+        let WorkerMessage::Cast(received) = timed(&mut stages.codec_us, || round_trip(&message))? else {
             return Ok(());
         };
-        let opened = timed(&mut stages.crypto_us, || heard.open(key.node_id()))?;
+        let opened = timed(&mut stages.crypto_us, || received.open(key.node_id()))?;
         timed(&mut stages.tally_us, || opened.into_iter().try_for_each(|said| self.cast(said)))?;
         Ok(())
     }
 
-    fn cast(&mut self, said: Said<AuthenticBallot>) -> Result<(), vote::Rejected> {
-        let Said { ballot, compute_us, .. } = said;
+    fn cast(&mut self, said: BundleItem<AuthenticBallot>) -> Result<(), vote::Rejected> {
+        let BundleItem { ballot, compute_us, .. } = said;
         self.machine.handle(Input::BallotCast { ballot, outcome_held: true, compute_us }, 1)?;
-        self.obey();
+        self.drain_outputs();
         Ok(())
     }
 
-    fn obey(&mut self) {
+    fn drain_outputs(&mut self) {
         while let Some(output) = self.machine.poll_output() {
             match output {
                 Output::Record(entry) => {
@@ -251,13 +249,13 @@ impl Vote {
                         witness,
                         task: None,
                     };
-                    if let Some(place) = self.by_id.get(&worker) {
-                        self.workers[*place].leases.push(lease);
+                    if let Some(slot) = self.by_id.get(&worker) {
+                        self.workers[*slot].leases.push(lease);
                     }
                 }
                 Output::Counted { worker, replica } => {
-                    if let Some(place) = self.by_id.get(&worker) {
-                        self.workers[*place].counted.push(replica);
+                    if let Some(slot) = self.by_id.get(&worker) {
+                        self.workers[*slot].counted.push(replica);
                     }
                 }
                 // Ignore cancellations. A real worker has already started the task when one arrives, and
@@ -268,6 +266,6 @@ impl Vote {
     }
 }
 
-fn there_and_back<T: Serialize + serde::de::DeserializeOwned>(message: &T) -> Result<T, codec::DecodeError> {
+fn round_trip<T: Serialize + serde::de::DeserializeOwned>(message: &T) -> Result<T, codec::DecodeError> {
     codec::decode("message", &codec::encode_message(message), FRAME_BYTES_MAX)
 }

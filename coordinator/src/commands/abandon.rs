@@ -2,21 +2,21 @@
 
 use std::process::ExitCode;
 
-use wire::{message::Request, names::JobId, status::JobState};
+use wire::{ids::JobId, message::Request, status::JobState};
 
 use super::session;
 use crate::{
     arguments::OneJob,
     client::{
         Client,
-        job_name::{self, Purpose},
+        job_name::{self, JobAction},
     },
     exit::{CommandError, DONE},
 };
 
 pub(super) async fn run(arguments: OneJob) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
-    let job = job_name::find(&client, &arguments.job, Purpose::Abandon).await?;
+    let job = job_name::find(&client, &arguments.job, JobAction::Abandon).await?;
     println!("{}", abandon(client, job).await?);
     Ok(ExitCode::from(DONE))
 }

@@ -29,7 +29,7 @@ pub(super) async fn propose(arguments: Propose) -> Result<ExitCode, CommandError
 
 pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
     let client = if arguments.stale {
-        session::asking(&arguments.reach).await?
+        session::read_only_client(&arguments.reach).await?
     } else {
         session::client(&arguments.reach).await?
     };
@@ -37,13 +37,13 @@ pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
     session::note_if_stale(&client).await;
     client.close().await;
     if arguments.json {
-        let mut told = json!(agreed);
-        told["proof"] = json!({
+        let mut object = json!(agreed);
+        object["proof"] = json!({
             "head": proof.head,
             "siblings": proof.path.siblings,
             "entry": HEXLOWER.encode(&proof.entry),
         });
-        println!("{told}");
+        println!("{object}");
     } else {
         println!("{}", agreed.value);
     }
@@ -61,7 +61,7 @@ pub(super) async fn follow(prefix: &str, json: bool, reach: &Reach) -> Result<Ex
             let value: String = agreed.value.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
             println!("{} (version {}): {value}", agreed.key, agreed.version);
         }
-        output::is_read()
+        output::is_open()
     };
     tokio::select! {
         followed = client.follow_agreed(prefix, print) => followed.map(|()| ExitCode::from(DONE)),

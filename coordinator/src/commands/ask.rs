@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use transport::Backoff;
 use wire::{limits::VALUE_DIGITS_MAX, status::JobProgress};
 
-use super::session::{self, Place};
+use super::session::{self, Destination};
 use crate::{
     arguments::Ask,
     client::{
@@ -22,12 +22,12 @@ use crate::{
         display::Display,
         question::{self, Answered},
     },
-    embedded::{Composition, EmbeddedCluster},
+    embedded::{EmbeddedCluster, EmbeddedConfig},
     exit::{CommandError, DONE, FALSE, NEITHER},
 };
 
 /// A question shows its progress once it has taken this long.
-const QUIET_FOR: Duration = Duration::from_secs(1);
+const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs `ask`. Any error exits with the code for neither true nor false.
 pub(super) async fn run(mut arguments: Ask) -> ExitCode {
@@ -55,17 +55,17 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
         eprintln!("note: {note}");
     }
     let reason =
-        match interruptible(Place::find(&arguments.reach, arguments.embedded, arguments.json)).await? {
-            Place::Cluster(found) => {
+        match interruptible(Destination::find(&arguments.reach, arguments.embedded, arguments.json)).await? {
+            Destination::Cluster(found) => {
                 let (target, client) = *found;
                 return ask_on(&target, client, arguments).await;
             }
-            Place::Embedded(reason) => reason,
+            Destination::Embedded(reason) => reason,
         };
     if !arguments.json {
-        session::say_embedded(reason.as_deref(), "3 workers");
+        session::announce_embedded(reason.as_deref(), "3 workers");
     }
-    let cluster = interruptible(EmbeddedCluster::start(Composition::of(3))).await?;
+    let cluster = interruptible(EmbeddedCluster::start(EmbeddedConfig::of(3))).await?;
     let result = ask_on(&cluster.target(), None, arguments).await;
     cluster.stop().await;
     result
@@ -79,7 +79,7 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
         None => interruptible(Client::connect(target)).await?,
     };
     let started = Instant::now();
-    let broke = || {
+    let report_disconnect = || {
         if !arguments.json {
             eprintln!("the connection to the coordinator broke; asking again");
         }
@@ -88,7 +88,7 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
     loop {
         match interruptible(answer(&client, arguments, started)).await {
             Err(error) if client.has_broken() && !matches!(error, CommandError::Interrupted) => {
-                broke();
+                report_disconnect();
                 client = interruptible(client.reconnect(&mut backoff, error)).await?;
             }
             result => {
@@ -102,7 +102,7 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
 
 /// Shows the progress of a slow question until it finishes.
 async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) {
-    tokio::time::sleep(QUIET_FOR).await;
+    tokio::time::sleep(PROGRESS_DELAY).await;
     let mut display = Display::new(quiet);
     while progress.changed().await.is_ok() {
         display.show(&progress.borrow_and_update());
@@ -157,10 +157,10 @@ fn decimals(fraction: &Rational) -> String {
         scaled *= 10;
         places += 1;
     }
-    let (digits, rest) = scaled.div_rem(fraction.denom().clone());
+    let (digits, remainder) = scaled.div_rem(fraction.denom().clone());
     let mut text = format!("{digits:0>width$}", width = places + 1);
     text.insert(text.len() - places, '.');
-    format!("{}{text}{}", if *fraction < 0 { "-" } else { "" }, if rest == 0 { "" } else { "…" })
+    format!("{}{text}{}", if *fraction < 0 { "-" } else { "" }, if remainder == 0 { "" } else { "…" })
 }
 
 fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {

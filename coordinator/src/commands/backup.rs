@@ -8,28 +8,21 @@ use std::{
     process::ExitCode,
 };
 
-use transport::{claim::LOCK_FILE, folder::sync_names};
+use transport::{directory::sync_directory, state_lock::LOCK_FILE};
 
-use super::held_ledger;
+use super::ledger_view;
 use crate::{
     arguments::Backup,
     exit::{CommandError, DONE},
-    group::{GROUP_FOLDER, LEFT_FOLDER},
+    group::{GROUP_DIR, LEFT_DIR},
     ledger::{DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LedgerError, restore_head},
     server::state,
 };
 
 /// Files that are not copied directly: the backup holds their content in another form, or they belong to the
 /// running process.
-const LEFT_OUT: [&str; 7] = [
-    crate::ledger::ARCHIVE_FOLDER,
-    DATABASE_FILE,
-    HEAD_FILE,
-    JOURNAL_FILE,
-    LOCK_FILE,
-    GROUP_FOLDER,
-    LEFT_FOLDER,
-];
+const EXCLUDED: [&str; 7] =
+    [crate::ledger::ARCHIVE_FOLDER, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LOCK_FILE, GROUP_DIR, LEFT_DIR];
 
 pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let from = state::coordinator_dir(arguments.state.state_dir.as_deref());
@@ -54,12 +47,12 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let unfinished = unfinished.map_err(failed("write in", parent))?;
     // Files that the ledger refers to are immutable, but may be created or deleted at any time. Copying them
     // both before and after the database captures all files that the database copy refers to.
-    copy_folder(&from, unfinished.path()).map_err(failed("copy", &from))?;
+    copy_directory(&from, unfinished.path()).map_err(failed("copy", &from))?;
     let database = unfinished.path().join(DATABASE_FILE);
-    held_ledger::copy(&arguments.state, &database).await?;
-    copy_folder(&from, unfinished.path()).map_err(failed("copy", &from))?;
+    ledger_view::copy(&arguments.state, &database).await?;
+    copy_directory(&from, unfinished.path()).map_err(failed("copy", &from))?;
     let head = restore_head(unfinished.path())?;
-    fs::rename(unfinished.keep(), to).and_then(|()| sync_names(parent)).map_err(failed("write", to))?;
+    fs::rename(unfinished.keep(), to).and_then(|()| sync_directory(parent)).map_err(failed("write", to))?;
     println!(
         "written to {}: key, tokens, results, and the ledger to its entry {}; `coordinator ledger verify --state-dir {}` \
          checks it",
@@ -71,17 +64,17 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
 }
 
 /// Recursively copies the files that `to` lacks. Files that are deleted during the copy are skipped.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();
         let (from, to) = (entry.path(), to.join(&name));
-        if LEFT_OUT.iter().any(|left_out| name == *left_out) {
+        if EXCLUDED.iter().any(|excluded| name == *excluded) {
             continue;
         }
         if entry.file_type()?.is_dir() {
             fs::create_dir(&to).or_else(|error| if to.is_dir() { Ok(()) } else { Err(error) })?;
-            copy_folder(&from, &to)?;
+            copy_directory(&from, &to)?;
         } else if !to.exists() {
             match fs::copy(&from, &to) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -89,5 +82,5 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
             }
         }
     }
-    sync_names(to)
+    sync_directory(to)
 }

@@ -3,7 +3,7 @@
 
 use std::{path::Path, process::ExitCode};
 
-use agreement::{Cluster, Point, Rate, Stages, Unexpected};
+use agreement::{BenchTarget, MeasurementError, Rate, Stages, SweepPoint};
 use bytes::Bytes;
 use serde::Serialize;
 use transport::task;
@@ -16,40 +16,40 @@ use wire::{
 use crate::{
     arguments::BenchAgreement,
     client::{self, Client, Target},
-    embedded::{Composition, EmbeddedCluster},
+    embedded::{EmbeddedCluster, EmbeddedConfig},
     exit::{CommandError, DONE},
-    ledger::{Batch, Durability, Ledger, LedgerError},
+    ledger::{Durability, Ledger, LedgerBatch, LedgerError},
     nonce::nonce,
     server::state,
 };
 
 /// The measurements and the setup that produced them.
 #[derive(Debug, Serialize)]
-struct Figures {
+struct BenchReport {
     /// `None` for an existing cluster.
     workers: Option<u32>,
     /// Whether the ledger was on disk. `None` for an existing cluster.
     durable: Option<bool>,
     #[serde(flatten)]
-    measured: agreement::Figures,
+    measured: agreement::AgreementResults,
     /// The CPU time of single checks, by stage.
     stages: Option<Stages>,
     /// The points of the plot.
-    sweep: Vec<Point>,
+    sweep: Vec<SweepPoint>,
 }
 
 /// Lets the benchmark drive a cluster through a client.
-struct Measured<'c>(&'c Client);
+struct BenchClient<'c>(&'c Client);
 
 #[derive(Debug, thiserror::Error)]
 enum BenchError {
     #[error(transparent)]
     Command(#[from] CommandError),
     #[error(transparent)]
-    Unexpected(#[from] Unexpected),
+    Unexpected(#[from] MeasurementError),
 }
 
-impl Cluster for Measured<'_> {
+impl BenchTarget for BenchClient<'_> {
     type Error = BenchError;
 
     async fn decide(&self, job: &str, checks: Bytes) -> Result<JobProgress, BenchError> {
@@ -88,16 +88,16 @@ pub(super) async fn agreement(arguments: BenchAgreement) -> Result<ExitCode, Com
         Some(text) => {
             let coordinator_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
             let target = Target::resolve(text, &coordinator_dir, &client::state_dir())?;
-            let target = target.showing(&arguments.state.certificates)?;
+            let target = target.with_certificates(&arguments.state.certificates)?;
             let measured = measure(target, &arguments).await?;
-            Figures { workers: None, durable: None, measured, stages: None, sweep: Vec::new() }
+            BenchReport { workers: None, durable: None, measured, stages: None, sweep: Vec::new() }
         }
         None => on_embedded(&arguments).await?,
     };
     if arguments.json {
-        let mut told = serde_json::json!(figures);
-        told[RETIRED_TERM] = false.into();
-        println!("{told}");
+        let mut object = serde_json::json!(figures);
+        object[RETIRED_TERM] = false.into();
+        println!("{object}");
     } else {
         print(&figures);
     }
@@ -106,11 +106,14 @@ pub(super) async fn agreement(arguments: BenchAgreement) -> Result<ExitCode, Com
 
 /// Runs the benchmark in a spawned task, because awaiting it on the main thread would involve one more thread
 /// in every wait.
-async fn measure(target: Target, arguments: &BenchAgreement) -> Result<agreement::Figures, CommandError> {
+async fn measure(
+    target: Target,
+    arguments: &BenchAgreement,
+) -> Result<agreement::AgreementResults, CommandError> {
     let load = arguments.load.clone();
     let measured = tokio::spawn(async move {
         let client = Client::connect(&target).await?;
-        let figures = agreement::measure(&Measured(&client), &load).await?;
+        let figures = agreement::measure(&BenchClient(&client), &load).await?;
         client.close().await;
         Ok(figures)
     });
@@ -118,19 +121,20 @@ async fn measure(target: Target, arguments: &BenchAgreement) -> Result<agreement
 }
 
 /// Runs the benchmark on a fresh embedded cluster, and on one more cluster for each point of the plot.
-async fn on_embedded(arguments: &BenchAgreement) -> Result<Figures, CommandError> {
+async fn on_embedded(arguments: &BenchAgreement) -> Result<BenchReport, CommandError> {
     let workers = arguments.workers.get();
     let durability = if arguments.durable { Durability::Synced } else { Durability::Memory };
-    let start = |workers| EmbeddedCluster::start(Composition { durability, ..Composition::of(workers) });
+    let start =
+        |workers| EmbeddedCluster::start(EmbeddedConfig { durability, ..EmbeddedConfig::of(workers) });
     let cluster = start(workers).await?;
     let measured = measure(cluster.target(), arguments).await;
-    let folder = cluster.folder().join("stages");
+    let folder = cluster.dir().join("stages");
     let wire = measured.as_ref().ok().and_then(|measured| measured.wire);
     let stages = match wire {
         Some(wire) => {
             let bundle = nearest(wire.ballots_per_bundle);
-            let taken_apart = task::spawn_blocking(move || stages(bundle, durability, &folder));
-            taken_apart.await.ok().transpose()
+            let profiled = task::spawn_blocking(move || stages(bundle, durability, &folder));
+            profiled.await.ok().transpose()
         }
         None => Ok(None),
     };
@@ -138,36 +142,36 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<Figures, CommandError
     let (measured, stages) = (measured?, stages.map_err(BenchError::from)?);
     let mut sweep = Vec::new();
     if let Some(path) = &arguments.plot {
-        for place in agreement::sweep() {
-            let cluster = start(place.1).await?;
-            let point = point(&cluster.target(), arguments, place).await;
+        for parameters in agreement::sweep() {
+            let cluster = start(parameters.1).await?;
+            let point = point(&cluster.target(), arguments, parameters).await;
             cluster.stop().await;
             sweep.push(point?);
         }
         agreement::draw(&sweep, path)
             .map_err(|error| CommandError::Broken(format!("{} cannot be drawn: {error}", path.display())))?;
     }
-    Ok(Figures { workers: Some(workers), durable: Some(arguments.durable), measured, stages, sweep })
+    Ok(BenchReport { workers: Some(workers), durable: Some(arguments.durable), measured, stages, sweep })
 }
 
 async fn point(
     target: &Target,
     arguments: &BenchAgreement,
-    place: (u32, u32),
-) -> Result<Point, CommandError> {
+    parameters: (u32, u32),
+) -> Result<SweepPoint, CommandError> {
     let client = Client::connect(target).await?;
-    let point = agreement::point(&Measured(&client), &arguments.load, place).await?;
+    let point = agreement::point(&BenchClient(&client), &arguments.load, parameters).await?;
     client.close().await;
     Ok(point)
 }
 
 /// Measures the CPU time of each stage of a verdict, with a ledger in `folder`.
-fn stages(bundle: u32, durability: Durability, folder: &Path) -> Result<Stages, Unexpected> {
-    let unexpected = |error: LedgerError| Unexpected(error.to_string());
+fn stages(bundle: u32, durability: Durability, folder: &Path) -> Result<Stages, MeasurementError> {
+    let unexpected = |error: LedgerError| MeasurementError(error.to_string());
     std::fs::create_dir_all(folder).ok();
     let mut ledger = Ledger::open(folder, &SecretKey::from_seed(&[1; 32]), durability).map_err(unexpected)?;
-    agreement::take_apart(bundle, |entries| {
-        let batch = Batch { entries: entries.to_vec(), ..Batch::default() };
+    agreement::measure_stages(bundle, |entries| {
+        let batch = LedgerBatch { entries: entries.to_vec(), ..LedgerBatch::default() };
         ledger.commit(batch).and_then(|_| ledger.catch_up()).map_err(unexpected)
     })
 }
@@ -177,7 +181,7 @@ fn nearest(ballots: f64) -> u32 {
     ballots.round().max(1.0) as u32
 }
 
-fn print(figures: &Figures) {
+fn print(figures: &BenchReport) {
     let cluster = match (figures.workers, figures.durable) {
         (Some(workers), Some(true)) => format!("{workers} workers in this process, ledger on the disk"),
         (Some(workers), _) => format!("{workers} workers in this process, ledger in memory"),
@@ -205,7 +209,7 @@ fn print(figures: &Figures) {
 }
 
 /// Prints the network and CPU cost of one unbatched verdict.
-fn print_cost(figures: &Figures, rate: &Rate) {
+fn print_cost(figures: &BenchReport, rate: &Rate) {
     if let Some(wire) = &figures.measured.wire {
         println!(
             "    on the wire {:.0} bytes a verdict, {:.1} ballots a frame",

@@ -3,16 +3,16 @@
 
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
-use job::programs::{Run, Told};
+use job::programs::{Run, RunReport};
 use serde_json::json;
-use wire::{grouped::grouped, status::roughly};
+use wire::{status::format_estimate, thousands::with_commas};
 
 use crate::{
     arguments::Check,
+    byte_size::ByteSize,
     client::job_file::{self, CheckedJob},
     embedded::recheck::{estimate, try_out},
     exit::{CommandError, DONE, INCOMPLETE},
-    room::Room,
 };
 
 /// The maximum number of bytes shown of a program's output or errors.
@@ -28,31 +28,34 @@ pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
     }
     let tried = try_out(&job.plan).map_err(CommandError::Input)?;
     let Some(([first, second], elapsed)) = tried else {
-        tell(arguments, &job, None);
+        print_report(arguments, &job, None);
         return Ok(ExitCode::from(DONE));
     };
-    let trial = Trial {
+    let trial = TrialRun {
         elapsed,
-        is_same: first.iter().map(|told| &told.run).eq(second.iter().map(|told| &told.run)),
-        is_good: first.iter().all(|told| told.run.result().is_some()),
+        is_deterministic: first
+            .iter()
+            .map(|execution| &execution.run)
+            .eq(second.iter().map(|execution| &execution.run)),
+        is_successful: first.iter().all(|execution| execution.run.result().is_some()),
         runs: first,
     };
-    tell(arguments, &job, Some(&trial));
-    Ok(ExitCode::from(if trial.is_same && trial.is_good { DONE } else { INCOMPLETE }))
+    print_report(arguments, &job, Some(&trial));
+    Ok(ExitCode::from(if trial.is_deterministic && trial.is_successful { DONE } else { INCOMPLETE }))
 }
 
 /// The result of running the first task twice.
-struct Trial {
-    runs: Vec<Told>,
+struct TrialRun {
+    runs: Vec<RunReport>,
     /// Excludes compilation.
     elapsed: Duration,
     /// Whether both executions gave the same result.
-    is_same: bool,
+    is_deterministic: bool,
     /// Whether every run produced a valid output.
-    is_good: bool,
+    is_successful: bool,
 }
 
-fn tell(arguments: &Check, job: &CheckedJob, trial: Option<&Trial>) {
+fn print_report(arguments: &Check, job: &CheckedJob, trial: Option<&TrialRun>) {
     let (name, tasks) = (&job.spec.name, job.plan.tasks());
     let memory_bytes = estimate::memory_bytes(&job.plan, &job.spec.policy);
     let time = match trial {
@@ -71,27 +74,27 @@ fn tell(arguments: &Check, job: &CheckedJob, trial: Option<&Trial>) {
                 "memory_bytes": memory_bytes,
                 "estimated_s": time.map(|time| time.as_secs_f64()),
                 "runs": runs,
-                "same_twice": trial.map(|trial| trial.is_same),
+                "same_twice": trial.map(|trial| trial.is_deterministic),
             })
         );
         return;
     }
     let plural = if tasks == 1 { "" } else { "s" };
-    println!("{name}: {} task{plural}, the first is {}", grouped(tasks), job.plan.summary(0));
+    println!("{name}: {} task{plural}, the first is {}", with_commas(tasks), job.plan.summary(0));
     if let Some(trial) = trial {
         print!("{}", to_text(trial));
     }
-    println!("memory: up to {} for a task", Room(memory_bytes));
+    println!("memory: up to {} for a task", ByteSize(memory_bytes));
     let on = if trial.is_some() { "one thread" } else { "the processor" };
     match time.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
         None => println!("time: unknown, as a short measurement showed no progress"),
         Some(..1000) => println!("time: under a second for each replica, on {on} of this machine"),
-        Some(ms) => println!("time: {} for each replica, on {on} of this machine", roughly(ms)),
+        Some(ms) => println!("time: {} for each replica, on {on} of this machine", format_estimate(ms)),
     }
 }
 
-fn to_json(told: &Told) -> serde_json::Value {
-    let Told { run, instructions, errors } = told;
+fn to_json(execution: &RunReport) -> serde_json::Value {
+    let RunReport { run, instructions, errors } = execution;
     let (code, output) = match run {
         Run::Ended { code, output } => (Some(*code), Some(String::from_utf8_lossy(output))),
         Run::Stopped(_) => (None, None),
@@ -105,22 +108,23 @@ fn to_json(told: &Told) -> serde_json::Value {
     })
 }
 
-fn to_text(trial: &Trial) -> String {
+fn to_text(trial: &TrialRun) -> String {
     let mut text = String::new();
-    let most = trial.runs.iter().map(|told| told.instructions).max().unwrap_or(0);
-    let longest = trial.runs.iter().filter_map(|told| told.run.result()).map(<[u8]>::len).max().unwrap_or(0);
+    let most = trial.runs.iter().map(|execution| execution.instructions).max().unwrap_or(0);
+    let longest =
+        trial.runs.iter().filter_map(|execution| execution.run.result()).map(<[u8]>::len).max().unwrap_or(0);
     // Writing to a string cannot fail.
     let _ = writeln!(
         text,
         "ran it twice, in {:.2} s each: at most {} instructions and {} bytes of output a run",
         trial.elapsed.as_secs_f64(),
-        grouped(most),
-        grouped(longest as u64)
+        with_commas(most),
+        with_commas(longest as u64)
     );
-    if !trial.is_same {
+    if !trial.is_deterministic {
         let _ = writeln!(text, "the two executions differ, which no program can cause; please report this");
     }
-    let bad = trial.runs.iter().position(|told| told.run.result().is_none());
+    let bad = trial.runs.iter().position(|execution| execution.run.result().is_none());
     let shown = &trial.runs[bad.unwrap_or(0)];
     match &shown.run {
         Run::Ended { code: 0, output } => show(&mut text, "output", output),

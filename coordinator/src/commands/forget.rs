@@ -7,13 +7,13 @@ use wire::message::Request;
 use super::session;
 use crate::{
     arguments::Forget,
-    client::job_name::{self, Purpose},
+    client::job_name::{self, JobAction},
     exit::{CommandError, DONE},
 };
 
 pub(super) async fn run(arguments: Forget) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
-    let job = job_name::find(&client, &arguments.job, Purpose::Forget).await?;
+    let job = job_name::find(&client, &arguments.job, JobAction::Forget).await?;
     client.ask(Request::Forget(job)).await?;
     client.close().await;
     println!("the value of job {job} is removed; the ledger keeps its ballots");

@@ -14,16 +14,16 @@ use std::{
 
 use indicatif::ProgressBar;
 use program::output;
-use record::certificate::{CERTIFICATE_MAGIC, Heading, heading};
+use record::certificate::{CERTIFICATE_MAGIC, CertificateHead, read_head};
 use serde_json::json;
 use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot};
 
-use super::held_ledger::{self, HeldLedger};
+use super::ledger_view::{self, LedgerView};
 use crate::{
-    arguments::{LedgerConsistency, LedgerExport, LedgerHead, LedgerVerify, LedgerWhat, StateDir},
+    arguments::{LedgerCommand, LedgerConsistency, LedgerExport, LedgerHead, LedgerVerify, StateDir},
     exit::{CommandError, DONE, FALSE},
-    group::GROUP_FOLDER,
-    ledger::{LedgerError, Reader, Verified, acknowledged_head, restore_head, time, verify},
+    group::GROUP_DIR,
+    ledger::{LedgerError, LedgerFindings, LedgerReader, acknowledged_head, restore_head, time, verify},
     server::state,
 };
 
@@ -33,17 +33,19 @@ impl From<LedgerError> for CommandError {
     }
 }
 
-pub(super) async fn run(what: LedgerWhat) -> Result<ExitCode, CommandError> {
-    match what {
-        LedgerWhat::Verify(arguments) => {
-            let held = held_ledger::open(&arguments.state).await?;
-            verified(&arguments, &held)
+pub(super) async fn run(command: LedgerCommand) -> Result<ExitCode, CommandError> {
+    match command {
+        LedgerCommand::Verify(arguments) => {
+            let view = ledger_view::open(&arguments.state).await?;
+            verify_and_print(&arguments, &view)
         }
-        LedgerWhat::Archive(arguments) => super::ledger_archive::run(&arguments).await,
-        LedgerWhat::Show(arguments) => super::ledger_show::run(&arguments).await,
-        LedgerWhat::Export(arguments) => export(&arguments, &sound(&arguments.state).await?.reader),
-        LedgerWhat::Head(arguments) => head(&arguments),
-        LedgerWhat::Consistency(arguments) => consistency(&arguments, &sound(&arguments.state).await?.reader),
+        LedgerCommand::Archive(arguments) => super::ledger_archive::run(&arguments).await,
+        LedgerCommand::Show(arguments) => super::ledger_show::run(&arguments).await,
+        LedgerCommand::Export(arguments) => export(&arguments, &open_checked(&arguments.state).await?.reader),
+        LedgerCommand::Head(arguments) => head(&arguments),
+        LedgerCommand::Consistency(arguments) => {
+            consistency(&arguments, &open_checked(&arguments.state).await?.reader)
+        }
     }
 }
 
@@ -52,12 +54,12 @@ fn state_dir(state: &StateDir) -> PathBuf {
 }
 
 /// Opens the ledger, and fails if a coordinator would refuse it.
-async fn sound(state: &StateDir) -> Result<HeldLedger, CommandError> {
-    Ok(held_ledger::open(state).await?.checked()?)
+async fn open_checked(state: &StateDir) -> Result<LedgerView, CommandError> {
+    Ok(ledger_view::open(state).await?.checked()?)
 }
 
-fn verified(arguments: &LedgerVerify, held: &HeldLedger) -> Result<ExitCode, CommandError> {
-    let HeldLedger { reader, acknowledged, .. } = held;
+fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitCode, CommandError> {
+    let LedgerView { reader, acknowledged, .. } = view;
     let bar = if io::stderr().is_terminal() { ProgressBar::new(0) } else { ProgressBar::hidden() };
     let mut found = verify(reader, acknowledged.as_ref(), |done, total| {
         bar.set_length(total);
@@ -65,7 +67,7 @@ fn verified(arguments: &LedgerVerify, held: &HeldLedger) -> Result<ExitCode, Com
     })?;
     bar.finish_and_clear();
     let tree = found.head.map(|signed| signed.head.tree);
-    if let Some(stored) = held.stored_head {
+    if let Some(stored) = view.stored_head {
         // Heads that this command signed itself are not evidence, so they are not counted.
         let own = reader
             .heads()
@@ -77,15 +79,16 @@ fn verified(arguments: &LedgerVerify, held: &HeldLedger) -> Result<ExitCode, Com
     let lines = if arguments.json {
         vec![json!({ "sound": found.is_sound(), "found": found, "tree": tree }).to_string()]
     } else {
-        say(&found, tree, reader.path())
+        report_lines(&found, tree, reader.path())
     };
     println!("{}", lines.join("\n"));
     Ok(ExitCode::from(if found.is_sound() { DONE } else { FALSE }))
 }
 
-fn say(found: &Verified, tree: Option<TreeRoot>, path: &Path) -> Vec<String> {
-    let Verified { entries, nodes, heads, ballots, signatures, jobs, corrections, outcomes, files, .. } =
-        found;
+fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> Vec<String> {
+    let LedgerFindings {
+        entries, nodes, heads, ballots, signatures, jobs, corrections, outcomes, files, ..
+    } = found;
     let [accepted, undecided, failed] = found.verdicts;
     let (from, to) = found.from_to_ms;
     let founder = found.coordinator.map_or_else(|| "nobody".to_owned(), |node| node.to_string());
@@ -119,11 +122,11 @@ fn say(found: &Verified, tree: Option<TreeRoot>, path: &Path) -> Vec<String> {
     lines
 }
 
-fn export(arguments: &LedgerExport, reader: &Reader) -> Result<ExitCode, CommandError> {
+fn export(arguments: &LedgerExport, reader: &LedgerReader) -> Result<ExitCode, CommandError> {
     if arguments.file == Path::new("-") {
         let mut out = BufWriter::new(io::stdout().lock());
         let written = write_all(reader, &mut out)?;
-        output::note(written.map(drop).and_then(|()| out.flush()));
+        output::record_write(written.map(drop).and_then(|()| out.flush()));
         return Ok(ExitCode::from(DONE));
     }
     let failed = |source| CommandError::File { action: "write", path: arguments.file.clone(), source };
@@ -142,7 +145,10 @@ fn export(arguments: &LedgerExport, reader: &Reader) -> Result<ExitCode, Command
 }
 
 /// Writes every entry and every signed head, one per line. Returns the two counts, or the write error.
-fn write_all(reader: &Reader, out: &mut impl io::Write) -> Result<io::Result<(u64, usize)>, LedgerError> {
+fn write_all(
+    reader: &LedgerReader,
+    out: &mut impl io::Write,
+) -> Result<io::Result<(u64, usize)>, LedgerError> {
     let mut count = 0;
     for found in reader.entries(..)? {
         let (position, entry) = found?;
@@ -160,8 +166,8 @@ fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
     let state_dir = state_dir(&arguments.state);
     let head = match acknowledged_head(&state_dir)? {
         // A member commits to the group's log and updates the head file only periodically.
-        Some(marked) if state_dir.join(GROUP_FOLDER).exists() => {
-            let newest = held_ledger::open_stopped(&state_dir).and_then(|held| held.checked()?.reader.head());
+        Some(marked) if state_dir.join(GROUP_DIR).exists() => {
+            let newest = ledger_view::open_stopped(&state_dir).and_then(|view| view.checked()?.reader.head());
             newest.unwrap_or_else(|error| {
                 if !matches!(error, LedgerError::InUse { .. }) {
                     eprintln!("warning: {error}");
@@ -172,13 +178,13 @@ fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
         Some(head) => head,
         None if arguments.restore => restore_head(&state_dir)?,
         // Opening the ledger reports why there is no head: the ledger or the head file is missing.
-        None => Reader::open_checked(&state_dir)?.head()?,
+        None => LedgerReader::open_checked(&state_dir)?.head()?,
     };
     println!("{}", json!(head));
     Ok(ExitCode::from(DONE))
 }
 
-fn consistency(arguments: &LedgerConsistency, reader: &Reader) -> Result<ExitCode, CommandError> {
+fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<ExitCode, CommandError> {
     let founder = reader.head()?.head.coordinator;
     let mut vouched = Vec::new();
     for text in [&arguments.old, &arguments.new] {
@@ -186,20 +192,23 @@ fn consistency(arguments: &LedgerConsistency, reader: &Reader) -> Result<ExitCod
             vouched.push((reader.root(size)?, BTreeSet::new()));
             continue;
         }
-        let Heading { head: signed, cosigned } = read_heading(Path::new(text))?;
+        let CertificateHead { head: signed, cosigned } = read_heading(Path::new(text))?;
         if signed.head.coordinator != founder || !signed.is_authentic() {
-            return Ok(no(&format!(
+            return Ok(print_inconsistent(&format!(
                 "{text} is not signed by the coordinator {founder}, whose ledger this is"
             )));
         }
         vouched.push((signed.head.tree, cosigned.iter().flat_map(Cosigned::signers).collect()));
     }
     let [(old, old_signers), (new, new_signers)] = &vouched[..] else {
-        return Ok(no("two heads are needed"));
+        return Ok(print_inconsistent("two heads are needed"));
     };
     let (old, new) = (*old, *new);
     if old.size > new.size {
-        return Ok(no(&format!("the later head has {} entries and the earlier one {}", new.size, old.size)));
+        return Ok(print_inconsistent(&format!(
+            "the later head has {} entries and the earlier one {}",
+            new.size, old.size
+        )));
     }
     for (text, tree) in [(&arguments.old, old), (&arguments.new, new)] {
         match reader.root(tree.size) {
@@ -209,26 +218,26 @@ fn consistency(arguments: &LedgerConsistency, reader: &Reader) -> Result<ExitCod
                     "{text} vouches for {size} entries with another root; the ledger here has {root}"
                 );
                 // Only in these cases is it certain that no single history contains both heads.
-                let are_two = old != new
+                let is_fork = old != new
                     && (old.size == new.size || reader.root(new.size).is_ok_and(|root| root == new));
                 let both: Vec<String> =
                     old_signers.intersection(new_signers).map(ToString::to_string).collect();
-                if are_two && !both.is_empty() {
+                if is_fork && !both.is_empty() {
                     // Writing to a string cannot fail.
                     let _ =
                         write!(reason, "; these coordinators have signed two histories: {}", both.join(", "));
                 }
-                return Ok(no(&reason));
+                return Ok(print_inconsistent(&reason));
             }
             Err(LedgerError::Tree(error)) => {
-                return Ok(no(&format!("the ledger here is shorter than {text}: {error}")));
+                return Ok(print_inconsistent(&format!("the ledger here is shorter than {text}: {error}")));
             }
             Err(error) => return Err(error.into()),
         }
     }
     let path = reader.consistency(old.size, new.size)?;
     if new.check_consistency(&old, &path).is_err() {
-        return Ok(no("the later head does not continue the earlier one"));
+        return Ok(print_inconsistent("the later head does not continue the earlier one"));
     }
     println!(
         "yes: the first {} of {} entries are the same, as {} nodes of the tree prove; both heads are those of \
@@ -240,23 +249,23 @@ fn consistency(arguments: &LedgerConsistency, reader: &Reader) -> Result<ExitCod
     Ok(ExitCode::from(DONE))
 }
 
-fn no(reason: &str) -> ExitCode {
+fn print_inconsistent(reason: &str) -> ExitCode {
     println!("no: {reason}");
     ExitCode::from(FALSE)
 }
 
 /// Reads the head from a certificate or from the output of `ledger head`.
-fn read_heading(path: &Path) -> Result<Heading, CommandError> {
+fn read_heading(path: &Path) -> Result<CertificateHead, CommandError> {
     let failed = |source| CommandError::File { action: "read", path: path.to_owned(), source };
     let file = std::fs::File::open(path).map_err(failed)?;
     let mut bytes = Vec::new();
     io::Read::read_to_end(&mut io::Read::take(file, TEXT_BYTES_MAX as u64), &mut bytes).map_err(failed)?;
     let path = path.display();
     if bytes.starts_with(&CERTIFICATE_MAGIC) {
-        return heading(&bytes[..]).map_err(|fault| CommandError::Unproven(format!("{path}: {fault}")));
+        return read_head(&bytes[..]).map_err(|fault| CommandError::Unproven(format!("{path}: {fault}")));
     }
     let head: Result<SignedHead, _> = serde_json::from_slice(&bytes);
-    head.map(Heading::from).map_err(|error| {
+    head.map(CertificateHead::from).map_err(|error| {
         CommandError::Input(format!(
             "{path} is neither a head from `coordinator ledger head` nor a certificate: {error}"
         ))

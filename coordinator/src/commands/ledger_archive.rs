@@ -8,12 +8,12 @@ use std::{
 
 use transport::identity;
 
-use super::held_ledger;
+use super::ledger_view;
 use crate::{
     arguments::LedgerArchive,
+    byte_size::ByteSize,
     exit::{CommandError, DONE},
     ledger::{DATABASE_FILE, Durability, Ledger, LedgerError, shrink, time},
-    room::Room,
     server::state,
 };
 
@@ -38,7 +38,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
     })?;
     let archived = match Ledger::open(&state_dir, &key, Durability::Synced) {
         Err(held @ LedgerError::InUse { .. }) => {
-            let client = held_ledger::connect(&arguments.state, held).await?;
+            let client = ledger_view::connect(&arguments.state, held).await?;
             let archived = client.archive_ledger(folder.clone(), before_ms).await?;
             client.close().await;
             archived
@@ -60,7 +60,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
         println!(
             "archived {} entries from before {before} to {folder} ({})",
             archived.entries,
-            Room(archived.bytes)
+            ByteSize(archived.bytes)
         );
     }
     Ok(ExitCode::from(DONE))

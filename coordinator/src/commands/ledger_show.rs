@@ -7,34 +7,34 @@ use program::output;
 use record::ledger::Entry;
 use serde_json::json;
 use wire::{
-    message::{JobMatch, Selection},
-    names::JobId,
+    ids::JobId,
+    message::{EntrySelection, JobMatch},
 };
 
-use super::held_ledger;
+use super::ledger_view;
 use crate::{
     arguments::LedgerShow,
     client::{Client, job_name},
     exit::{CommandError, DONE},
-    ledger::{LedgerError, Listing, Reader, describe, time},
+    ledger::{LedgerError, LedgerReader, Listing, describe, time},
     server::state,
 };
 
 pub(super) async fn run(arguments: &LedgerShow) -> Result<ExitCode, CommandError> {
-    let held = match held_ledger::open_stopped(&state::coordinator_dir(arguments.state.state_dir.as_deref()))
+    let view = match ledger_view::open_stopped(&state::coordinator_dir(arguments.state.state_dir.as_deref()))
     {
         Err(in_use @ LedgerError::InUse { .. }) => {
-            let client = held_ledger::connect(&arguments.state, in_use).await?;
+            let client = ledger_view::connect(&arguments.state, in_use).await?;
             let shown = show_running(arguments, &client).await;
             client.close().await;
             if shown? {
                 return Ok(ExitCode::from(DONE));
             }
-            held_ledger::open(&arguments.state).await?
+            ledger_view::open(&arguments.state).await?
         }
-        held => held?,
+        view => view?,
     };
-    show_stopped(arguments, &held.checked()?.reader)?;
+    show_stopped(arguments, &view.checked()?.reader)?;
     Ok(ExitCode::from(DONE))
 }
 
@@ -48,15 +48,15 @@ async fn show_running(arguments: &LedgerShow, client: &Client) -> Result<bool, C
     Ok(true)
 }
 
-fn show_stopped(arguments: &LedgerShow, reader: &Reader) -> Result<(), CommandError> {
+fn show_stopped(arguments: &LedgerShow, reader: &LedgerReader) -> Result<(), CommandError> {
     let job = arguments.job.as_ref().map(|text| choose(text, reader.find_job(text)?)).transpose()?;
     let mut listing = Listing::new(reader.clone(), selection(arguments, job))?;
     while print(arguments, &listing.next_page()?) {}
     Ok(())
 }
 
-fn selection(arguments: &LedgerShow, job: Option<JobId>) -> Selection {
-    Selection { job, from: arguments.from, last: arguments.last }
+fn selection(arguments: &LedgerShow, job: Option<JobId>) -> EntrySelection {
+    EntrySelection { job, from: arguments.from, last: arguments.last }
 }
 
 fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
@@ -75,5 +75,5 @@ fn print(arguments: &LedgerShow, page: &[(u64, Entry)]) -> bool {
         };
     }
     print!("{text}");
-    !page.is_empty() && output::is_read()
+    !page.is_empty() && output::is_open()
 }

@@ -7,7 +7,7 @@ use wire::{message::Request, status::MemberStatus};
 
 use super::session;
 use crate::{
-    arguments::{Members, MembersWhat},
+    arguments::{MembersArgs, MembersCommand},
     client::{Client, Target, reach},
     exit::{CommandError, DONE},
 };
@@ -15,26 +15,26 @@ use crate::{
 /// With backoff, these attempts take about 15 seconds in total.
 const HANDOVER_ATTEMPTS_MAX: u32 = 7;
 
-pub(super) async fn run(arguments: Members) -> Result<ExitCode, CommandError> {
+pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError> {
     if let Some(what) = arguments.what {
-        let (reach, request, said) = match what {
-            MembersWhat::Lead { address, reach } => return lead(&reach::target(&reach)?, &address).await,
-            MembersWhat::Remove { address, reach } => {
-                let said = format!("the coordinator at {address} was removed and will stop by itself");
-                (reach, Request::Dismiss(address), said)
+        let (reach, request, message) = match what {
+            MembersCommand::Lead { address, reach } => return lead(&reach::target(&reach)?, &address).await,
+            MembersCommand::Remove { address, reach } => {
+                let message = format!("the coordinator at {address} was removed and will stop by itself");
+                (reach, Request::Dismiss(address), message)
             }
-            MembersWhat::Promote { address, reach } => {
-                let said = format!("the coordinator at {address} votes");
-                (reach, Request::Promote(address), said)
+            MembersCommand::Promote { address, reach } => {
+                let message = format!("the coordinator at {address} votes");
+                (reach, Request::Promote(address), message)
             }
         };
         let client = session::client(&reach).await?;
         client.ask(request).await?;
         client.close().await;
-        println!("{said}");
+        println!("{message}");
         return Ok(ExitCode::from(DONE));
     }
-    let client = session::asking(&arguments.reach).await?;
+    let client = session::read_only_client(&arguments.reach).await?;
     let members = client.members().await?;
     session::note_if_stale(&client).await;
     if !arguments.json {

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use record::setting::{ON, Setting, account_name};
+use record::setting::{ClusterSetting, ON, account_name};
 use serde::Serialize;
 use wire::{
     identity::NodeId,
@@ -17,23 +17,23 @@ use wire::{
 use super::session;
 use crate::{
     arguments::{OneWorker, Query, Remove, Revoke, Share},
+    byte_size::ByteSize,
     client::Client,
     exit::{CommandError, DONE},
-    room::Room,
     server::admission::OWNER,
 };
 
 /// The maximum number of workers removed by one request, so that the request fits in a frame.
-const REMOVED_TOGETHER: usize = 1024;
+const REMOVE_BATCH_MAX: usize = 1024;
 
 pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> {
-    let client = session::asking(&arguments.reach).await?;
+    let client = session::read_only_client(&arguments.reach).await?;
     let workers = client.workers().await?;
     session::note_if_stale(&client).await;
     client.close().await;
     if arguments.json {
-        let told = workers.iter().map(|status| ToldWorker { status, state: status.state() });
-        println!("{}", serde_json::json!(told.collect::<Vec<_>>()));
+        let output = workers.iter().map(|status| WorkerJson { status, state: status.state() });
+        println!("{}", serde_json::json!(output.collect::<Vec<_>>()));
     } else if workers.is_empty() {
         println!("no workers; add one with a token from `coordinator token --operator NAME`");
     } else {
@@ -44,7 +44,7 @@ pub(super) async fn workers(arguments: Query) -> Result<ExitCode, CommandError> 
 
 /// A worker as `--json` shows it.
 #[derive(Serialize)]
-struct ToldWorker<'a> {
+struct WorkerJson<'a> {
     #[serde(flatten)]
     status: &'a WorkerStatus,
     /// The state as the table prints it.
@@ -67,7 +67,7 @@ fn print_workers(workers: &[WorkerStatus]) {
             worker.ballots,
             worker.dissents,
             worker.engines.join(", "),
-            worker.memory_bytes.map_or(String::new(), |bytes| format!("; {} for tasks", Room(bytes)))
+            worker.memory_bytes.map_or(String::new(), |bytes| format!("; {} for tasks", ByteSize(bytes)))
         );
         for standing in &worker.standing {
             if let Some(quarantine) = &standing.quarantine {
@@ -81,7 +81,7 @@ fn print_workers(workers: &[WorkerStatus]) {
 }
 
 pub(super) async fn clients(arguments: Query) -> Result<ExitCode, CommandError> {
-    let client = session::asking(&arguments.reach).await?;
+    let client = session::read_only_client(&arguments.reach).await?;
     let clients = client.clients().await?;
     session::note_if_stale(&client).await;
     client.close().await;
@@ -112,12 +112,12 @@ pub(super) async fn remove(arguments: Remove) -> Result<ExitCode, CommandError> 
     let workers = client.workers().await?;
     let removed: Vec<&WorkerStatus> = match &arguments.worker {
         Some(text) => {
-            let key = find(text, workers.iter().map(Member::from))?;
+            let key = find(text, workers.iter().map(NamedNode::from))?;
             workers.iter().filter(|worker| worker.worker == key).collect()
         }
         None => workers.iter().filter(|worker| !worker.connected).collect(),
     };
-    for part in removed.chunks(REMOVED_TOGETHER) {
+    for part in removed.chunks(REMOVE_BATCH_MAX) {
         client.ask(Request::Remove(part.iter().map(|worker| worker.worker).collect())).await?;
     }
     client.close().await;
@@ -135,11 +135,11 @@ pub(super) async fn share(arguments: Share) -> Result<ExitCode, CommandError> {
     let client = session::client(&reach).await?;
     let clients = client.clients().await?;
     if operator != OWNER && clients.iter().all(|known| known.operator != operator) {
-        let key = find(&operator, clients.iter().map(Member::from))?;
+        let key = find(&operator, clients.iter().map(NamedNode::from))?;
         operator =
             clients.into_iter().find(|known| known.client == key).map_or(operator, |known| known.operator);
     }
-    client.set(&Setting::Share(account_name(&operator)), &weight.to_string()).await?;
+    client.set(&ClusterSetting::Share(account_name(&operator)), &weight.to_string()).await?;
     client.close().await;
     println!("the clients of {operator} have a share of {weight}");
     Ok(ExitCode::from(DONE))
@@ -147,7 +147,7 @@ pub(super) async fn share(arguments: Share) -> Result<ExitCode, CommandError> {
 
 async fn find_worker(client: &Client, text: &str) -> Result<WorkerStatus, CommandError> {
     let mut workers = client.workers().await?;
-    let key = find(text, workers.iter().map(Member::from))?;
+    let key = find(text, workers.iter().map(NamedNode::from))?;
     workers.retain(|worker| worker.worker == key);
     Ok(workers.swap_remove(0))
 }
@@ -155,7 +155,7 @@ async fn find_worker(client: &Client, text: &str) -> Result<WorkerStatus, Comman
 pub(super) async fn drain(arguments: OneWorker) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
     let WorkerStatus { worker, name, leases, .. } = find_worker(&client, &arguments.worker).await?;
-    client.set(&Setting::Drained(worker), ON).await?;
+    client.set(&ClusterSetting::Drained(worker), ON).await?;
     client.close().await;
     let key = worker.short();
     println!(
@@ -169,7 +169,7 @@ pub(super) async fn readmit(arguments: OneWorker) -> Result<ExitCode, CommandErr
     let WorkerStatus { worker, name, draining, standing, .. } =
         find_worker(&client, &arguments.worker).await?;
     if draining {
-        client.set(&Setting::Drained(worker), "").await?;
+        client.set(&ClusterSetting::Drained(worker), "").await?;
     }
     if !draining || standing.iter().any(|engine| engine.quarantine.is_some()) {
         client.ask(Request::Readmit(worker)).await?;
@@ -188,7 +188,7 @@ pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> 
         let workers = client.workers().await?;
         // An older coordinator has no list of clients.
         let clients = client.clients().await.unwrap_or_default();
-        find(&arguments.key, workers.iter().map(Member::from).chain(clients.iter().map(Member::from)))?
+        find(&arguments.key, workers.iter().map(NamedNode::from).chain(clients.iter().map(NamedNode::from)))?
     };
     client.ask(Request::Revoke(key)).await?;
     client.close().await;
@@ -198,45 +198,46 @@ pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> 
 
 /// A worker or client that the user can select by name or key prefix.
 #[derive(Debug)]
-struct Member {
+struct NamedNode {
     key: NodeId,
     /// For a client, the name of its operator.
     name: String,
     /// Shown in the list of candidates if the selection is ambiguous.
-    described: String,
+    description: String,
 }
 
-impl From<&WorkerStatus> for Member {
+impl From<&WorkerStatus> for NamedNode {
     fn from(worker: &WorkerStatus) -> Self {
-        let described = format!("worker {} of {}", worker.name, worker.operator);
-        Self { key: worker.worker, name: worker.name.clone(), described }
+        let description = format!("worker {} of {}", worker.name, worker.operator);
+        Self { key: worker.worker, name: worker.name.clone(), description }
     }
 }
 
-impl From<&ClientStatus> for Member {
+impl From<&ClientStatus> for NamedNode {
     fn from(client: &ClientStatus) -> Self {
-        let described = format!("a client of {}", client.operator);
-        Self { key: client.client, name: client.operator.clone(), described }
+        let description = format!("a client of {}", client.operator);
+        Self { key: client.client, name: client.operator.clone(), description }
     }
 }
 
 /// Returns the key of the only node that has this name or key prefix.
-fn find(text: &str, members: impl Iterator<Item = Member>) -> Result<NodeId, CommandError> {
-    let is_meant = |member: &Member| {
+fn find(text: &str, members: impl Iterator<Item = NamedNode>) -> Result<NodeId, CommandError> {
+    let is_match = |member: &NamedNode| {
         !text.is_empty() && (member.name == text || member.key.to_string().starts_with(text))
     };
-    let mut meant: Vec<Member> = members.filter(is_meant).collect();
+    let mut matches: Vec<NamedNode> = members.filter(is_match).collect();
     // The same key may belong to both a worker and a client.
-    meant.sort_by_key(|member| member.key);
-    meant.dedup_by_key(|member| member.key);
-    match &meant[..] {
+    matches.sort_by_key(|member| member.key);
+    matches.dedup_by_key(|member| member.key);
+    match &matches[..] {
         [member] => Ok(member.key),
         [] => Err(CommandError::Input(format!(
             "no worker or client has the name or key prefix `{text}`; `coordinator workers` and `coordinator clients` list \
              names and keys"
         ))),
         several => {
-            let one = |member: &Member| format!("{} ({})", &member.key.to_string()[..16], member.described);
+            let one =
+                |member: &NamedNode| format!("{} ({})", &member.key.to_string()[..16], member.description);
             let several: Vec<String> = several.iter().map(one).collect();
             Err(CommandError::Input(format!(
                 "`{text}` may mean {}; give the beginning of the key",
@@ -250,27 +251,27 @@ fn find(text: &str, members: impl Iterator<Item = Member>) -> Result<NodeId, Com
 mod tests {
     use super::*;
 
-    fn member(first: u8, name: &str) -> Member {
+    fn member(first: u8, name: &str) -> NamedNode {
         let mut key = [7; 32];
         key[0] = first;
-        Member { key: NodeId(key), name: name.to_owned(), described: "somebody".to_owned() }
+        NamedNode { key: NodeId(key), name: name.to_owned(), description: "somebody".to_owned() }
     }
 
-    fn meant(text: &str) -> Result<u8, String> {
+    fn lookup(text: &str) -> Result<u8, String> {
         let members = [member(0xad, "ada"), member(0xae, "bob"), member(0xbb, "bob"), member(0xcc, "")];
         find(text, members.into_iter()).map(|key| key.0[0]).map_err(|error| error.to_string())
     }
 
     #[test]
-    fn somebody_is_meant_by_a_name_or_by_the_beginning_of_a_key_if_there_is_only_one() {
+    fn a_name_or_key_prefix_must_match_exactly_one_node() {
         for (text, key) in [("ada", 0xad), ("ad", 0xad), ("bb0", 0xbb), ("c", 0xcc)] {
-            assert_eq!(meant(text), Ok(key), "{text}");
+            assert_eq!(lookup(text), Ok(key), "{text}");
         }
         for (text, complaint) in
             [("a", "or ae0707"), ("bob", "ae0707"), ("eve", "name or key prefix `eve`"), ("", "no worker")]
         {
-            let told = meant(text).expect_err("no unique match");
-            assert!(told.contains(complaint), "{text}: {told}");
+            let output = lookup(text).expect_err("no unique match");
+            assert!(output.contains(complaint), "{text}: {output}");
         }
     }
 }

@@ -2,19 +2,19 @@
 
 use std::process::ExitCode;
 
-use record::setting::{ON, Setting};
+use record::setting::{ClusterSetting, ON};
 
 use super::session;
 use crate::{
     arguments::OneJob,
-    client::job_name::{self, Purpose, short},
+    client::job_name::{self, JobAction, short},
     exit::{CommandError, DONE},
 };
 
 pub(super) async fn run(arguments: OneJob, pauses: bool) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
-    let job = job_name::find(&client, &arguments.job, Purpose::Abandon).await?;
-    client.set(&Setting::Paused(job), if pauses { ON } else { "" }).await?;
+    let job = job_name::find(&client, &arguments.job, JobAction::Abandon).await?;
+    client.set(&ClusterSetting::Paused(job), if pauses { ON } else { "" }).await?;
     client.close().await;
     if pauses {
         println!("job {job} is paused; `coordinator resume {}` resumes it", short(job));

@@ -21,10 +21,10 @@ const POLICIES: [(&str, Replication); 3] = [
 const NODES: RangeInclusive<u32> = 20..=10_000;
 
 /// The results of one policy at one share of colluding nodes.
-struct Row {
+struct PolicyRow {
     policy: &'static str,
     colluding: u32,
-    ways: [(Lying, Costs); 4],
+    strategies: [(Lying, Costs); 4],
 }
 
 pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
@@ -44,19 +44,19 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
     let rows = SHARES.map(|colluding| {
         POLICIES.map(|(policy, replication)| {
             let faulty = (workers * colluding).div_ceil(100);
-            let ways = Lying::ALL
+            let strategies = Lying::ALL
                 .map(|lying| (lying, Experiment { workers, faulty, tasks, replication, lying, seed }.run()));
-            Row { policy, colluding, ways }
+            PolicyRow { policy, colluding, strategies }
         })
     });
     if arguments.json {
-        println!("{}", rows.iter().flatten().map(Row::to_json).collect::<serde_json::Value>());
+        println!("{}", rows.iter().flatten().map(PolicyRow::to_json).collect::<serde_json::Value>());
     } else {
         println!(
             "{:<20}{:>10}{:>22}{:>14}{:>12}  worst where they lie",
             "policy", "colluding", "overhead", "wrong", "undecided"
         );
-        rows.iter().flatten().for_each(Row::print);
+        rows.iter().flatten().for_each(PolicyRow::print);
     }
     if let Some(path) = &arguments.plot {
         // Both axes are logarithmic, so zero errors are plotted as one wrong task.
@@ -64,7 +64,7 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
             (costs.overhead().max(0.01), costs.error().max(1.0 / f64::from(tasks)))
         };
         let panels = rows.map(|rows| {
-            (rows[0].colluding, rows.map(|row| (row.policy, row.ways.map(point).to_vec())).to_vec())
+            (rows[0].colluding, rows.map(|row| (row.policy, row.strategies.map(point).to_vec())).to_vec())
         });
         agreement::draw_costs(&panels, path)
             .map_err(|error| CommandError::Input(format!("cannot draw {}: {error}", path.display())))?;
@@ -72,11 +72,11 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(DONE))
 }
 
-impl Row {
+impl PolicyRow {
     /// `bound` and `reopened` are constant. They describe the retired adaptive replication, and scripts may
     /// still read them.
     fn to_json(&self) -> serde_json::Value {
-        let ways = self.ways.map(|(lying, costs)| {
+        let ways = self.strategies.map(|(lying, costs)| {
             json!({
                 "lying": lying.name(),
                 "overhead": costs.overhead(),
@@ -93,12 +93,12 @@ impl Row {
     }
 
     fn print(&self) {
-        let mut percents = self.ways.map(|(_, costs)| 100.0 * costs.overhead());
+        let mut percents = self.strategies.map(|(_, costs)| 100.0 * costs.overhead());
         percents.sort_by(f64::total_cmp);
         let overhead = format!("{:.1} to {:.1} %", percents[0], percents[3]);
-        let undecided = self.ways.iter().map(|(_, costs)| costs.undecided).max().unwrap_or(0);
+        let undecided = self.strategies.iter().map(|(_, costs)| costs.undecided).max().unwrap_or(0);
         let worst = self
-            .ways
+            .strategies
             .iter()
             .filter(|(_, costs)| costs.wrong > 0)
             .max_by(|a, b| a.1.error().total_cmp(&b.1.error()));

@@ -3,22 +3,22 @@
 
 use std::process::ExitCode;
 
-use wire::status::ResultsRoom;
+use wire::status::ResultsUsage;
 
 use super::{members, session};
 use crate::{
     arguments::Status,
+    byte_size::ByteSize,
     client::job_table::jobs_text,
     exit::{CommandError, DONE},
-    room::Room,
 };
 
 pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> {
-    let client = session::asking(&arguments.reach).await?;
+    let client = session::read_only_client(&arguments.reach).await?;
     let jobs = client.jobs().await?;
     session::note_if_stale(&client).await;
     // Older coordinators do not report disk usage.
-    let room = if arguments.json { None } else { client.room().await.ok() };
+    let usage = if arguments.json { None } else { client.disk_usage().await.ok() };
     let members = if arguments.json { Vec::new() } else { client.members().await.unwrap_or_default() };
     if !arguments.json {
         session::print_warnings(&client).await;
@@ -29,16 +29,16 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
     } else {
         print!("{}", jobs_text(jobs, arguments.all));
     }
-    room.iter().for_each(print_room);
+    usage.iter().for_each(print_disk_usage);
     if !members.is_empty() {
         members::print(&members);
     }
     Ok(ExitCode::from(DONE))
 }
 
-fn print_room(room: &ResultsRoom) {
-    let ResultsRoom { held_bytes, keep_bytes, removed } = *room;
-    println!("the results take {} of {}", Room(held_bytes), Room(keep_bytes));
+fn print_disk_usage(usage: &ResultsUsage) {
+    let ResultsUsage { held_bytes, keep_bytes, removed } = *usage;
+    println!("the results take {} of {}", ByteSize(held_bytes), ByteSize(keep_bytes));
     if removed > 0 {
         println!(
             "{removed} of the oldest were removed to make room; `coordinator propose cluster/keep ROOM` raises the limit"

@@ -5,9 +5,10 @@ use std::{path::Path, process::ExitCode, time::Duration};
 use program::{interrupted, secret};
 use tokio_util::sync::CancellationToken;
 use transport::{
-    Backoff, CertificateFiles, ConnectionConfig, Listener, ListenerConfig, Lookout, claim, identity, lookout,
+    Backoff, CertificateFiles, ConnectionConfig, LeaderWatch, Listener, ListenerConfig, identity,
+    leader_watch, state_lock,
 };
-use vote::{Config, liveness::Rhythm};
+use vote::{Config, liveness::LivenessConfig};
 use wire::{
     identity::SecretKey,
     token::{Role, Token, TokenError},
@@ -17,15 +18,15 @@ use super::{gateway, standby};
 use crate::{
     arguments::Serve,
     exit::{CommandError, DONE},
-    group::{self, Membership, Office},
+    group::{self, CoordinatorConfig, Membership},
     ledger::DATABASE_FILE,
-    server::{self, Behaviour, ServeError, state},
+    server::{self, ServeError, ServerOptions, state},
 };
 
 /// How long `--alone` waits to find out whether a peer is the leader.
-const OTHERS_TIMEOUT: Duration = Duration::from_secs(2);
+const PEERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum number of retries if the connection breaks during a join.
-const JOINS_MAX: u32 = 5;
+const JOIN_RETRIES_MAX: u32 = 5;
 
 pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> {
     if let Some(coordinator) = arguments.standby_of.take() {
@@ -33,13 +34,13 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     }
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let certificates = arguments.state.certificates.files()?.map(CertificateFiles::from);
-    let told = arguments.advertise.map_or_else(
+    let configured_address = arguments.advertise.map_or_else(
         || arguments.listen.to_string(),
         |address| address.or_port(arguments.listen.port()).to_string(),
     );
     identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
     // Lock the state directory before changing anything in it.
-    let _claimed = claim::claim(&state_dir).map_err(ServeError::from)?;
+    let _claimed = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
     if let Some(given) = &arguments.join {
         let token = Token::from_text(&secret::read(given)?);
         let token = token.map_err(|error| CommandError::Input(error.to_string()))?;
@@ -48,11 +49,13 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         }
         let mut backoff = Backoff::new();
         loop {
-            let member = (told.clone(), !arguments.without_vote);
+            let member = (configured_address.clone(), !arguments.without_vote);
             match group::joining::join(&state_dir, &token, member, certificates.clone()).await {
                 // If another coordinator joins at the same time, the first coordinator founds the group and
                 // resets all connections.
-                Err(error) if error.is_broken() && backoff.failures() < JOINS_MAX => backoff.wait().await,
+                Err(error) if error.is_broken() && backoff.failures() < JOIN_RETRIES_MAX => {
+                    backoff.wait().await
+                }
                 joined => break joined?,
             }
         }
@@ -61,9 +64,9 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     check_alone(&state_dir, arguments.alone, (&key, certificates.as_ref())).await?;
     let stop = CancellationToken::new();
     let heartbeat_ms = u64::try_from(arguments.heartbeat.as_millis()).unwrap_or(u64::MAX);
-    let rhythm = Rhythm::new(heartbeat_ms, arguments.suspicion);
+    let rhythm = LivenessConfig::new(heartbeat_ms, arguments.suspicion);
     let vote = Config { liveness: Some(rhythm), ..Config::default() };
-    let behaviour = Behaviour { vote, keep_bytes: arguments.keep.0 };
+    let options = ServerOptions { vote, keep_bytes: arguments.keep.0 };
     let mut config = ListenerConfig::default();
     config.connection.certificates.clone_from(&certificates);
     // Each node that watches for the leader uses a second connection.
@@ -76,11 +79,14 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     let listener = Listener::bind(&key, arguments.listen, config).map_err(ServeError::from)?;
     let port = listener.local_address().port();
     // The system may have chosen the port.
-    let address = told.strip_suffix(":0").map_or_else(|| told.clone(), |host| format!("{host}:{port}"));
+    let address = configured_address
+        .strip_suffix(":0")
+        .map_or_else(|| configured_address.clone(), |host| format!("{host}:{port}"));
     let advertised = address.clone();
-    let office = Office { key: key.clone(), state_dir: state_dir.clone(), behaviour, address, certificates };
+    let office =
+        CoordinatorConfig { key: key.clone(), state_dir: state_dir.clone(), options, address, certificates };
     if arguments.alone {
-        group::go_alone(office.home()).await?;
+        group::force_standalone(office.location()).await?;
     }
     let mut server = group::start(office, listener, &stop)?;
     server::log_start(server.address, &key);
@@ -136,12 +142,12 @@ async fn check_alone(
     if alone {
         let is_of_group = membership.is_some() || addresses.contains(',');
         let own = membership.map(|membership| membership.address);
-        let others = lookout::addresses(&addresses).filter(|address| own.as_deref() != Some(*address));
-        let others = others.collect::<Vec<_>>().join(",");
-        if is_of_group && !others.is_empty() {
-            let config = ConnectionConfig::showing(certificates.cloned());
-            let mut lookout = Lookout::new(key, key.node_id(), &others, &config);
-            if let Ok(leader) = lookout.leader_within(OTHERS_TIMEOUT).await {
+        let peers = leader_watch::addresses(&addresses).filter(|address| own.as_deref() != Some(*address));
+        let peers = peers.collect::<Vec<_>>().join(",");
+        if is_of_group && !peers.is_empty() {
+            let config = ConnectionConfig::with_certificates(certificates.cloned());
+            let mut lookout = LeaderWatch::new(key, key.node_id(), &peers, &config);
+            if let Ok(leader) = lookout.leader_within(PEERS_TIMEOUT).await {
                 return Err(CommandError::Input(format!(
                     "another coordinator of the group leads, at {}: start this one without --alone, or a copy with --join TOKEN",
                     leader.address

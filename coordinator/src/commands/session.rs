@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use transport::lookout;
+use transport::leader_watch;
 
 use crate::{
     arguments::Reach,
     client::{
         Client, Target,
-        reach::{named, target, usual},
+        reach::{default_target, named_target, target},
     },
     exit::CommandError,
     ledger::time,
@@ -16,42 +16,42 @@ use crate::{
 
 /// How long to wait for the default coordinator's list of workers before starting an embedded cluster
 /// instead.
-const HERE_TIMEOUT: Duration = Duration::from_secs(1);
+const LOCAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The same timeout for a group. It must be longer than a client's search for the leader.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Where a job or a question is submitted.
-pub(super) enum Place {
+pub(super) enum Destination {
     /// A coordinator, with the connection that was used to probe it, if any.
     Cluster(Box<(Target, Option<Client>)>),
     /// An embedded cluster, with the reason if the user did not request one.
     Embedded(Option<String>),
 }
 
-impl Place {
+impl Destination {
     /// Chooses the coordinator that the user named, or else the default coordinator if it has workers.
     pub(super) async fn find(reach: &Reach, embedded: bool, quiet: bool) -> Result<Self, CommandError> {
         if embedded {
             return Ok(Self::Embedded(None));
         }
-        if let Some(target) = named(reach)? {
+        if let Some(target) = named_target(reach)? {
             return Ok(Self::Cluster(Box::new((target, None))));
         }
-        let Some(target) = usual(reach)? else {
+        let Some(target) = default_target(reach)? else {
             return Ok(Self::Embedded(Some("no coordinator is configured".to_owned())));
         };
         let address = &target.address;
         // A group may be in an election, with its workers still reconnecting.
-        let is_group = lookout::addresses(address).nth(1).is_some();
-        let patience = if is_group { GROUP_TIMEOUT } else { HERE_TIMEOUT };
+        let is_group = leader_watch::addresses(address).nth(1).is_some();
+        let timeout = if is_group { GROUP_TIMEOUT } else { LOCAL_TIMEOUT };
         let workers = async {
             let client = Client::connect(&target).await?;
             let workers = client.workers().await?;
             let count = workers.iter().filter(|worker| worker.connected || is_group).count();
             Ok::<_, CommandError>((client, count))
         };
-        match tokio::time::timeout(patience, workers).await {
+        match tokio::time::timeout(timeout, workers).await {
             Ok(Ok((client, 0))) => {
                 client.close().await;
                 Ok(Self::Embedded(Some(format!("the coordinator at {address} has no workers"))))
@@ -76,7 +76,7 @@ impl Place {
 }
 
 /// Prints that an embedded cluster is starting, and why.
-pub(super) fn say_embedded(reason: Option<&str>, workers: &str) {
+pub(super) fn announce_embedded(reason: Option<&str>, workers: &str) {
     let reason = reason.map(|reason| format!("{reason}: ")).unwrap_or_default();
     eprintln!("{reason}starting an embedded cluster of {workers}");
 }
@@ -87,13 +87,13 @@ pub(super) fn number_of_workers(count: usize) -> String {
 }
 
 /// Like [`client`], for read-only commands: if there is no leader, any reachable member answers.
-pub(super) async fn asking(reach: &Reach) -> Result<Client, CommandError> {
-    Client::connect_to_ask(&target(reach)?).await
+pub(super) async fn read_only_client(reach: &Reach) -> Result<Client, CommandError> {
+    Client::connect_read_only(&target(reach)?).await
 }
 
 /// If a follower answered, prints its address and the time of its newest entry.
 pub(super) async fn note_if_stale(client: &Client) {
-    if let Some(address) = client.told_by() {
+    if let Some(address) = client.follower_address() {
         let age =
             client.newest_entry_ms().await.map(|at_ms| format!("; its newest entry is from {}", time(at_ms)));
         eprintln!("no leader was found: this is what the one at {address} has{}", age.unwrap_or_default());

@@ -14,11 +14,11 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::json;
 use simulator::{
     Campaign, Options, Scenario, World, WorldReport,
-    options::{Faults, tolerated_with_coordinator, tolerated_without_coordinator},
-    story::Story,
+    options::{FaultLevel, tolerated_with_coordinator, tolerated_without_coordinator},
+    transcript::SimTranscript,
 };
 
-use super::telling;
+use super::simulation_report;
 use crate::{
     arguments::{Simulate, SimulatedFaults},
     exit::{CommandError, DONE, FALSE},
@@ -27,7 +27,7 @@ use crate::{
 /// The maximum number of referendums for `--show`.
 const SHOWN_MAX: u64 = 1000;
 /// The refresh interval of the progress bar.
-const BAR_PAUSE: Duration = Duration::from_millis(200);
+const BAR_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
     let options = options(arguments);
@@ -49,9 +49,9 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
 fn options(arguments: &Simulate) -> Options {
     let rounds = arguments.referendums.is_none();
     let faults = match (arguments.faults, rounds) {
-        (Some(SimulatedFaults::None), _) | (None, true) => Faults::None,
-        (Some(SimulatedFaults::Network), _) => Faults::Network,
-        (Some(SimulatedFaults::All), _) | (None, false) => Faults::All,
+        (Some(SimulatedFaults::None), _) | (None, true) => FaultLevel::None,
+        (Some(SimulatedFaults::Network), _) => FaultLevel::Network,
+        (Some(SimulatedFaults::All), _) | (None, false) => FaultLevel::All,
     };
     Options {
         nodes: arguments.nodes.or_else(|| rounds.then(|| arguments.faulty.unwrap_or(0).max(7))),
@@ -69,28 +69,28 @@ fn options(arguments: &Simulate) -> Options {
 /// Runs and prints the rounds. Returns whether all invariants held.
 fn rounds(arguments: &Simulate, options: &Options) -> bool {
     let scenario = Scenario::draw(options, arguments.seed, NonZeroU32::get(arguments.rounds)).in_rounds();
-    let (report, story) = World::new(scenario.clone()).with_story().run();
-    let Some(story) = story else { return report.violation.is_none() };
+    let (report, trace) = World::new(scenario.clone()).with_transcript().run();
+    let Some(trace) = trace else { return report.violation.is_none() };
     if arguments.json {
-        let told = telling::to_json(&scenario, &story);
+        let output = simulation_report::to_json(&scenario, &trace);
         let violation = report.violation.as_ref().map(ToString::to_string);
         println!(
             "{}",
             json!({
                 "seed": arguments.seed,
                 "bounds": bounds_json(&scenario),
-                "quorum": telling::quorum(&scenario),
-                "nodes": told.nodes,
-                "elections": told.elections,
-                "rounds": told.rounds,
+                "quorum": simulation_report::quorum(&scenario),
+                "nodes": output.nodes,
+                "elections": output.elections,
+                "rounds": output.rounds,
                 "violation": violation,
             })
         );
     } else {
-        println!("{}", telling::cast_of_characters(&scenario));
+        println!("{}", simulation_report::describe_scenario(&scenario));
         println!("{}", bounds(&scenario));
-        print!("{}", telling::rounds(&story));
-        println!("\n{}", conclusion(&report, &story));
+        print!("{}", simulation_report::rounds(&trace));
+        println!("\n{}", conclusion(&report, &trace));
     }
     report.violation.is_none()
 }
@@ -118,9 +118,9 @@ fn bounds_json(scenario: &Scenario) -> serde_json::Value {
     })
 }
 
-fn conclusion(report: &WorldReport, story: &Story) -> String {
+fn conclusion(report: &WorldReport, trace: &SimTranscript) -> String {
     let counts = &report.counts;
-    let rounds = story.rounds().count();
+    let rounds = trace.rounds().count();
     let violated = report.violation.as_ref().map(|violation| format!("\nviolated: {violation}"));
     format!(
         "{rounds} round{}: {} accepted, {} of them wrong; {} undecided; faulty nodes found: {}{}",
@@ -128,7 +128,7 @@ fn conclusion(report: &WorldReport, story: &Story) -> String {
         counts.accepted,
         counts.wrong,
         counts.undecided + counts.unfinished,
-        telling::found_in_all(story),
+        simulation_report::convicted_workers(trace),
         violated.unwrap_or_default()
     )
 }
@@ -139,10 +139,14 @@ fn campaign(arguments: &Simulate, options: Options, referendums: u64) -> bool {
     let bar = bar(referendums, arguments);
     let started = Instant::now();
     if arguments.show {
-        while let Some((scenario, story)) = campaign.run_next_with_story() {
+        while let Some((scenario, trace)) = campaign.run_next_with_transcript() {
             if !arguments.json {
-                println!("world of seed {}: {}", scenario.seed, telling::cast_of_characters(&scenario));
-                println!("{}\n", telling::rounds(&story));
+                println!(
+                    "world of seed {}: {}",
+                    scenario.seed,
+                    simulation_report::describe_scenario(&scenario)
+                );
+                println!("{}\n", simulation_report::rounds(&trace));
             }
         }
     } else {
@@ -157,9 +161,9 @@ fn campaign(arguments: &Simulate, options: Options, referendums: u64) -> bool {
         bar.finish_and_clear();
     }
     if arguments.json {
-        println!("{}", telling::campaign_json(&campaign, elapsed));
+        println!("{}", simulation_report::campaign_json(&campaign, elapsed));
     } else {
-        print!("{}", telling::campaign(&campaign, elapsed));
+        print!("{}", simulation_report::campaign(&campaign, elapsed));
     }
     campaign.totals().violated == 0
 }
@@ -173,6 +177,6 @@ fn bar(referendums: u64, arguments: &Simulate) -> Option<ProgressBar> {
     if let Ok(style) = ProgressStyle::with_template(style) {
         bar.set_style(style.progress_chars("=> "));
     }
-    bar.enable_steady_tick(BAR_PAUSE);
+    bar.enable_steady_tick(BAR_INTERVAL);
     Some(bar)
 }

@@ -4,17 +4,17 @@
 use std::{convert::Infallible, process::ExitCode};
 
 use program::{Address, interrupted};
-use transport::{Backoff, claim, identity};
+use transport::{Backoff, identity, state_lock};
 
 use crate::{
     arguments::Serve,
     client::{Client, Target},
     exit::{CommandError, DONE},
-    group::copying::Copying,
+    group::ledger_copier::LedgerCopier,
     ledger::{DATABASE_FILE, Durability},
     server::{
         ServeError,
-        disk::{Disk, Home},
+        local_ledger::{LocalLedger, StateLocation},
         state,
     },
 };
@@ -31,8 +31,12 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
         return Err(CommandError::Input(reason));
     }
     let key = identity::load_or_create(&state_dir)?;
-    let _claimed = claim::claim(&state_dir).map_err(ServeError::from)?;
-    let disk = Disk::open(Home { key: &key, state_dir: &state_dir, durability: Durability::Synced })?;
+    let _claimed = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
+    let disk = LocalLedger::open(StateLocation {
+        key: &key,
+        state_dir: &state_dir,
+        durability: Durability::Synced,
+    })?;
     // Clear the copied address, or local commands would connect to the primary coordinator.
     state::write_address(&state_dir, "").map_err(|source| CommandError::File {
         action: "write in",
@@ -40,8 +44,9 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
         source,
     })?;
     let target = Target::of_owner(coordinator.or_port(arguments.listen.port()).to_string(), &key, None);
-    let target = target.showing(&arguments.state.certificates)?;
-    let mut standby = Standby { copying: Copying::new(&state_dir, disk.clone())?, disk, is_current: None };
+    let target = target.with_certificates(&arguments.state.certificates)?;
+    let mut standby =
+        Standby { copying: LedgerCopier::new(&state_dir, disk.clone())?, disk, is_current: None };
     tokio::select! {
         Err(error) = standby.follow(&target) => Err(error),
         () = interrupted() => {
@@ -53,8 +58,8 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
 }
 
 struct Standby {
-    copying: Copying,
-    disk: Disk,
+    copying: LedgerCopier,
+    disk: LocalLedger,
     /// The last status printed: `true` for "the copy is current", `false` for "the coordinator is
     /// unreachable".
     is_current: Option<bool>,
@@ -65,14 +70,14 @@ impl Standby {
     async fn follow(&mut self, target: &Target) -> Result<Infallible, CommandError> {
         let mut backoff = Backoff::new();
         loop {
-            let away = match self.follow_once(target, &mut backoff).await {
+            let failure = match self.follow_once(target, &mut backoff).await {
                 Err(error) if error.is_broken() => error,
                 Err(CommandError::Connect(error)) if error.is_temporary() => error.into(),
                 ended => return ended,
             };
             if self.is_current.replace(false) != Some(false) {
                 eprintln!(
-                    "{away}\nif it is lost for good, stop this standing backup, and start it again without --standby-of and with \
+                    "{failure}\nif it is lost for good, stop this standing backup, and start it again without --standby-of and with \
                      the settings of that coordinator"
                 );
             }
@@ -87,17 +92,17 @@ impl Standby {
     ) -> Result<Infallible, CommandError> {
         let client = Client::connect(target).await?;
         let copy = self.disk.head().head.tree;
-        let mut coming = client.follow_ledger(copy, &self.copying.awaited()?).await?;
+        let mut stream = client.follow_ledger(copy, &self.copying.awaited()?).await?;
         loop {
-            let stretch = coming.next().await?;
-            let is_last = stretch.is_last;
-            self.copying.take(stretch, u64::MAX, &client).await?;
+            let segment = stream.next().await?;
+            let is_last = segment.is_last;
+            self.copying.append_segment(segment, u64::MAX, &client).await?;
             backoff.reset();
             if is_last && self.is_current.replace(true) != Some(true) {
                 println!("standing by for the coordinator at {}", target.address);
             }
             if is_last {
-                self.copying.let_go(&client).await?;
+                self.copying.remove_unused(&client).await?;
             }
         }
     }

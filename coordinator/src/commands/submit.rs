@@ -10,11 +10,11 @@ use std::{
 use bytes::Bytes;
 use job::plan::Plan;
 use program::interrupted;
-use wire::{domain::Axis, names::JobId};
+use wire::{domain::Axis, ids::JobId};
 
 use super::{
     abandon::abandon,
-    session::{self, Place},
+    session::{self, Destination},
 };
 use crate::{
     arguments::Submit,
@@ -25,12 +25,12 @@ use crate::{
         job_name::short,
         results_folder, summary,
     },
-    embedded::{Composition, EmbeddedCluster, EmbeddedGpus},
+    embedded::{EmbeddedCluster, EmbeddedConfig, GpuUse},
     exit::{CommandError, DONE, INTERRUPTED},
 };
 
 /// How long the command waits after Ctrl-C for a second Ctrl-C, which abandons the job.
-const FAREWELL: Duration = Duration::from_secs(3);
+const SECOND_INTERRUPT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
     let mut job = job_file::read(&arguments.job)?;
@@ -44,28 +44,28 @@ pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
         let folder = arguments.out.clone().unwrap_or_else(|| default_folder(&job.spec.name));
         results_folder::check(&folder)?;
     }
-    let is_composed = arguments.embedded_liar || arguments.no_gpu || arguments.workers.is_some();
-    if is_composed && !arguments.embedded && arguments.reach.coordinator.is_some() {
+    let has_embedded_flags = arguments.embedded_liar || arguments.no_gpu || arguments.workers.is_some();
+    if has_embedded_flags && !arguments.embedded && arguments.reach.coordinator.is_some() {
         let reason = "--embedded-liar, --no-gpu and --workers are for the embedded cluster; leave them out, or ask for \
                       it with --embedded";
         return Err(CommandError::Input(reason.to_owned()));
     }
-    let is_embedded = arguments.embedded || is_composed;
-    match Place::find(&arguments.reach, is_embedded, arguments.json).await? {
-        Place::Cluster(found) => {
+    let is_embedded = arguments.embedded || has_embedded_flags;
+    match Destination::find(&arguments.reach, is_embedded, arguments.json).await? {
+        Destination::Cluster(found) => {
             let (target, client) = *found;
             let client = match client {
                 Some(client) => client,
                 None => Client::connect(&target).await?,
             };
-            run_on((&target, client), job, &arguments, OnInterrupt::Leave).await
+            run_on((&target, client), job, &arguments, OnInterrupt::Detach).await
         }
-        Place::Embedded(_) if arguments.detach => {
+        Destination::Embedded(_) if arguments.detach => {
             let reason = "--detach needs a coordinator that keeps running; name one with --coordinator, or leave \
                           out --detach";
             Err(CommandError::Input(reason.to_owned()))
         }
-        Place::Embedded(reason) => run_embedded(job, &arguments, reason.as_deref()).await,
+        Destination::Embedded(reason) => run_embedded(job, &arguments, reason.as_deref()).await,
     }
 }
 
@@ -76,21 +76,21 @@ async fn run_embedded(
 ) -> Result<ExitCode, CommandError> {
     let needed = job.spec.policy.replicas;
     let workers = arguments.workers.map_or(needed.max(3), Into::into);
-    let asks_for_one =
+    let policy_needs_gpu =
         job.spec.policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device));
     let gpus = match () {
         // Probing for a GPU driver is slow, so skip it unless the job has a kernel.
-        () if arguments.no_gpu || !job.plan.has_kernel() => EmbeddedGpus::None,
-        () if asks_for_one => EmbeddedGpus::Any,
-        () => EmbeddedGpus::Hardware,
+        () if arguments.no_gpu || !job.plan.has_kernel() => GpuUse::None,
+        () if policy_needs_gpu => GpuUse::Any,
+        () => GpuUse::Hardware,
     };
     let programs = job.plan.files().is_some();
     let composition =
-        Composition { liar: arguments.embedded_liar, gpus, programs, ..Composition::of(workers) };
+        EmbeddedConfig { liar: arguments.embedded_liar, gpus, programs, ..EmbeddedConfig::of(workers) };
     if !arguments.json {
         let liar = if arguments.embedded_liar { " and one that is always wrong" } else { "" };
         let workers = session::number_of_workers(workers as usize);
-        session::say_embedded(reason, &format!("{workers}{liar}"));
+        session::announce_embedded(reason, &format!("{workers}{liar}"));
     }
     let cluster = tokio::select! {
         cluster = EmbeddedCluster::start(composition) => cluster?,
@@ -101,7 +101,7 @@ async fn run_embedded(
     }
     let target = cluster.target();
     let result = match Client::connect(&target).await {
-        Ok(client) => run_on((&target, client), job, arguments, OnInterrupt::Stop).await,
+        Ok(client) => run_on((&target, client), job, arguments, OnInterrupt::Abandon).await,
         Err(error) => Err(error),
     };
     cluster.stop().await;
@@ -112,9 +112,9 @@ async fn run_embedded(
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum OnInterrupt {
     /// The job continues on the remote cluster.
-    Leave,
+    Detach,
     /// The job ends with this process, which hosts the embedded cluster.
-    Stop,
+    Abandon,
 }
 
 async fn run_on(
@@ -126,7 +126,7 @@ async fn run_on(
     // Catch Ctrl-C from here on, because there may be a job to detach from or to abandon.
     let (interrupted, started) = (interrupted(), Instant::now());
     let file = job.file.clone().map(|file| Bytes::from_owner(Arc::<[u8]>::from(file)));
-    let (client, id) = client.submit_surely(&job.text, file).await?;
+    let (client, id) = client.submit_with_retry(&job.text, file).await?;
     let name = job.spec.name.clone();
     if arguments.detach {
         client.close().await;
@@ -135,13 +135,13 @@ async fn run_on(
     }
     let described = format!("job {name} ({id}): {}", describe_plan(&job.plan));
     let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), arguments.json);
-    follower.say(&described);
+    follower.print_note(&described);
     tokio::select! {
         ended = Box::pin(follower.follow(client)) => return ended,
         () = interrupted => {}
     }
-    let written = follower.leave();
-    if on_interrupt == OnInterrupt::Stop {
+    let written = follower.detach();
+    if on_interrupt == OnInterrupt::Abandon {
         abandon(Client::connect(target).await?, id).await?;
     }
     match written {
@@ -149,21 +149,21 @@ async fn run_on(
             eprintln!("interrupted; {} holds what was decided, without the last votes", folder.display());
             Ok(ExitCode::from(INTERRUPTED))
         }
-        None if on_interrupt == OnInterrupt::Leave => leave(target, id, &name).await,
+        None if on_interrupt == OnInterrupt::Detach => detach(target, id, &name).await,
         None => Err(CommandError::Interrupted),
     }
 }
 
 /// Prints how to return to the running job, and abandons the job on a second Ctrl-C.
-async fn leave(target: &Target, id: JobId, name: &str) -> Result<ExitCode, CommandError> {
+async fn detach(target: &Target, id: JobId, name: &str) -> Result<ExitCode, CommandError> {
     let again = interrupted();
     let short = short(id);
     eprintln!(
         "job {name} goes on without you\n  to follow it:  coordinator watch {short}\n  to stop it:    coordinator abandon \
          {short}, or Ctrl-C again within {} s",
-        FAREWELL.as_secs()
+        SECOND_INTERRUPT_TIMEOUT.as_secs()
     );
-    if tokio::time::timeout(FAREWELL, again).await.is_ok() {
+    if tokio::time::timeout(SECOND_INTERRUPT_TIMEOUT, again).await.is_ok() {
         eprintln!("{}", abandon(Client::connect(target).await?, id).await?);
     }
     Ok(ExitCode::from(INTERRUPTED))

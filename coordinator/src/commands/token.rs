@@ -12,7 +12,7 @@ use wire::{
 };
 
 use crate::{
-    arguments::TokenFor,
+    arguments::TokenArgs,
     exit::{CommandError, DONE},
     server::{admission::unix_now_s, state},
 };
@@ -21,7 +21,7 @@ use crate::{
 const CALENDAR_END_UNIX_S: u64 = 253_402_300_800;
 
 /// Prints a token. Tokens are derived from the coordinator's key, so the coordinator need not be running.
-pub(super) fn issue(arguments: TokenFor) -> Result<ExitCode, CommandError> {
+pub(super) fn issue(arguments: TokenArgs) -> Result<ExitCode, CommandError> {
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let operator = arguments.operator.or_else(|| arguments.coordinator.then(|| "owner".to_owned()));
     let Some(operator) = operator else {
@@ -43,7 +43,7 @@ pub(super) fn issue(arguments: TokenFor) -> Result<ExitCode, CommandError> {
     };
     let grant =
         Grant { role, operator, expires_unix_s: unix_now_s().saturating_add(arguments.expires.as_secs()) };
-    if let Err(error) = state::note_grant(&state_dir, &grant) {
+    if let Err(error) = state::record_grant(&state_dir, &grant) {
         eprintln!("`coordinator token --list` will not show this token: {error}");
     }
     // Drop trailing addresses that do not fit. One member of a group is enough, and the others are fallbacks.

@@ -7,17 +7,17 @@ use program::interrupted;
 
 use super::{agreed, session};
 use crate::{
-    arguments::{ResultOf, Watch},
+    arguments::{ResultArgs, WatchArgs},
     client::{
         follow::Follower,
-        job_name::{self, Purpose, short},
+        job_name::{self, JobAction, short},
         results_folder,
     },
     exit::{CommandError, INTERRUPTED},
 };
 
 /// Follows a job to completion, as `submit` does. Interrupting the command does not stop the job.
-pub(super) async fn run(arguments: Watch) -> Result<ExitCode, CommandError> {
+pub(super) async fn run(arguments: WatchArgs) -> Result<ExitCode, CommandError> {
     // Job names cannot contain a slash.
     let keys = arguments.keys.as_ref().or(arguments.job.as_ref().filter(|text| text.contains('/')));
     if let Some(prefix) = keys {
@@ -32,12 +32,12 @@ pub(super) async fn run(arguments: Watch) -> Result<ExitCode, CommandError> {
         results_folder::check(folder)?;
     }
     let client = session::client(&arguments.reach).await?;
-    let id = job_name::find(&client, job, Purpose::Watch).await?;
+    let id = job_name::find(&client, job, JobAction::Watch).await?;
     let mut follower = Follower::new(id, None, arguments.out, arguments.json);
     tokio::select! {
         ended = Box::pin(follower.follow(client)) => ended,
         () = interrupted() => {
-            follower.leave();
+            follower.detach();
             let id = short(id);
             eprintln!("job {id} goes on; `coordinator watch {id}` follows it again, `coordinator abandon {id}` stops it");
             Ok(ExitCode::from(INTERRUPTED))
@@ -46,9 +46,9 @@ pub(super) async fn run(arguments: Watch) -> Result<ExitCode, CommandError> {
 }
 
 /// Writes the results of a finished job.
-pub(super) async fn result(arguments: ResultOf) -> Result<ExitCode, CommandError> {
-    let client = session::asking(&arguments.reach).await?;
-    let id = job_name::find(&client, &arguments.job, Purpose::Result).await?;
+pub(super) async fn result(arguments: ResultArgs) -> Result<ExitCode, CommandError> {
+    let client = session::read_only_client(&arguments.reach).await?;
+    let id = job_name::find(&client, &arguments.job, JobAction::Result).await?;
     session::note_if_stale(&client).await;
     Follower::new(id, None, arguments.out, arguments.json).finish(client).await
 }

@@ -15,7 +15,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use transport::{ConnectionConfig, Listener, ListenerConfig, identity};
-use vote::{Config, liveness::Rhythm};
+use vote::{Config, liveness::LivenessConfig};
 use wire::{
     identity::SecretKey,
     token::{Grant, Role, Token},
@@ -29,7 +29,7 @@ use crate::{
     exit::CommandError,
     ledger::Durability,
     server::admission::unix_now_s,
-    server::{self, Behaviour, Server},
+    server::{self, Server, ServerOptions},
 };
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -41,22 +41,22 @@ pub struct EmbeddedCluster {
     stop: CancellationToken,
     key: SecretKey,
     /// The GPU worker's process, which exits when its standard input is closed.
-    program: Option<Child>,
+    gpu_process: Option<Child>,
     gpus: Vec<String>,
     sandboxes: Option<Arc<Sandboxes>>,
     // Deleted when the cluster is dropped.
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 /// The configuration of an embedded cluster.
 #[derive(Debug, Clone, Copy)]
-pub struct Composition {
+pub struct EmbeddedConfig {
     /// The number of honest workers.
     pub workers: u32,
     /// Whether to add a worker that always returns wrong outcomes.
     pub liar: bool,
     /// The GPUs that the first worker uses in addition to the CPU.
-    pub gpus: EmbeddedGpus,
+    pub gpus: GpuUse,
     /// Whether the workers run the programs of jobs.
     pub programs: bool,
     /// The cluster's directory is deleted when it stops, so only benchmarks need a durable ledger.
@@ -65,7 +65,7 @@ pub struct Composition {
 
 /// Which local GPUs an embedded cluster uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EmbeddedGpus {
+pub enum GpuUse {
     None,
     /// Hardware GPUs only.
     Hardware,
@@ -73,17 +73,11 @@ pub enum EmbeddedGpus {
     Any,
 }
 
-impl Composition {
+impl EmbeddedConfig {
     /// Returns a configuration with honest CPU workers and an in-memory ledger.
     #[must_use]
     pub fn of(workers: u32) -> Self {
-        Self {
-            workers,
-            liar: false,
-            gpus: EmbeddedGpus::None,
-            programs: false,
-            durability: Durability::Memory,
-        }
+        Self { workers, liar: false, gpus: GpuUse::None, programs: false, durability: Durability::Memory }
     }
 }
 
@@ -92,39 +86,38 @@ impl EmbeddedCluster {
     ///
     /// # Errors
     /// Fails if the coordinator or a worker does not start.
-    pub async fn start(composition: Composition) -> Result<Self, CommandError> {
-        let sandboxes = composition.programs.then(Sandboxes::beside).transpose();
+    pub async fn start(config: EmbeddedConfig) -> Result<Self, CommandError> {
+        let sandboxes = config.programs.then(Sandboxes::next_to_current_exe).transpose();
         let sandboxes = sandboxes.map_err(|error| CommandError::Embedded(error.to_string()))?.map(Arc::new);
-        let folder = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(|source| {
+        let dir = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(|source| {
             CommandError::File { action: "make a folder in", path: tempfile::env::temp_dir(), source }
         })?;
         let stop = CancellationToken::new();
-        let coordinator_dir = folder.path().join("coordinator");
+        let coordinator_dir = dir.path().join("coordinator");
         let key = identity::load_or_create(&coordinator_dir)?;
         let listen = (Ipv4Addr::LOCALHOST, 0).into();
         let listener =
             Listener::bind(&key, listen, ListenerConfig::default()).map_err(server::ServeError::from)?;
         let vote = Config {
             electorate_closed: true,
-            liveness: Some(Rhythm::default()),
-            hears_everybody: composition.liar,
+            liveness: Some(LivenessConfig::default()),
+            awaits_all_workers: config.liar,
             ..Config::default()
         };
-        let behaviour = Behaviour { vote, keep_bytes: u64::MAX };
-        let server =
-            server::start(&key, listener, &coordinator_dir, composition.durability, behaviour, &stop)?;
+        let options = ServerOptions { vote, keep_bytes: u64::MAX };
+        let server = server::start(&key, listener, &coordinator_dir, config.durability, options, &stop)?;
         let stop_workers = stop.child_token();
         let (workers, gpus) = (JoinSet::new(), Vec::new());
         let mut cluster =
-            Self { server, workers, stop_workers, stop, key, program: None, gpus, sandboxes, folder };
-        let total = composition.workers + u32::from(composition.liar);
-        let threads = worker::config::threads_available().get() / composition.workers.max(1) as usize;
+            Self { server, workers, stop_workers, stop, key, gpu_process: None, gpus, sandboxes, dir };
+        let total = config.workers + u32::from(config.liar);
+        let threads = worker::config::threads_available().get() / config.workers.max(1) as usize;
         let threads = NonZeroUsize::new(threads).unwrap_or(NonZeroUsize::MIN);
-        if composition.liar {
+        if config.liar {
             cluster.add_worker("embedded-liar".to_owned(), threads, "wrong-always".parse().ok());
         }
-        let is_first_on_gpu = cluster.start_program(composition.gpus, "embedded-1", threads).await;
-        for number in 1 + u32::from(is_first_on_gpu)..=composition.workers {
+        let is_first_on_gpu = cluster.start_gpu_worker(config.gpus, "embedded-1", threads).await;
+        for number in 1 + u32::from(is_first_on_gpu)..=config.workers {
             cluster.add_worker(format!("embedded-{number}"), threads, None);
         }
         cluster.wait_for_workers_in_time(total).await?;
@@ -142,19 +135,19 @@ impl EmbeddedCluster {
 
     /// Starts the GPU worker's process. Returns `false` if no GPU is wanted or available, or if the
     /// executable is missing.
-    async fn start_program(&mut self, gpus: EmbeddedGpus, name: &str, threads: NonZeroUsize) -> bool {
+    async fn start_gpu_worker(&mut self, gpus: GpuUse, name: &str, threads: NonZeroUsize) -> bool {
         let wanted = match gpus {
-            EmbeddedGpus::None => return false,
-            EmbeddedGpus::Hardware => "hardware",
-            EmbeddedGpus::Any => "any",
+            GpuUse::None => return false,
+            GpuUse::Hardware => "hardware",
+            GpuUse::Any => "any",
         };
-        let beside = std::env::current_exe().ok();
+        let own_path = std::env::current_exe().ok();
         let Some(path) =
-            beside.map(|path| path.with_file_name(format!("worker{}", std::env::consts::EXE_SUFFIX)))
+            own_path.map(|path| path.with_file_name(format!("worker{}", std::env::consts::EXE_SUFFIX)))
         else {
             return false;
         };
-        let (state_dir, token) = (self.folder.path().join(name), self.folder.path().join("token"));
+        let (state_dir, token) = (self.dir.path().join(name), self.dir.path().join("token"));
         // Only the owner can read the directory, so the token is safe there.
         if std::fs::write(&token, self.token().to_text()).is_err() {
             return false;
@@ -176,7 +169,7 @@ impl EmbeddedCluster {
                 client.workers().await.unwrap_or_default().into_iter().flat_map(|worker| worker.engines);
             self.gpus = engines.filter(|engine| engine.starts_with("gpu ")).collect();
             if !self.gpus.is_empty() {
-                self.program = Some(program);
+                self.gpu_process = Some(program);
                 client.close().await;
                 return true;
             }
@@ -187,7 +180,7 @@ impl EmbeddedCluster {
     fn add_worker(&mut self, name: String, threads: NonZeroUsize, misbehaviour: Option<Misbehaviour>) {
         let config = WorkerConfig {
             coordinator: self.token().into(),
-            state_dir: self.folder.path().join(&name),
+            state_dir: self.dir.path().join(&name),
             threads,
             name,
             gpus: Arc::new(NoGpus),
@@ -195,7 +188,7 @@ impl EmbeddedCluster {
             checkpoint_every: CHECKPOINT_EVERY_DEFAULT,
             misbehaviour,
             connection: ConnectionConfig::default(),
-            outlives: false,
+            persistent: false,
             drain: CancellationToken::new(),
         };
         self.workers.spawn(worker::service::run(config, self.stop_workers.child_token()));
@@ -234,15 +227,15 @@ impl EmbeddedCluster {
     }
 
     /// Returns the cluster's temporary state directory.
-    pub fn folder(&self) -> &Path {
-        self.folder.path()
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
     }
 
     /// Stops the workers, then the coordinator, and removes their state.
     pub async fn stop(mut self) {
         self.stop_workers.cancel();
         while self.workers.join_next().await.is_some() {}
-        if let Some(mut program) = self.program.take() {
+        if let Some(mut program) = self.gpu_process.take() {
             drop(program.stdin.take());
             // If the process does not exit in time, dropping it kills it.
             let _ = tokio::time::timeout(JOIN_TIMEOUT, program.wait()).await;

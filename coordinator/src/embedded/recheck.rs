@@ -3,15 +3,15 @@
 
 use std::{sync::Arc, time::Duration};
 
-use job::{outcome::Outcome, plan::Plan, programs::Told, task::Task};
+use job::{outcome::Outcome, plan::Plan, programs::RunReport, task::Task};
 pub use worker::estimate;
-use worker::programs::AtHome;
+use worker::programs::LocalPrograms;
 
 /// The runs of two executions of a task, and the duration of the second execution.
-pub type Tries = ([Vec<Told>; 2], Duration);
+pub type TrialRuns = ([Vec<RunReport>; 2], Duration);
 
 /// Recomputes the tasks of one job.
-pub struct Recheck(Option<Arc<AtHome>>);
+pub struct Recheck(Option<Arc<LocalPrograms>>);
 
 impl Recheck {
     /// Prepares to recompute the tasks of `plan`.
@@ -19,7 +19,7 @@ impl Recheck {
     /// # Errors
     /// Returns the reason why this machine cannot compute the job.
     pub fn of(plan: &Plan) -> Result<Self, String> {
-        AtHome::of(plan).map(Self).map_err(|error| error.to_string())
+        LocalPrograms::of(plan).map(Self).map_err(|error| error.to_string())
     }
 
     /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
@@ -32,7 +32,7 @@ impl Recheck {
         if let Some(programs) = &self.0
             && let Ok(outcome) = Outcome::from_bytes(&bytes, bytes.len())
         {
-            programs.note(index, &outcome);
+            programs.record(index, &outcome);
         }
         Ok(bytes)
     }
@@ -42,14 +42,14 @@ impl Recheck {
 ///
 /// # Errors
 /// Returns the reason why the program cannot be used.
-pub fn try_out(plan: &Plan) -> Result<Option<Tries>, String> {
-    let programs = AtHome::of(plan).map_err(|error| error.to_string())?;
-    programs.map(|programs| programs.try_out(plan)).transpose()
+pub fn try_out(plan: &Plan) -> Result<Option<TrialRuns>, String> {
+    let programs = LocalPrograms::of(plan).map_err(|error| error.to_string())?;
+    programs.map(|programs| programs.trial_run(plan)).transpose()
 }
 
 /// Computes the integer part and the first `decimals` decimals of a task's value. Returns `None` if the task
 /// does not ask for decimals or cannot be computed here.
 pub fn first_decimals(task: &Task, decimals: u64) -> Option<String> {
-    let bytes = worker::alone::outcome_of(&task.beginning(decimals)?, None).ok()?;
+    let bytes = worker::alone::outcome_of(&task.prefix(decimals)?, None).ok()?;
     Outcome::digits_in(&bytes).map(str::to_owned)
 }

@@ -13,14 +13,14 @@ use wire::{
     merkle::TreeRoot,
 };
 
-use super::peers::{ask, others};
-use crate::{ledger::Reader, server::disk::Disk};
+use super::peers::{call, other_members};
+use crate::{ledger::LedgerReader, server::local_ledger::LocalLedger};
 
 /// How long a member may take to sign. The certificate omits the signature of a slower member.
-const PATIENCE: Duration = Duration::from_millis(500);
+const SIGN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Returns the root of the ledger's first `size` entries.
-pub(super) async fn root(ledger: &Reader, size: u64) -> Option<TreeRoot> {
+pub(super) async fn root(ledger: &LedgerReader, size: u64) -> Option<TreeRoot> {
     let ledger = ledger.clone();
     task::spawn_blocking(move || ledger.root(size)).await.ok()?.ok()
 }
@@ -34,20 +34,20 @@ fn voters(group: &Group) -> BTreeSet<u64> {
 /// Signs `tree` for a peer if it is a prefix of the local ledger.
 pub(super) async fn sign(
     (group, key): (&Group, Option<&SecretKey>),
-    disk: &Disk,
+    disk: &LocalLedger,
     tree: TreeRoot,
 ) -> GroupResponse {
     let refused = |reason: &str| GroupResponse::Refused(reason.to_owned());
     let Some(key) = key else { return refused("this coordinator has no key of its own") };
     // Entries that were just committed may not be applied here yet.
     let mut progress = disk.progress();
-    let is_there = progress.wait_for(|progress| progress.head.head.tree.size >= tree.size);
-    if timeout(PATIENCE, is_there).await.is_err() {
+    let applied = progress.wait_for(|progress| progress.head.head.tree.size >= tree.size);
+    if timeout(SIGN_TIMEOUT, applied).await.is_err() {
         return refused("the ledger here does not have that many entries");
     }
     // Sync before signing. Otherwise a power failure could lose the signed entries, and others could replace
     // them.
-    if disk.settle().await.is_err() {
+    if disk.sync().await.is_err() {
         return refused("the disk here has failed");
     }
     if root(disk.reader(), tree.size).await != Some(tree) {
@@ -62,20 +62,20 @@ pub(super) async fn sign(
 }
 
 /// Collects the signatures of all reachable members on `tree`. Returns `None` if no member signs.
-pub(super) async fn gather(
+pub(super) async fn collect_signatures(
     (group, key): (&Group, Option<SecretKey>),
-    disk: &Disk,
+    disk: &LocalLedger,
     tree: TreeRoot,
 ) -> Option<Cosigned> {
     let (ledger, members) = (disk.head().head.coordinator, voters(group));
     let own = key.map(|key| Cosignature::new(&key, ledger, tree, &members));
     // The heartbeat of this check tells the followers the current commit index.
-    let _ = group.lead().await;
-    let mut asked = JoinSet::new();
-    for member in others(group) {
+    let _ = group.confirm_leadership().await;
+    let mut requests = JoinSet::new();
+    for member in other_members(group) {
         if let Some(connection) = group.connection(&member) {
-            asked.spawn(async move {
-                match timeout(PATIENCE, ask(&connection, GroupRequest::Cosign(tree))).await {
+            requests.spawn(async move {
+                match timeout(SIGN_TIMEOUT, call(&connection, GroupRequest::Cosign(tree))).await {
                     Ok(Ok(GroupResponse::Cosigned(signed))) => Some(signed),
                     answer => {
                         debug!(?answer, address = %member.address, "a head was not cosigned");
@@ -86,8 +86,8 @@ pub(super) async fn gather(
         }
     }
     // Like the peers, sign only durable entries.
-    let own = if disk.settle().await.is_ok() { own } else { None };
-    let theirs = asked.join_all().await.into_iter().flatten();
+    let own = if disk.sync().await.is_ok() { own } else { None };
+    let theirs = requests.join_all().await.into_iter().flatten();
     // During a membership change, a peer may have signed for a different set of voters.
     let signatures = own.into_iter().chain(theirs);
     let signatures: BTreeSet<Cosignature> =

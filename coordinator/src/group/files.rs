@@ -22,18 +22,18 @@ use wire::{
 };
 
 use crate::{
-    ledger::{Durability, Progress, Reader},
-    server::{client_link::standby::Source, outcomes::AcceptedOutcomes},
+    ledger::{CommitProgress, Durability, LedgerReader},
+    server::{client_link::standby::StandbySource, outcomes::AcceptedOutcomes},
 };
 
 #[derive(Clone)]
 pub(super) struct SharedFiles {
     state_dir: PathBuf,
-    ledger: Reader,
+    ledger: LedgerReader,
 }
 
 impl SharedFiles {
-    pub(super) fn new(state_dir: &Path, ledger: Reader) -> Self {
+    pub(super) fn new(state_dir: &Path, ledger: LedgerReader) -> Self {
         Self { state_dir: state_dir.to_owned(), ledger }
     }
 
@@ -58,12 +58,12 @@ impl SharedFiles {
             Err(BlobError::Absent { .. } | BlobError::WrongBytes { .. }) => return Ok(false),
             Err(error) => return Err(io::Error::other(error)),
         };
-        let here = self.clone();
-        let kept = task::spawn_blocking(move || here.keep(file, bytes.into()));
-        kept.await.map_err(io::Error::other)?.map(|()| true)
+        let this = self.clone();
+        let stored = task::spawn_blocking(move || this.store(file, bytes.into()));
+        stored.await.map_err(io::Error::other)?.map(|()| true)
     }
 
-    fn keep(&self, file: BlobName, bytes: Bytes) -> io::Result<()> {
+    fn store(&self, file: BlobName, bytes: Bytes) -> io::Result<()> {
         match file {
             BlobName::Outcome(digest) => self.outcomes()?.put(digest, bytes),
             BlobName::ExpressionFile(digest) => {
@@ -86,17 +86,17 @@ impl SharedFiles {
     }
 
     /// Returns the source from which another coordinator can stream this ledger.
-    pub(super) fn source(&self, progress: watch::Receiver<Progress>) -> io::Result<Source> {
+    pub(super) fn source(&self, progress: watch::Receiver<CommitProgress>) -> io::Result<StandbySource> {
         let outcomes = self.outcomes()?;
-        for digest in outcomes.left_behind() {
+        for digest in outcomes.on_disk() {
             outcomes.adopt_unread(digest);
         }
-        Ok(Source { ledger: self.ledger.clone(), outcomes: Arc::new(outcomes), progress })
+        Ok(StandbySource { ledger: self.ledger.clone(), outcomes: Arc::new(outcomes), progress })
     }
 
     /// Lists all local files.
     pub(super) fn names(&self) -> io::Result<BTreeSet<BlobName>> {
-        let outcomes = self.outcomes()?.left_behind().into_iter().map(BlobName::Outcome);
+        let outcomes = self.outcomes()?.on_disk().into_iter().map(BlobName::Outcome);
         Ok(outcomes
             .chain(self.ledger.files().store().on_disk().into_iter().map(BlobName::ExpressionFile))
             .collect())

@@ -10,8 +10,8 @@ use std::{
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
 use transport::{
-    Backoff, CertificateFiles, CloseCode, Connection, ConnectionConfig, FrameError, Lookout, Opening, Stream,
-    connect_with, identity, lookout,
+    Backoff, CertificateFiles, CloseCode, Connection, ConnectionConfig, FrameError, LeaderWatch, Opening,
+    Stream, connect_with, identity, leader_watch,
 };
 use wire::{
     group::{GroupRequest, GroupResponse},
@@ -21,18 +21,18 @@ use wire::{
     token::{Credential, Token},
 };
 
-use super::{circle, files::SharedFiles, membership::Membership, peers};
+use super::{files::SharedFiles, membership::Membership, peer_service, peers};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
     ledger::{DATABASE_FILE, restore_head},
-    server::disk::Disk,
+    server::local_ledger::LocalLedger,
 };
 
 /// The timeout for connecting, and for the response to a hello.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a starting member waits for the group's member list. The group may be starting too.
-const KNOWN_TIMEOUT: Duration = Duration::from_secs(2);
+const MEMBERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Prepares `state_dir` for a new member of the group that `token` names. `votes` selects whether the member
 /// asks to be a voter. Does nothing if the directory already belongs to a member. The caller must hold the
@@ -72,7 +72,7 @@ pub async fn join(
         }
     }
     // A member number is never reused.
-    Membership::forget(state_dir).map_err(failed("write in"))?;
+    Membership::delete(state_dir).map_err(failed("write in"))?;
     // Write the membership first, so that an interrupted join cannot start as a standalone coordinator.
     let membership = Membership::new(state_dir, address).map_err(failed("write in"))?;
     let membership = Membership { joins: Some(token.address.clone()), votes, ..membership };
@@ -80,7 +80,7 @@ pub async fn join(
     let key = if has_key {
         identity::load_or_create(state_dir)?
     } else {
-        let key = fetch_key(token, &ConnectionConfig::showing(certificates.clone())).await?;
+        let key = fetch_key(token, &ConnectionConfig::with_certificates(certificates.clone())).await?;
         identity::load_or_store(state_dir, &key)?
     };
     // Connect even if the ledger is already here: the token may be this machine's own, with no group behind
@@ -91,7 +91,7 @@ pub async fn join(
         let unfinished = state_dir.join(format!(".{DATABASE_FILE}"));
         let file = OpenOptions::new().write(true).create(true).truncate(true).open(&unfinished);
         let mut file = file.map_err(failed("write in"))?;
-        client.ledger(|piece| file.write_all(piece).map_err(failed("write in"))).await?;
+        client.ledger(|chunk| file.write_all(chunk).map_err(failed("write in"))).await?;
         file.sync_all().map_err(failed("write in"))?;
         fs::rename(unfinished, database).map_err(failed("write in"))?;
         restore_head(state_dir)?;
@@ -103,7 +103,7 @@ pub async fn join(
 /// Returns whether the group reports that this coordinator was removed from it.
 pub(super) async fn was_removed(state_dir: &Path, target: &Target) -> bool {
     let members = async { Client::connect(target).await?.members().await };
-    let Ok(Ok(members)) = timeout(KNOWN_TIMEOUT, members).await else { return false };
+    let Ok(Ok(members)) = timeout(MEMBERS_TIMEOUT, members).await else { return false };
     // A coordinator that is still joining is not listed either.
     let membership =
         Membership::read(state_dir).ok().flatten().filter(|membership| membership.joins.is_none());
@@ -119,7 +119,7 @@ async fn greet_any(
     config: &ConnectionConfig,
 ) -> Result<(Connection, Stream), CommandError> {
     let mut failed = None;
-    for address in lookout::addresses(&token.address) {
+    for address in leader_watch::addresses(&token.address) {
         match greet(key, token, address, config).await {
             Err(CommandError::Connect(error)) if error.is_temporary() => failed = Some(error),
             greeted => return greeted,
@@ -138,11 +138,11 @@ async fn greet(
     config: &ConnectionConfig,
 ) -> Result<(Connection, Stream), CommandError> {
     let credential = Some(Credential::from(token));
-    let connection = connect_with(key, token.coordinator, address, ANSWER_TIMEOUT, config).await?;
+    let connection = connect_with(key, token.coordinator, address, RESPONSE_TIMEOUT, config).await?;
     let hello =
         Hello { protocol_version: PROTOCOL_VERSION, credential, introduction: Introduction::Coordinator };
     let mut stream = connection.open_stream(&Opening::Control(hello)).await?;
-    match stream.reader.require_within::<Welcome>(ANSWER_TIMEOUT).await {
+    match stream.reader.require_within::<Welcome>(RESPONSE_TIMEOUT).await {
         Ok(Welcome::Accepted { .. }) => Ok((connection, stream)),
         Ok(Welcome::Refused { reason, .. }) => Err(CommandError::Refused(reason)),
         Err(error) if error.is_bad_input() || matches!(error, FrameError::Ended { .. }) => {
@@ -158,10 +158,10 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)
         .map_err(|error| CommandError::Runtime(std::io::Error::other(error.to_string())))?;
-    let stranger = SecretKey::from_seed(&seed);
-    let (connection, _conversation) = greet_any(&stranger, token, config).await?;
-    let answer = peers::ask(&connection, GroupRequest::Key).await?;
-    connection.close_and_tell(CloseCode::Finished, "received the key").await;
+    let temporary_key = SecretKey::from_seed(&seed);
+    let (connection, _control) = greet_any(&temporary_key, token, config).await?;
+    let answer = peers::call(&connection, GroupRequest::Key).await?;
+    connection.close_and_flush(CloseCode::Finished, "received the key").await;
     match answer {
         GroupResponse::Key(seed) if SecretKey::from_seed(&seed).node_id() == token.coordinator => {
             Ok(SecretKey::from_seed(&seed))
@@ -172,23 +172,23 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
 }
 
 /// Asks the leader to admit this coordinator, and retries until it does.
-pub(super) async fn be_admitted(
+pub(super) async fn request_admission(
     target: Target,
     membership: Membership,
     state_dir: PathBuf,
-    (disk, files): (Disk, SharedFiles),
+    (disk, files): (LocalLedger, SharedFiles),
 ) {
     let Target { key, coordinator, address, .. } = &target;
     let config = target.connection();
-    let mut lookout = Lookout::new(key, *coordinator, address, &config);
-    let (mut said, mut backoff) = (String::new(), Backoff::between_ms(50, 400));
+    let mut leader_watch = LeaderWatch::new(key, *coordinator, address, &config);
+    let (mut last_reason, mut backoff) = (String::new(), Backoff::between_ms(50, 400));
     loop {
-        let leader = lookout.leader().await.address;
-        match ask_once(&target, &membership, (&disk, &files), &leader, &config).await {
+        let leader = leader_watch.leader().await.address;
+        match request_once(&target, &membership, (&disk, &files), &leader, &config).await {
             Ok(GroupResponse::Done) => break,
-            Ok(GroupResponse::Refused(reason)) if said != reason => {
+            Ok(GroupResponse::Refused(reason)) if last_reason != reason => {
                 warn!(%reason, %leader, "this coordinator was not admitted to the group; retrying");
-                said = reason;
+                last_reason = reason;
             }
             answer => debug!(?answer, "retrying the request to join the group"),
         }
@@ -200,26 +200,26 @@ pub(super) async fn be_admitted(
     }
 }
 
-async fn ask_once(
+async fn request_once(
     target: &Target,
     membership: &Membership,
-    (disk, files): (&Disk, &SharedFiles),
+    (disk, files): (&LocalLedger, &SharedFiles),
     leader: &str,
     config: &ConnectionConfig,
 ) -> Result<GroupResponse, CommandError> {
-    let connection = connect_with(&target.key, target.coordinator, leader, ANSWER_TIMEOUT, config).await?;
+    let connection = connect_with(&target.key, target.coordinator, leader, RESPONSE_TIMEOUT, config).await?;
     let hello = Hello {
         protocol_version: PROTOCOL_VERSION,
         credential: None,
         introduction: Introduction::Coordinator,
     };
-    let _conversation = connection.open_stream(&Opening::Control(hello)).await?;
+    let _control = connection.open_stream(&Opening::Control(hello)).await?;
     // Once this member votes, the others may leave, so it must have every file first.
-    let gathered = circle::gather_from(files, &connection).await;
+    let gathered = peer_service::fetch_files_from(files, &connection).await;
     gathered.map_err(|error| CommandError::Broken(error.to_string()))?;
     let Membership { member, address, votes, .. } = membership.clone();
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
-    let answer = peers::ask(&connection, request).await?;
+    let answer = peers::call(&connection, request).await?;
     connection.close(CloseCode::Finished, "done");
     Ok(answer)
 }

@@ -7,14 +7,14 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 use tracing::warn;
-use transport::{folder::sync_names, identity};
+use transport::{directory::sync_directory, identity};
 use wire::identity::SecretKey;
 
 /// The subdirectory of the state directory with the data that is specific to this member. A backup must not
 /// include it.
-pub const GROUP_FOLDER: &str = "group";
+pub const GROUP_DIR: &str = "group";
 /// The name of that subdirectory while it is being deleted.
-pub const LEFT_FOLDER: &str = "group.left";
+pub const LEFT_DIR: &str = "group.left";
 const FILE: &str = "member.json";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ impl Membership {
     /// # Errors
     /// Fails if the key cannot be created or stored.
     pub fn new(state_dir: &Path, address: String) -> io::Result<Self> {
-        let key = identity::load_or_create(&state_dir.join(GROUP_FOLDER)).map_err(io::Error::other)?;
+        let key = identity::load_or_create(&state_dir.join(GROUP_DIR)).map_err(io::Error::other)?;
         let member = key.node_id().number();
         Ok(Self { member, address, joins: None, founds: false, votes: votes(), leaves: false })
     }
@@ -58,8 +58,8 @@ impl Membership {
     /// none.
     #[must_use]
     pub fn key(&self, state_dir: &Path) -> Option<SecretKey> {
-        let folder = state_dir.join(GROUP_FOLDER);
-        let key = identity::load(&folder).inspect_err(|error| warn!(%error, "no head will be signed here"));
+        let dir = state_dir.join(GROUP_DIR);
+        let key = identity::load(&dir).inspect_err(|error| warn!(%error, "no head will be signed here"));
         key.ok().flatten().filter(|key| key.node_id().number() == self.member)
     }
 
@@ -80,44 +80,44 @@ impl Membership {
     /// # Errors
     /// Fails on a disk error.
     pub fn write(&self, state_dir: &Path) -> io::Result<()> {
-        let folder = state_dir.join(GROUP_FOLDER);
-        fs::create_dir_all(&folder)?;
-        let unfinished = tempfile::NamedTempFile::new_in(&folder)?;
+        let dir = state_dir.join(GROUP_DIR);
+        fs::create_dir_all(&dir)?;
+        let unfinished = tempfile::NamedTempFile::new_in(&dir)?;
         serde_json::to_writer_pretty(&unfinished, self)?;
         unfinished.as_file().sync_all()?;
         unfinished.persist(file(state_dir)).map_err(|error| error.error)?;
-        sync_names(&folder)?;
-        sync_names(state_dir)
+        sync_directory(&dir)?;
+        sync_directory(state_dir)
     }
 
     /// Deletes the membership and all other group data.
     ///
     /// # Errors
     /// Fails on a disk error.
-    pub fn forget(state_dir: &Path) -> io::Result<()> {
-        let (folder, left) = (state_dir.join(GROUP_FOLDER), state_dir.join(LEFT_FOLDER));
+    pub fn delete(state_dir: &Path) -> io::Result<()> {
+        let (dir, left) = (state_dir.join(GROUP_DIR), state_dir.join(LEFT_DIR));
         // Rename first to make the removal atomic, because a partial log is worse than none.
         remove(&left)?;
-        match fs::rename(folder, &left) {
+        match fs::rename(dir, &left) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => sync_names(state_dir)?,
+            _ => sync_directory(state_dir)?,
         }
         remove(&left)
     }
 
     /// Returns the directory in which older versions stored the Raft log.
-    pub fn log_folder(state_dir: &Path) -> PathBuf {
-        state_dir.join(GROUP_FOLDER).join("log")
+    pub fn old_log_dir(state_dir: &Path) -> PathBuf {
+        state_dir.join(GROUP_DIR).join("log")
     }
 }
 
-fn remove(folder: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(folder) {
+fn remove(dir: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(dir) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }
 }
 
 fn file(state_dir: &Path) -> PathBuf {
-    state_dir.join(GROUP_FOLDER).join(FILE)
+    state_dir.join(GROUP_DIR).join(FILE)
 }

@@ -7,31 +7,31 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `office.rs` | runs the coordinator as standalone, follower or leader |
+//! | `lifecycle.rs` | runs the coordinator as standalone, follower or leader |
 //! | `membership.rs` | stores this coordinator's membership on disk |
 //! | `proposer.rs` | proposes the vote's entries to the group while this coordinator leads |
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
-//! | `circle.rs` | serves and sends requests between coordinators |
+//! | `peer_service.rs` | serves and sends requests between coordinators |
 //! | `monitor.rs` | probes the other members and warns the operator |
 //! | `files.rs` | replicates long outcomes and expression files, which the ledger refers to by digest |
 //! | `cosigning.rs` | collects the members' signatures on a ledger root |
-//! | `copying.rs` | copies missing entries from a running coordinator |
-//! | `legacy.rs` | makes a member standalone after its group is lost |
+//! | `ledger_copier.rs` | copies missing entries from a running coordinator |
+//! | `standalone.rs` | makes a member standalone after its group is lost |
 //! | `joining.rs` | fetches the key and the ledger for a new member |
 
-mod circle;
-pub mod copying;
 mod cosigning;
 mod files;
 pub mod joining;
-mod legacy;
+pub mod ledger_copier;
+mod lifecycle;
 mod membership;
 mod monitor;
-mod office;
+mod peer_service;
 mod peers;
 mod proposer;
 mod shared_ledger;
+mod standalone;
 
-pub use legacy::{go_alone, overlay_log};
-pub use membership::{GROUP_FOLDER, LEFT_FOLDER, Membership};
-pub use office::{Office, start};
+pub use lifecycle::{CoordinatorConfig, start};
+pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
+pub use standalone::{force_standalone, overlay_log};

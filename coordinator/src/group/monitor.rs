@@ -17,12 +17,12 @@ use wire::{
 };
 
 use super::{
-    circle::{Circle, record_move},
-    peers::{ask, others},
+    peer_service::{PeerService, record_move},
+    peers::{call, other_members},
 };
 use crate::{
     ledger::unix_now_ms,
-    server::core::{Asked, Event},
+    server::core::{CoreEvent, CoreRequest},
 };
 
 const PERIOD: Duration = Duration::from_millis(500);
@@ -31,29 +31,29 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const AWAY_AFTER: Duration = Duration::from_secs(2);
 
 /// Runs until it is dropped. The loops are separate so that a stalled disk does not delay the probes.
-pub(super) async fn run(circle: &Circle, state_dir: &Path) {
+pub(super) async fn run(peers: &PeerService, state_dir: &Path) {
     tokio::join!(
-        probe_members(circle),
-        measure_locally(circle, state_dir),
-        log_warnings(circle.health.subscribe())
+        probe_members(peers),
+        measure_locally(peers, state_dir),
+        log_warnings(peers.health.subscribe())
     );
 }
 
-async fn probe_members(circle: &Circle) {
+async fn probe_members(peers: &PeerService) {
     let mut failing_since: BTreeMap<u64, Instant> = BTreeMap::new();
     loop {
         sleep(PERIOD).await;
-        let Some(group) = circle.group() else { continue };
-        let probes: JoinSet<_> = others(&group)
+        let Some(group) = peers.group() else { continue };
+        let probes: JoinSet<_> = other_members(&group)
             .into_iter()
             .map(|member| {
-                let (group, own_address) = (group.clone(), circle.address.clone());
+                let (group, own_address) = (group.clone(), peers.address.clone());
                 async move { (probe(&group, &member, own_address).await, member) }
             })
             .collect();
         let (mut away, mut clock_offsets_ms) = (Vec::new(), BTreeMap::new());
         for (probed, member) in probes.join_all().await {
-            if let Probed::Answer { clock_offset_ms } = probed {
+            if let ProbeResult::Reachable { clock_offset_ms } = probed {
                 failing_since.remove(&member.number);
                 clock_offsets_ms.extend(clock_offset_ms.map(|offset_ms| (member.address, offset_ms)));
             } else if failing_since.entry(member.number).or_insert_with(Instant::now).elapsed() >= AWAY_AFTER
@@ -63,7 +63,7 @@ async fn probe_members(circle: &Circle) {
         }
         let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
-        circle.health.send_modify(|health| {
+        peers.health.send_modify(|health| {
             health.majority_lost = majority_lost;
             health.away = away.into_iter().map(|member| member.address).collect();
             health.clock_offsets_ms = clock_offsets_ms;
@@ -71,15 +71,15 @@ async fn probe_members(circle: &Circle) {
     }
 }
 
-enum Probed {
-    Silence,
-    Answer { clock_offset_ms: Option<i64> },
+enum ProbeResult {
+    Unreachable,
+    Reachable { clock_offset_ms: Option<i64> },
 }
 
-async fn probe(group: &Group, member: &Member, address: String) -> Probed {
-    let Some(connection) = group.connection(member) else { return Probed::Silence };
+async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
+    let Some(connection) = group.connection(member) else { return ProbeResult::Unreachable };
     let sent = Instant::now();
-    match timeout(PROBE_TIMEOUT, ask(&connection, GroupRequest::Probe { member: group.member(), address }))
+    match timeout(PROBE_TIMEOUT, call(&connection, GroupRequest::Probe { member: group.member(), address }))
         .await
     {
         Ok(Ok(GroupResponse::Probed { now_ms, moved_to })) => {
@@ -88,23 +88,23 @@ async fn probe(group: &Group, member: &Member, address: String) -> Probed {
             }
             // The response is stale if this process was suspended in the meantime.
             let is_fresh = sent.elapsed() <= PROBE_TIMEOUT;
-            Probed::Answer {
+            ProbeResult::Reachable {
                 clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
             }
         }
         // An older version ends the stream when it does not know the request.
-        Ok(_) if connection.close_reason().is_none() => Probed::Answer { clock_offset_ms: None },
-        _ => Probed::Silence,
+        Ok(_) if connection.close_reason().is_none() => ProbeResult::Reachable { clock_offset_ms: None },
+        _ => ProbeResult::Unreachable,
     }
 }
 
-async fn measure_locally(circle: &Circle, state_dir: &Path) {
+async fn measure_locally(peers: &PeerService, state_dir: &Path) {
     loop {
         let state_dir = state_dir.to_owned();
         let free_disk_bytes = task::spawn_blocking(move || free_bytes(&state_dir)).await.ok().flatten();
-        let oldest_question_ms = oldest_question_ms(circle).await.unwrap_or(0);
-        circle.health.send_modify(|health| {
-            health.ledger_ahead_ms = circle.disk.head().head.at_ms.saturating_sub(unix_now_ms());
+        let oldest_question_ms = oldest_question_ms(peers).await.unwrap_or(0);
+        peers.health.send_modify(|health| {
+            health.ledger_ahead_ms = peers.disk.head().head.at_ms.saturating_sub(unix_now_ms());
             health.free_disk_bytes = free_disk_bytes;
             health.oldest_question_ms = oldest_question_ms;
         });
@@ -112,15 +112,15 @@ async fn measure_locally(circle: &Circle, state_dir: &Path) {
     }
 }
 
-fn free_bytes(folder: &Path) -> Option<u64> {
-    let disk = nix::sys::statvfs::statvfs(folder).ok()?;
+fn free_bytes(dir: &Path) -> Option<u64> {
+    let disk = nix::sys::statvfs::statvfs(dir).ok()?;
     u64::try_from(u128::from(disk.blocks_available()) * u128::from(disk.fragment_size())).ok()
 }
 
-async fn oldest_question_ms(circle: &Circle) -> Option<u64> {
+async fn oldest_question_ms(peers: &PeerService) -> Option<u64> {
     let (reply, age_ms) = oneshot::channel();
-    let events = circle.duty.borrow().serves.as_ref()?.events.clone();
-    events.send(Event::Asked(Asked::OldestQuestion(reply))).await.ok()?;
+    let events = peers.role.borrow().context.as_ref()?.events.clone();
+    events.send(CoreEvent::Request(CoreRequest::OldestQuestion(reply))).await.ok()?;
     drop(events);
     age_ms.await.ok()?
 }

@@ -4,7 +4,7 @@ use group::{Group, Member};
 use transport::{Connection, FrameError, Opening};
 use wire::group::{GroupRequest, GroupResponse};
 
-pub(super) fn others(group: &Group) -> Vec<Member> {
+pub(super) fn other_members(group: &Group) -> Vec<Member> {
     let members = group.views().now().members;
     members.into_iter().filter(|member| member.number != group.member()).collect()
 }
@@ -13,7 +13,10 @@ pub(super) fn others(group: &Group) -> Vec<Member> {
 ///
 /// # Errors
 /// Fails if the connection breaks.
-pub(super) async fn ask(connection: &Connection, request: GroupRequest) -> Result<GroupResponse, FrameError> {
-    let mut stream = connection.ask(&Opening::Group(request), Vec::new()).await?;
+pub(super) async fn call(
+    connection: &Connection,
+    request: GroupRequest,
+) -> Result<GroupResponse, FrameError> {
+    let mut stream = connection.send_request(&Opening::Group(request), Vec::new()).await?;
     stream.reader.require().await
 }

@@ -14,24 +14,24 @@ use transport::task;
 use wire::limits::INPUT_QUEUE_MAX;
 
 use crate::{
-    ledger::{Batch, Committer, LedgerError, Outline, Progress, Reader, Refused},
-    server::disk::Disk,
+    ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, LedgerReader, PendingTree},
+    server::local_ledger::LocalLedger,
 };
 
 /// Batches are merged into one proposal up to about this size. A proposal must reach the followers before the
 /// next heartbeat.
-const TOGETHER_BYTES: usize = 256 * 1024;
+const MERGE_BYTES: usize = 256 * 1024;
 /// A larger batch is split into several proposals.
-const CHANGE_BYTES: usize = 4 * 1024 * 1024;
+const PROPOSAL_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The estimated size of an entry, without the job text.
 const ENTRY_BYTES: usize = 1024;
 
 /// The `Committer` of a group's leader. It queues batches for the proposal task.
 pub(super) struct Proposer {
-    queue: mpsc::Sender<Batch>,
-    taken: u64,
-    progress: watch::Receiver<Progress>,
-    reader: Reader,
+    queue: mpsc::Sender<LedgerBatch>,
+    submitted: u64,
+    progress: watch::Receiver<CommitProgress>,
+    reader: LedgerReader,
 }
 
 impl Proposer {
@@ -41,87 +41,90 @@ impl Proposer {
     ///
     /// # Errors
     /// Fails if the ledger cannot be read.
-    pub(super) fn start(group: Group, disk: Disk, tasks: &TaskTracker) -> Result<Self, LedgerError> {
-        let outline = Outline::of(disk.reader())?;
+    pub(super) fn start(group: Group, disk: LocalLedger, tasks: &TaskTracker) -> Result<Self, LedgerError> {
+        let pending = PendingTree::of(disk.reader())?;
         let (queue, batches) = mpsc::channel(INPUT_QUEUE_MAX);
-        let (told, progress) = watch::channel(Progress { batches: 0, head: disk.head(), failed: None });
+        let (progress_sender, progress) =
+            watch::channel(CommitProgress { batches: 0, head: disk.head(), failed: None });
         let reader = disk.reader().clone();
-        tasks.spawn(task::boxed(Clerk { group, disk, outline, told }.attend(batches)));
-        Ok(Self { queue, taken: 0, progress, reader })
+        tasks.spawn(task::boxed(
+            ProposalTask { group, disk, pending, progress: progress_sender }.run(batches),
+        ));
+        Ok(Self { queue, submitted: 0, progress, reader })
     }
 }
 
 impl Committer for Proposer {
-    fn try_submit(&mut self, batch: Batch) -> Result<u64, Refused> {
+    fn try_submit(&mut self, batch: LedgerBatch) -> Result<u64, BatchRefused> {
         match self.queue.try_send(batch) {
             Ok(()) => {
-                self.taken += 1;
-                Ok(self.taken)
+                self.submitted += 1;
+                Ok(self.submitted)
             }
-            Err(TrySendError::Full(batch)) => Err(Refused::Full(Box::new(batch))),
-            Err(TrySendError::Closed(batch)) => Err(Refused::Stopped(Box::new(batch))),
+            Err(TrySendError::Full(batch)) => Err(BatchRefused::Full(Box::new(batch))),
+            Err(TrySendError::Closed(batch)) => Err(BatchRefused::Stopped(Box::new(batch))),
         }
     }
 
-    fn progress(&self) -> watch::Receiver<Progress> {
+    fn progress(&self) -> watch::Receiver<CommitProgress> {
         self.progress.clone()
     }
 
-    fn reader(&self) -> &Reader {
+    fn reader(&self) -> &LedgerReader {
         &self.reader
     }
 }
 
 /// Proposes one batch at a time. Each proposal builds on committed entries, so a member that skips it knows
 /// its base.
-struct Clerk {
+struct ProposalTask {
     group: Group,
-    disk: Disk,
+    disk: LocalLedger,
     /// The ledger's tree including all proposed entries.
-    outline: Outline,
-    told: watch::Sender<Progress>,
+    pending: PendingTree,
+    progress: watch::Sender<CommitProgress>,
 }
 
-impl Clerk {
-    async fn attend(mut self, mut batches: mpsc::Receiver<Batch>) {
+impl ProposalTask {
+    async fn run(mut self, mut batches: mpsc::Receiver<LedgerBatch>) {
         while let Some(first) = batches.recv().await {
-            let (mut gathered, mut count) = (first, 1);
-            while length_bytes(&gathered) < TOGETHER_BYTES
+            let (mut merged, mut count) = (first, 1);
+            while length_bytes(&merged) < MERGE_BYTES
                 && let Ok(next) = batches.try_recv()
             {
-                gathered.extend(next);
+                merged.extend(next);
                 count += 1;
             }
-            if let Err(error) = self.propose(gathered).await {
+            if let Err(error) = self.propose(merged).await {
                 // Close the queue first, so that no batch is accepted after the failure is published.
                 drop(batches);
-                self.told.send_modify(|progress| progress.failed = Some(error));
+                self.progress.send_modify(|progress| progress.failed = Some(error));
                 return;
             }
             // The local ledger is written asynchronously, so this head may lag.
             let head = self.disk.head();
-            self.told.send_modify(|progress| {
+            self.progress.send_modify(|progress| {
                 progress.batches += count;
                 progress.head = head;
             });
         }
     }
 
-    async fn propose(&mut self, batch: Batch) -> Result<(), Arc<LedgerError>> {
+    async fn propose(&mut self, batch: LedgerBatch) -> Result<(), Arc<LedgerError>> {
         if !batch.entries.is_empty() || !batch.outcomes.is_empty() || !batch.forget.is_empty() {
-            for piece in pieces(batch) {
+            for piece in split_batch(batch) {
                 self.propose_piece(piece).await?;
             }
         }
         Ok(())
     }
 
-    async fn propose_piece(&mut self, mut batch: Batch) -> Result<(), Arc<LedgerError>> {
-        let change = self.outline.add(&mut batch)?;
-        let reason = match self.group.propose(change).await {
+    async fn propose_piece(&mut self, mut batch: LedgerBatch) -> Result<(), Arc<LedgerError>> {
+        let proposal = self.pending.add(&mut batch)?;
+        let reason = match self.group.propose(proposal).await {
             Ok(true) => return Ok(()),
             Ok(false) => "another coordinator has written to the ledger".to_owned(),
-            Err(GroupError::NotLeading) => "another coordinator was elected".to_owned(),
+            Err(GroupError::NotLeader) => "another coordinator was elected".to_owned(),
             Err(error) => error.to_string(),
         };
         Err(Arc::new(LedgerError::Deposed { reason }))
@@ -129,7 +132,7 @@ impl Clerk {
 }
 
 /// Estimates the size of a batch.
-fn length_bytes(batch: &Batch) -> usize {
+fn length_bytes(batch: &LedgerBatch) -> usize {
     let outcomes: usize = batch.outcomes.iter().map(|outcome| outcome.bytes.len()).sum();
     batch.entries.iter().map(entry_bytes).sum::<usize>() + outcomes
 }
@@ -144,16 +147,16 @@ fn entry_bytes(entry: &Entry) -> usize {
 }
 
 /// Splits a large batch into consecutive pieces. The first piece carries everything except the later entries.
-fn pieces(batch: Batch) -> Vec<Batch> {
-    let mut pieces = vec![Batch { entries: Vec::new(), ..batch }];
-    let mut room = CHANGE_BYTES;
+fn split_batch(batch: LedgerBatch) -> Vec<LedgerBatch> {
+    let mut pieces = vec![LedgerBatch { entries: Vec::new(), ..batch }];
+    let mut free_bytes = PROPOSAL_BYTES_MAX;
     for entry in batch.entries {
         let length = entry_bytes(&entry);
-        if length > room && pieces.last().is_some_and(|piece| !piece.entries.is_empty()) {
-            pieces.push(Batch::default());
-            room = CHANGE_BYTES;
+        if length > free_bytes && pieces.last().is_some_and(|piece| !piece.entries.is_empty()) {
+            pieces.push(LedgerBatch::default());
+            free_bytes = PROPOSAL_BYTES_MAX;
         }
-        room = room.saturating_sub(length);
+        free_bytes = free_bytes.saturating_sub(length);
         if let Some(piece) = pieces.last_mut() {
             piece.entries.push(entry);
         }

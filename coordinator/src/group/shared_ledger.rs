@@ -12,16 +12,16 @@ use wire::{
     merkle::TreeRoot,
 };
 
-use super::copying::Copying;
+use super::ledger_copier::LedgerCopier;
 use crate::{
     client::Target,
-    ledger::change::{Misfit, fit},
-    server::disk::Disk,
+    ledger::change::{ChangeError, decode_next},
+    server::local_ledger::LocalLedger,
 };
 
 /// The ledger as the group's replicated state.
 pub(super) struct SharedLedger {
-    pub(super) disk: Disk,
+    pub(super) disk: LocalLedger,
     /// The number of the last queued batch.
     pub(super) last: u64,
     /// The client settings for connecting to peers. The address is this member's own.
@@ -31,26 +31,30 @@ pub(super) struct SharedLedger {
 
 /// Queues each proposal that continues the ledger, and returns for each one whether it was queued. `last` is
 /// the number of the last queued batch.
-pub(super) async fn take(disk: &Disk, last: &mut u64, changes: Vec<Bytes>) -> Result<Vec<bool>, Misfit> {
+pub(super) async fn apply_proposals(
+    disk: &LocalLedger,
+    last: &mut u64,
+    proposals: Vec<Bytes>,
+) -> Result<Vec<bool>, ChangeError> {
     // Waiting for the previous call bounds the memory of a lagging member.
-    let mut tree = disk.written(*last).await?.head.tree;
-    let mut taken = Vec::with_capacity(changes.len());
-    for change in changes {
-        let batch = fit(disk.reader(), &change, &mut tree)?;
-        taken.push(batch.is_some());
+    let mut tree = disk.wait_written(*last).await?.head.tree;
+    let mut applied = Vec::with_capacity(proposals.len());
+    for proposal in proposals {
+        let batch = decode_next(disk.reader(), &proposal, &mut tree)?;
+        applied.push(batch.is_some());
         if let Some((batch, _)) = batch {
-            *last = disk.hand_over(batch).await?;
+            *last = disk.enqueue(batch).await?;
         }
     }
-    Ok(taken)
+    Ok(applied)
 }
 
-impl group::State for SharedLedger {
-    fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, group::Untaken>> {
+impl group::ReplicatedState for SharedLedger {
+    fn apply(&mut self, proposals: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, group::StateApplyError>> {
         Box::pin(async move {
-            take(&self.disk, &mut self.last, changes).await.map_err(|untaken| match untaken {
-                Misfit::Newer(_) => group::Untaken::Newer(untaken.to_string()),
-                _ => group::Untaken::Failed(untaken.to_string()),
+            apply_proposals(&self.disk, &mut self.last, proposals).await.map_err(|misfit| match misfit {
+                ChangeError::Newer(_) => group::StateApplyError::Newer(misfit.to_string()),
+                _ => group::StateApplyError::Failed(misfit.to_string()),
             })
         })
     }
@@ -58,7 +62,7 @@ impl group::State for SharedLedger {
     fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
         Box::pin(async move {
             // Sync first, because Raft purges the log up to this position and cannot replay it.
-            let head = self.disk.settle().await.map_err(|error| error.to_string())?;
+            let head = self.disk.sync().await.map_err(|error| error.to_string())?;
             Ok(codec::encode(&head.head.tree))
         })
     }
@@ -71,13 +75,13 @@ impl group::State for SharedLedger {
         Box::pin(async move {
             let until: TreeRoot =
                 codec::decode("position", &position, position.len()).map_err(|error| error.to_string())?;
-            let here = self.disk.written(self.last).await.map_err(|error| error.to_string())?.head.tree;
+            let here = self.disk.wait_written(self.last).await.map_err(|error| error.to_string())?.head.tree;
             let others: Vec<String> =
                 coordinators.into_iter().filter(|address| *address != self.target.address).collect();
             info!(from = here.size, to = until.size, "fetching the missing entries of the ledger");
-            let copying =
-                Copying::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
-            copying.reach(&self.target, &others, until.size).await.map_err(|error| error.to_string())?;
+            let copier =
+                LedgerCopier::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
+            copier.copy_until(&self.target, &others, until.size).await.map_err(|error| error.to_string())?;
             let root = self.disk.reader().root(until.size).map_err(|error| error.to_string())?;
             if root == until {
                 Ok(())

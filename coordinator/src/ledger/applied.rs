@@ -18,12 +18,12 @@ use tracing::{info, warn};
 use wire::{
     codec,
     digest::Digest,
+    ids::JobId,
     merkle::{TreeRoot, leaf_digest},
-    names::JobId,
 };
 
 use super::{
-    JobRows, LedgerError, Reader,
+    JobRows, LedgerError, LedgerReader,
     commit::Pending,
     error::guarded,
     tables::{SNAPSHOT, SNAPSHOT_KEY},
@@ -128,7 +128,7 @@ fn row_finder(rows: &JobRows) -> impl FnMut(JobId, Digest) -> bool {
     }
 }
 
-impl Reader {
+impl LedgerReader {
     /// Returns a copy of the committed state. Blocks until every committed entry is applied.
     ///
     /// # Errors
@@ -137,13 +137,13 @@ impl Reader {
         self.with_applied(Applied::clone)
     }
 
-    /// Like [`Reader::applied`], without the copy. Commits block while `look` runs, so `look` must not read
+    /// Like [`LedgerReader::applied`], without the copy. Commits block while `look` runs, so `look` must not read
     /// the ledger.
     ///
     /// # Errors
-    /// As [`Reader::applied`].
+    /// As [`LedgerReader::applied`].
     pub fn with_applied<T>(&self, look: impl FnOnce(&Applied) -> T) -> Result<T, LedgerError> {
-        self.behind.wait();
+        self.barrier.wait();
         let applied = self.state.applied.read().unwrap_or_else(PoisonError::into_inner);
         applied.stuck.clone().map_or_else(|| Ok(look(&applied)), |reason| Err(LedgerError::Stuck(reason)))
     }
@@ -152,7 +152,7 @@ impl Reader {
         self.state.task_counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Caches a task count, so that [`Reader::task_count`] need not plan the job.
+    /// Caches a task count, so that [`LedgerReader::task_count`] need not plan the job.
     pub fn note_task_count(&self, job: JobId, count: u64) {
         self.task_counts().insert(job, count);
     }

@@ -7,11 +7,11 @@ use std::{collections::BTreeMap, fs, ops::Range, path::Path};
 
 use record::state::State;
 use redb::{Durability, ReadableTable, WriteTransaction, backends::FileBackend};
-use transport::folder::sync_names;
-use wire::{merkle::NodeStore, message::Archived, names::JobId};
+use transport::directory::sync_directory;
+use wire::{ids::JobId, merkle::NodeStore, message::Archived};
 
 use super::{
-    LedgerError, Reader,
+    LedgerError, LedgerReader,
     archive_file::ArchiveFile,
     blocks::{self, BLOCK_ENTRIES, EntryBlock},
     commit::drop_rows,
@@ -25,9 +25,9 @@ use super::{
 const FILE_BLOCKS_MAX: u64 = 1024;
 
 /// The entry positions of each question whose index is archived with its entries.
-type Questions = BTreeMap<JobId, Vec<u64>>;
+type QuestionPositions = BTreeMap<JobId, Vec<u64>>;
 
-impl Reader {
+impl LedgerReader {
     /// Moves the entries older than `before_ms` to files in `folder`, an absolute path. The entries needed at
     /// startup stay: the first block, the last block, and everything since the oldest open job.
     ///
@@ -76,7 +76,7 @@ fn write_file(
     state: &State,
     range: Range<u64>,
     path: &Path,
-) -> Result<Questions, LedgerError> {
+) -> Result<QuestionPositions, LedgerError> {
     let folder = path.parent().unwrap_or(path);
     let file = fs::create_dir_all(folder)
         .and_then(|()| tempfile::NamedTempFile::new_in(folder))
@@ -85,8 +85,10 @@ fn write_file(
         .map_err(LedgerError::database("write", path))?;
     let mut database = OpenDatabase::open(backend, path)?;
     let transaction = database.begin_write()?;
-    let (mut table, mut questions) =
-        (transaction.open_table(BLOCKS).map_err(LedgerError::database("write", path))?, Questions::new());
+    let (mut table, mut questions) = (
+        transaction.open_table(BLOCKS).map_err(LedgerError::database("write", path))?,
+        QuestionPositions::new(),
+    );
     for block in range.clone() {
         let entries = blocks::positions(block)
             .map(|position| snapshot.entry_with_bytes(position))
@@ -108,7 +110,7 @@ fn write_file(
     check_file(snapshot, range, file.path())?;
     let persisted = file.as_file().sync_all().and_then(|()| Ok(file.persist(path)?));
     persisted
-        .and_then(|_| folder.ancestors().take(2).try_for_each(sync_names))
+        .and_then(|_| folder.ancestors().take(2).try_for_each(sync_directory))
         .map_err(LedgerError::io("write", path))?;
     Ok(questions)
 }
@@ -117,7 +119,7 @@ fn row_of(positions: &[u64]) -> super::tables::JobRow {
     super::tables::JobRow { entries: positions.len() as u64, over: true }
 }
 
-fn write_index(transaction: WriteTransaction, questions: &Questions) -> Result<(), redb::Error> {
+fn write_index(transaction: WriteTransaction, questions: &QuestionPositions) -> Result<(), redb::Error> {
     let (mut jobs, mut entries) = (transaction.open_table(JOBS)?, transaction.open_table(JOB_ENTRIES)?);
     for (job, positions) in questions {
         jobs.insert(&job.0, &row_of(positions).to_bytes(*job))?;
@@ -151,7 +153,7 @@ fn check_file(snapshot: &Snapshot, range: Range<u64>, path: &Path) -> Result<(),
 fn remove(
     mut transaction: WriteTransaction,
     range: Range<u64>,
-    questions: &Questions,
+    questions: &QuestionPositions,
     path: &str,
 ) -> Result<(), redb::Error> {
     transaction.set_durability(Durability::None)?;

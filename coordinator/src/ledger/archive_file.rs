@@ -19,8 +19,8 @@ pub(super) struct ArchiveFile {
 impl ArchiveFile {
     pub(super) fn open(recorded: &Path, ledger: &Path) -> Result<Self, LedgerError> {
         let folder = ledger.with_file_name(ARCHIVE_FOLDER);
-        let places = [recorded.to_owned(), folder.join(recorded.file_name().unwrap_or_default())];
-        let path = places.into_iter().find(|path| path.exists());
+        let candidates = [recorded.to_owned(), folder.join(recorded.file_name().unwrap_or_default())];
+        let path = candidates.into_iter().find(|path| path.exists());
         let path = path.ok_or_else(|| LedgerError::ArchiveMissing { path: recorded.to_owned(), folder })?;
         let database = OpenDatabase::open(Overlay::open(&path)?, &path)?;
         Ok(Self { transaction: database.begin_read()?, _database: database, path })

@@ -12,17 +12,17 @@ use std::{
 use bytes::Bytes;
 use job::JobSpec;
 use record::{
-    certificate::{Beginning, BuildError, Builder, Heading},
+    certificate::{BuildError, CertificateBuilder, CertificateHead, EntrySpool},
     ledger::{Decided, Record, Submitted},
     verdict::Verdict,
 };
 use tempfile::SpooledTempFile;
 use wire::{
-    cosigned::Cosigned, digest::Digest, identity::NodeId, identity::SecretKey, merkle::TreeRoot,
-    names::JobId, status::JobState,
+    cosigned::Cosigned, digest::Digest, identity::NodeId, identity::SecretKey, ids::JobId, merkle::TreeRoot,
+    status::JobState,
 };
 
-use super::{LedgerError, ProvenEntries, Reader, WrittenEntry};
+use super::{LedgerError, LedgerReader, ProvenEntries, WrittenEntry};
 
 /// A draft is buffered in memory up to this size, and in an anonymous temporary file beyond it.
 const SPOOLED_BYTES: usize = 1024 * 1024;
@@ -41,12 +41,12 @@ pub struct Signers<'s> {
     /// The coordinator's key, or the shared key of its group.
     pub coordinator: &'s SecretKey,
     /// Returns the members' individual signatures on a tree root.
-    pub others: &'s dyn Fn(TreeRoot) -> Option<Cosigned>,
+    pub cosign: &'s dyn Fn(TreeRoot) -> Option<Cosigned>,
 }
 
 impl<'s> From<&'s SecretKey> for Signers<'s> {
     fn from(coordinator: &'s SecretKey) -> Self {
-        Self { coordinator, others: &|_| None }
+        Self { coordinator, cosign: &|_| None }
     }
 }
 
@@ -91,7 +91,7 @@ impl Verdicts {
 /// keeps one digest per task in memory.
 pub struct Draft {
     job: JobId,
-    beginning: Beginning<SpooledTempFile>,
+    beginning: EntrySpool<SpooledTempFile>,
     /// Taken from the job's first entry.
     submitted: Option<Submitted>,
     pub verdicts: Verdicts,
@@ -102,7 +102,7 @@ impl Draft {
     /// Creates an empty draft.
     #[must_use]
     pub fn of(job: JobId) -> Self {
-        let beginning = Beginning::new(SpooledTempFile::new(SPOOLED_BYTES));
+        let beginning = EntrySpool::new(SpooledTempFile::new(SPOOLED_BYTES));
         Self { job, beginning, submitted: None, verdicts: Verdicts::default(), is_reconciled: false }
     }
 
@@ -111,8 +111,8 @@ impl Draft {
     ///
     /// # Errors
     /// If the job is unknown, the ledger cannot be read, or the temporary file cannot be written.
-    pub fn follow(&mut self, ledger: &Reader) -> Result<ProvenEntries, CertificateError> {
-        let mut entries = ledger.proven_entries(self.job)?.behind(self.beginning.given());
+    pub fn update(&mut self, ledger: &LedgerReader) -> Result<ProvenEntries, CertificateError> {
+        let mut entries = ledger.proven_entries(self.job)?.after(self.beginning.entry_count());
         while let Some(found) = entries.next() {
             let WrittenEntry { position, entry, bytes } = found?;
             self.verdicts.add(&entry.record);
@@ -127,68 +127,68 @@ impl Draft {
         Ok(entries)
     }
 
-    /// Removes and returns the next chunk of encoded entries, like [`Beginning::give`].
+    /// Removes and returns the next chunk of encoded entries, like [`EntrySpool::take_chunk`].
     ///
     /// # Errors
     /// [`CertificateError::Build`].
-    pub fn give(&mut self) -> Result<Vec<u8>, CertificateError> {
-        Ok(self.beginning.give()?)
+    pub fn take_chunk(&mut self) -> Result<Vec<u8>, CertificateError> {
+        Ok(self.beginning.take_chunk()?)
     }
 
     /// Writes the certificate to `out`, with all entries that the ledger has now. `outcome` looks up a stored
     /// outcome by its digest. Blocks on the disk.
     ///
     /// # Errors
-    /// As [`Draft::follow`], or if writing to `out` fails.
+    /// As [`Draft::update`], or if writing to `out` fails.
     pub fn write<'s, W: Write>(
         mut self,
-        ledger: &Reader,
+        ledger: &LedgerReader,
         signers: impl Into<Signers<'s>>,
         extent: Extent,
         outcome: impl Fn(&Digest) -> Option<Bytes>,
         out: W,
     ) -> Result<W, CertificateError> {
-        let entries = self.follow(ledger)?;
+        let entries = self.update(ledger)?;
         Ok(self.write_up_to((ledger, &entries), signers.into(), extent, outcome, out)?.0)
     }
 
-    /// Like [`Draft::write`], but uses the head of `entries`, which [`Draft::follow`] returned.
+    /// Like [`Draft::write`], but uses the head of `entries`, which [`Draft::update`] returned.
     ///
     /// # Errors
     /// As [`Draft::write`].
     pub fn write_up_to<W: Write>(
         self,
-        (ledger, entries): (&Reader, &ProvenEntries),
+        (ledger, entries): (&LedgerReader, &ProvenEntries),
         signers: Signers<'_>,
         extent: Extent,
         outcome: impl Fn(&Digest) -> Option<Bytes>,
         out: W,
     ) -> Result<(W, Verdicts), CertificateError> {
         let job = self.job;
-        let (head, count) = (*entries.head(), self.beginning.given());
+        let (head, count) = (*entries.head(), self.beginning.entry_count());
         if count == 0 {
             return Err(CertificateError::UnknownJob(job));
         }
         let submitted = self.submitted.ok_or(CertificateError::Unreadable(job))?;
         let file = match &submitted.file {
             Some(digest) => {
-                let kept = ledger.files().get(digest)?;
-                Some(kept.ok_or(CertificateError::Unreadable(job))?)
+                let stored = ledger.files().get(digest)?;
+                Some(stored.ok_or(CertificateError::Unreadable(job))?)
             }
             None => None,
         };
-        let heading = Heading { head, cosigned: (signers.others)(head.head.tree) };
+        let heading = CertificateHead { head, cosigned: (signers.cosign)(head.head.tree) };
         let mut builder = match extent {
-            Extent::Whole => Builder::begin(out, heading, count, file.as_deref())?,
-            Extent::Abridged => Builder::abridged(out, heading, count, file.as_deref())?,
+            Extent::Whole => CertificateBuilder::begin(out, heading, count, file.as_deref())?,
+            Extent::Abridged => CertificateBuilder::abridged(out, heading, count, file.as_deref())?,
         };
-        builder.beginning(self.beginning)?;
+        builder.add_spool(self.beginning)?;
         if !builder.end_entries(|leaves| entries.root_of(leaves).map_err(CertificateError::from))? {
-            return Err(ledger.astray().into());
+            return Err(ledger.tree_error().into());
         }
         // If every task is accepted, the number of tasks is known without planning the job.
         let known = self.is_reconciled.then_some(self.verdicts.accepted.len() as u64);
-        let outcomes = outcomes(&submitted, file, known).ok_or(CertificateError::Unreadable(job))?;
+        let outcomes = outcome_count(&submitted, file, known).ok_or(CertificateError::Unreadable(job))?;
         let mut next = 0;
         for (index, digest) in self.verdicts.accepted.range(..outcomes) {
             builder.absent(index - next);
@@ -205,7 +205,7 @@ impl Draft {
     /// As [`Draft::write`], or if the temporary file cannot be written.
     pub fn write_to_file<'s>(
         self,
-        ledger: &Reader,
+        ledger: &LedgerReader,
         signers: impl Into<Signers<'s>>,
         extent: Extent,
         outcome: impl Fn(&Digest) -> Option<Bytes>,
@@ -225,7 +225,7 @@ impl Draft {
 /// # Errors
 /// As [`Draft::write`].
 pub fn write<'s, W: Write>(
-    ledger: &Reader,
+    ledger: &LedgerReader,
     signers: impl Into<Signers<'s>>,
     (job, extent): (JobId, Extent),
     outcome: impl Fn(&Digest) -> Option<Bytes>,
@@ -236,7 +236,7 @@ pub fn write<'s, W: Write>(
 
 /// Returns the number of outcomes in the certificate: zero if the value is the outcome itself, otherwise one
 /// per task. `known` is the number of tasks, if available without planning.
-fn outcomes(submitted: &Submitted, file: Option<Bytes>, known: Option<u64>) -> Option<u64> {
+fn outcome_count(submitted: &Submitted, file: Option<Bytes>, known: Option<u64>) -> Option<u64> {
     let spec = JobSpec::parse_recorded(&submitted.text).ok()?;
     if spec.value_is_outcome() {
         return Some(0);

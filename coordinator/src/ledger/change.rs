@@ -7,18 +7,19 @@
 use record::ledger::Entry;
 use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes};
-use wire::{codec, digest::Digest, head::SignedHead, merkle::TreeRoot, names::JobId};
+use wire::{codec, digest::Digest, head::SignedHead, ids::JobId, merkle::TreeRoot};
 
-use super::{Batch, Reader, ShortOutcome, commit::Prepared};
+use super::{LedgerBatch, LedgerReader, ShortOutcome, commit::Prepared};
 
 #[derive(Serialize, Deserialize)]
-struct Change<B> {
+struct EncodedBatch<B> {
     base: TreeRoot,
     /// The canonical bytes of each entry.
     entries: Vec<B>,
     outcomes: Vec<(JobId, Digest, B)>,
     forget: Vec<JobId>,
-    then: TreeRoot,
+    #[serde(rename = "then")]
+    expected_root: TreeRoot,
     /// Heads are signed only for committed entries, so only a standalone coordinator's changes carry one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     head: Option<SignedHead>,
@@ -26,7 +27,7 @@ struct Change<B> {
 
 /// Why a change cannot be applied to a ledger.
 #[derive(Debug, thiserror::Error)]
-pub enum Misfit {
+pub enum ChangeError {
     #[error(
         "a change follows entry {follows}, but the local ledger ends before entry {ends}: it has lost entries"
     )]
@@ -43,7 +44,7 @@ pub enum Misfit {
 
 pub(super) fn encode(
     base: TreeRoot,
-    batch: &Batch,
+    batch: &LedgerBatch,
     prepared: &Prepared,
     head: Option<SignedHead>,
 ) -> Vec<u8> {
@@ -53,11 +54,11 @@ pub(super) fn encode(
         .iter()
         .map(|outcome| (outcome.job, outcome.digest, Bytes::new(&outcome.bytes)))
         .collect();
-    let room_bytes = 1024 + entries.iter().map(|bytes| bytes.len() + 8).sum::<usize>();
-    let then = head.map_or_else(|| prepared.frontier.root(), |signed| signed.head.tree);
-    codec::encode_with_room(
-        &Change { base, entries, outcomes, forget: batch.forget.clone(), then, head },
-        room_bytes,
+    let capacity_bytes = 1024 + entries.iter().map(|bytes| bytes.len() + 8).sum::<usize>();
+    let expected_root = head.map_or_else(|| prepared.frontier.root(), |signed| signed.head.tree);
+    codec::encode_with_capacity(
+        &EncodedBatch { base, entries, outcomes, forget: batch.forget.clone(), expected_root, head },
+        capacity_bytes,
     )
 }
 
@@ -66,21 +67,21 @@ pub(super) fn encode(
 ///
 /// # Errors
 /// If the change cannot be decoded or does not belong to this ledger.
-pub fn fit(
-    ledger: &Reader,
+pub fn decode_next(
+    ledger: &LedgerReader,
     change: &[u8],
     tree: &mut TreeRoot,
-) -> Result<Option<(Batch, Option<SignedHead>)>, Misfit> {
-    let Change::<ByteBuf> { base, entries, outcomes, forget, then, head } =
+) -> Result<Option<(LedgerBatch, Option<SignedHead>)>, ChangeError> {
+    let EncodedBatch::<ByteBuf> { base, entries, outcomes, forget, expected_root, head } =
         codec::decode("change", change, change.len())?;
     if base.size > tree.size {
-        return Err(Misfit::Gap { follows: base.size, ends: tree.size });
+        return Err(ChangeError::Gap { follows: base.size, ends: tree.size });
     }
     if base != *tree {
         return match ledger.root(base.size) {
-            Ok(past) if past != base => Err(Misfit::Diverged(base.size)),
+            Ok(past) if past != base => Err(ChangeError::Diverged(base.size)),
             Ok(_) | Err(super::LedgerError::ArchiveMissing { .. }) => Ok(None),
-            Err(error) => Err(Misfit::Ledger(error.into())),
+            Err(error) => Err(ChangeError::Ledger(error.into())),
         };
     }
     // Keep the leader's encoding, because the expected root covers exactly these bytes.
@@ -93,9 +94,17 @@ pub fn fit(
         .into_iter()
         .map(|(job, digest, bytes)| ShortOutcome { job, digest, bytes: bytes.into_vec() })
         .collect();
-    *tree = then;
+    *tree = expected_root;
     Ok(Some((
-        Batch { entries, encoded, outcomes, forget, comes_again: true, then: Some(then), ..Batch::default() },
+        LedgerBatch {
+            entries,
+            encoded,
+            outcomes,
+            forget,
+            is_replay: true,
+            expected_root: Some(expected_root),
+            ..LedgerBatch::default()
+        },
         head,
     )))
 }

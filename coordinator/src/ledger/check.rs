@@ -8,13 +8,13 @@ use std::{fs::OpenOptions, path::Path};
 
 use record::ledger::{LEDGER_VERSION, Record};
 use redb::backends::FileBackend;
-use transport::folder::sync_names;
+use transport::directory::sync_directory;
 use wire::{head::SignedHead, identity::NodeId, merkle::Frontier};
 
 use super::{
-    HEAD_FILE, LedgerError, Reader,
+    HEAD_FILE, LedgerError, LedgerReader,
     database::OpenDatabase,
-    mark::{Mark, MarkFile},
+    mark::{HeadMark, MarkFile},
     snapshot::Snapshot,
     tables::{LAYOUT, LAYOUT_KEY, META},
 };
@@ -22,7 +22,7 @@ use super::{
 /// Checks the versions and the founder, that the last head is authentic and matches the stored tree of all
 /// entries, and that every entry acknowledged in the mark is present.
 pub(super) fn check(
-    reader: &Reader,
+    reader: &LedgerReader,
     ours: Option<NodeId>,
     marked: Option<&SignedHead>,
 ) -> Result<(Frontier, SignedHead), LedgerError> {
@@ -36,7 +36,7 @@ pub(super) fn check(
 
 /// Like [`check`], but does not compare the ledger with the acknowledged head.
 pub(super) fn check_base(
-    reader: &Reader,
+    reader: &LedgerReader,
     ours: Option<NodeId>,
     marked: Option<&SignedHead>,
 ) -> Result<(Frontier, SignedHead), LedgerError> {
@@ -58,7 +58,7 @@ pub(super) fn check_base(
 
 /// Checks that the ledger of `founder` contains everything that the mark records as acknowledged.
 pub(super) fn check_acknowledged(
-    reader: &Reader,
+    reader: &LedgerReader,
     founder: NodeId,
     marked: Option<&SignedHead>,
 ) -> Result<(), LedgerError> {
@@ -81,7 +81,7 @@ fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), Le
 /// # Errors
 /// If the ledger is unusable for another reason, or the file cannot be written.
 pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
-    let (reader, acknowledged) = Reader::open(state_dir)?;
+    let (reader, acknowledged) = LedgerReader::open(state_dir)?;
     let (_, head) = check_base(&reader, None, acknowledged.as_ref())?;
     check_size(&reader.snapshot()?, acknowledged.as_ref())?;
     if let Some(acknowledged) = acknowledged {
@@ -91,8 +91,8 @@ pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
     let file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path);
     let file = FileBackend::new(file.map_err(LedgerError::io("write", &path))?);
     let file = file.map_err(LedgerError::database("write", &path))?;
-    Mark::open(MarkFile::open(file, &path)?)?.0.set(&head)?;
-    sync_names(state_dir).map_err(LedgerError::io("write", state_dir))?;
+    HeadMark::open(MarkFile::open(file, &path)?)?.0.set(&head)?;
+    sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
     Ok(head)
 }
 

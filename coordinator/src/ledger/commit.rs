@@ -19,16 +19,16 @@ use wire::{
     digest::Digest,
     head::{Head, SignedHead},
     identity::SecretKey,
+    ids::JobId,
     limits::{LEDGER_ENTRY_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     merkle::{Frontier, leaf_digest},
-    names::JobId,
 };
 
 use super::{
-    Batch, LedgerError, ShortOutcome,
+    LedgerBatch, LedgerError, ShortOutcome,
     blocks::{self, BLOCK_ENTRIES},
     database::OpenDatabase,
-    names::Names,
+    names::NameIndex,
     snapshot::{outcome_bytes, rows_of},
     tables::{
         BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES, OUTCOME_BYTES,
@@ -63,7 +63,11 @@ impl Prepared {
     /// # Errors
     /// If an entry or outcome is too long, an outcome does not match its digest, or the batch contains a
     /// founding entry.
-    pub(super) fn new(batch: &mut Batch, frontier: &Frontier, last_ms: u64) -> Result<Self, LedgerError> {
+    pub(super) fn new(
+        batch: &mut LedgerBatch,
+        frontier: &Frontier,
+        last_ms: u64,
+    ) -> Result<Self, LedgerError> {
         for ShortOutcome { digest, bytes, .. } in &batch.outcomes {
             if bytes.len() > ROW_OUTCOME_BYTES_MAX {
                 return Err(too_long("a short outcome", bytes.len(), ROW_OUTCOME_BYTES_MAX));
@@ -124,7 +128,7 @@ impl Prepared {
 
 /// A committed batch that is not yet in the database.
 pub(super) struct Pending {
-    pub(super) batch: Batch,
+    pub(super) batch: LedgerBatch,
     pub(super) prepared: Prepared,
     /// The ledger's head after this batch.
     pub(super) head: SignedHead,
@@ -157,7 +161,7 @@ pub(super) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
     let mut transaction = database.begin_write()?;
     transaction.set_durability(Durability::None).map_err(LedgerError::database("write", path))?;
     let commit = Commit { transaction, path };
-    let mut names = Names::default();
+    let mut names = NameIndex::default();
     for Pending { batch, prepared, .. } in batches {
         for (position, entry) in (prepared.first..).zip(&batch.entries) {
             names.add(position, entry);
@@ -256,14 +260,14 @@ impl Commit<'_> {
             let Some(job) = entry.record.job() else { continue };
             let row = match rows.entry(job) {
                 btree_map::Entry::Occupied(row) => row.into_mut(),
-                btree_map::Entry::Vacant(place) => {
+                btree_map::Entry::Vacant(slot) => {
                     let row = jobs.get(&job.0).map_err(self.failed())?.map(|row| *row.value());
                     let row = row.map(|row| {
                         let damaged =
                             || LedgerError::damaged(self.path, format!("its index is wrong about job {job}"));
                         JobRow::from_bytes(job, &row).ok_or_else(damaged)
                     });
-                    place.insert(row.transpose()?.unwrap_or_default())
+                    slot.insert(row.transpose()?.unwrap_or_default())
                 }
             };
             if previous.replace((job, position + 1)) != Some((job, position)) {
@@ -286,11 +290,11 @@ impl Commit<'_> {
         {
             let sum = match counted.entry(*job) {
                 btree_map::Entry::Occupied(sum) => sum.into_mut(),
-                btree_map::Entry::Vacant(place) => {
+                btree_map::Entry::Vacant(slot) => {
                     let known = sums.get(&job.0).map_err(self.failed())?.map(|sum| sum.value());
                     // Earlier versions stored outcomes without updating the sum.
                     let earlier = || outcome_bytes(outcomes.range(rows_of(job))?);
-                    place.insert(known.map_or_else(earlier, Ok).map_err(self.failed())?)
+                    slot.insert(known.map_or_else(earlier, Ok).map_err(self.failed())?)
                 }
             };
             let before = outcomes.insert((&job.0, &digest.0), bytes.as_slice()).map_err(self.failed())?;

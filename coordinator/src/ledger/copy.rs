@@ -8,7 +8,7 @@ use redb::{
 };
 
 use super::{
-    LedgerError, Reader,
+    LedgerError, LedgerReader,
     database::OpenDatabase,
     error::guarded,
     tables::{
@@ -17,14 +17,14 @@ use super::{
     },
 };
 
-impl Reader {
+impl LedgerReader {
     /// Writes everything acknowledged so far to an empty file, in the ledger's database format. The copy is
     /// durable on return. Blocks on the disk, but does not block other readers or the writer.
     ///
     /// # Errors
     /// If the ledger cannot be read or the file cannot be written.
     pub fn copy_to(&self, file: File) -> Result<(), LedgerError> {
-        self.behind.wait();
+        self.barrier.wait();
         let path = &self.path;
         guarded(path, || {
             let from = self.database.begin_read()?;

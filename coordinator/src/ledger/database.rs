@@ -32,9 +32,9 @@ impl OpenDatabase {
         let mut builder = Builder::new();
         builder.set_cache_size(CACHE_BYTES);
         let shown = path.display().to_string();
-        let told = Once::new();
+        let warned = Once::new();
         builder.set_repair_callback(move |_| {
-            told.call_once(|| warn!("{shown} was not closed in order; reading all of it"));
+            warned.call_once(|| warn!("{shown} was not closed in order; reading all of it"));
         });
         let open = || builder.create_with_backend(backend).map_err(LedgerError::database("open", path));
         Ok(Self { database: Some(guarded(path, open)?), path: path.to_owned() })

@@ -7,7 +7,7 @@ use std::{
 
 use record::{
     agreed::Agreed,
-    ledger::{Decided, Enrolment, Record, Topic},
+    ledger::{Decided, Enrolment, NoteTopic, Record},
     standing::Quarantined,
     verdict::Verdict,
 };
@@ -61,9 +61,9 @@ pub fn describe(record: &Record) -> String {
         }
         Record::Noted { job, index, worker, topic, text } => {
             let topic = match topic {
-                Topic::Difference => "differs at",
-                Topic::Failure => "reports:",
-                Topic::Stderr(_) => "saw on standard error:",
+                NoteTopic::Difference => "differs at",
+                NoteTopic::Failure => "reports:",
+                NoteTopic::Stderr(_) => "saw on standard error:",
             };
             format!("noted       job {job} task {index}: worker {} {topic} {text}", worker.short())
         }

@@ -19,28 +19,19 @@ pub enum LedgerError {
         "cannot {action} {}: {source}; make room, or repair the disk or the permissions, and start again",
         path.display()
     )]
-    Io {
-        action: &'static str,
-        path: PathBuf,
-        source: io::Error,
-    },
+    Io { action: &'static str, path: PathBuf, source: io::Error },
     /// Another program has the database open.
     #[error(
         "the ledger {} is open in another program (a running coordinator?); stop that one first", path.display()
     )]
-    InUse {
-        path: PathBuf,
-    },
+    InUse { path: PathBuf },
     /// The stored data is corrupt.
     #[error(
         "the ledger {} is damaged: {what}; nothing was changed: restore it from a copy (`coordinator ledger verify` \
          shows whether a copy is sound)",
         path.display()
     )]
-    Damaged {
-        path: PathBuf,
-        what: String,
-    },
+    Damaged { path: PathBuf, what: String },
     /// The database is older than the last acknowledged head.
     #[error(
         "the ledger {} has lost entries: it holds {held}, and {acknowledged} were acknowledged as {HEAD_FILE} beside it \
@@ -61,50 +52,32 @@ pub enum LedgerError {
          --restore`",
         path.display()
     )]
-    MarkLost {
-        path: PathBuf,
-    },
+    MarkLost { path: PathBuf },
     /// The head file exists, but the database does not.
     #[error(
         "there is no ledger {}, but {HEAD_FILE} beside it says that there was one; restore {DATABASE_FILE} from a copy",
         path.display()
     )]
-    Gone {
-        path: PathBuf,
-    },
+    Gone { path: PathBuf },
     /// Neither the database nor the head file exists.
     #[error("there is no ledger {}; name the state directory of a coordinator with --state-dir", path.display())]
-    Absent {
-        path: PathBuf,
-    },
+    Absent { path: PathBuf },
     /// The ledger belongs to another coordinator.
     #[error(
         "the ledger {} belongs to the coordinator {founder}, and the key here is {ours}; put the right key back, or \
          choose another --state-dir",
         path.display()
     )]
-    Foreign {
-        path: PathBuf,
-        founder: NodeId,
-        ours: NodeId,
-    },
+    Foreign { path: PathBuf, founder: NodeId, ours: NodeId },
     /// The ledger was written by an incompatible version.
     #[error(
         "the ledger {} has version {found} and this program knows version {known}; use the program that wrote it",
         path.display()
     )]
-    Version {
-        path: PathBuf,
-        found: u32,
-        known: u32,
-    },
+    Version { path: PathBuf, found: u32, known: u32 },
     /// An entry, outcome or file exceeds its size limit.
     #[error("{what} of {bytes} bytes is over the ledger's limit of {limit_bytes} bytes; nothing was written")]
-    TooLong {
-        what: &'static str,
-        bytes: u64,
-        limit_bytes: u64,
-    },
+    TooLong { what: &'static str, bytes: u64, limit_bytes: u64 },
     /// A batch contains a second founding entry.
     #[error("a ledger is founded once, as its first entry; nothing was written")]
     FoundedAgain,
@@ -116,25 +89,19 @@ pub enum LedgerError {
         "the same {entries} entries have another root here than at the coordinator that proposed them; run \
          `coordinator ledger verify` on both"
     )]
-    Otherwise { entries: u64 },
+    RootMismatch { entries: u64 },
     /// An earlier write failed, and it is unknown how much of it reached the disk.
     #[error(
         "the ledger {} accepts no more entries because a write failed; fix the cause and restart the coordinator",
         path.display()
     )]
-    Stopped {
-        path: PathBuf,
-    },
+    Stopped { path: PathBuf },
     /// A member of a group may write only while it is the leader.
     #[error("this coordinator does not lead its group: {reason}")]
-    Deposed {
-        reason: String,
-    },
+    Deposed { reason: String },
     /// This coordinator is unable to take part in its group.
     #[error("this coordinator cannot continue in its group: {reason}")]
-    OutOfService {
-        reason: String,
-    },
+    OutOfService { reason: String },
     #[error("the archive {} is not there; put it back, or make {} a link to the folder that has it now", path.display(), folder.display())]
     ArchiveMissing { path: PathBuf, folder: PathBuf },
     /// An entry could not be applied to the state.
@@ -158,7 +125,7 @@ impl LedgerError {
     /// Returns a `map_err` adapter for a database error from `action` on `path`.
     pub(super) fn database<E: Into<redb::Error>>(action: &'static str, path: &Path) -> impl Fn(E) -> Self {
         move |error| match error.into() {
-            redb::Error::Io(source) if is_cut_off(&source) => {
+            redb::Error::Io(source) if is_truncated(&source) => {
                 Self::damaged(path, format!("it ends too early, or its lengths are wrong ({source})"))
             }
             redb::Error::Io(source) => Self::Io { action, path: path.to_owned(), source },
@@ -174,7 +141,7 @@ impl LedgerError {
 }
 
 /// Returns whether an I/O error means that the file is truncated or contains wrong lengths.
-fn is_cut_off(error: &io::Error) -> bool {
+fn is_truncated(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput
@@ -193,11 +160,11 @@ pub(super) fn guarded<T>(
     work: impl FnOnce() -> Result<T, LedgerError>,
 ) -> Result<T, LedgerError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
-        Err(LedgerError::damaged(path, format!("the database gave up on it: {}", words(&*panic))))
+        Err(LedgerError::damaged(path, format!("the database gave up on it: {}", panic_message(&*panic))))
     })
 }
 
-fn words(panic: &(dyn Any + Send)) -> &str {
+fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no panic message")
 }

@@ -15,9 +15,9 @@ use super::LedgerError;
 
 /// The expression files of one ledger, checked against their digests.
 #[derive(Debug, Clone)]
-pub struct Files(Arc<BlobStore>);
+pub struct ExpressionFiles(Arc<BlobStore>);
 
-impl Files {
+impl ExpressionFiles {
     pub(super) fn in_folder(folder: PathBuf) -> Self {
         Self(Arc::new(BlobStore::durable(folder)))
     }

@@ -4,32 +4,32 @@
 use std::ops::Range;
 
 use record::ledger::Entry;
-use wire::message::Selection;
+use wire::message::EntrySelection;
 
-use super::{LedgerError, Reader};
+use super::{LedgerError, LedgerReader};
 
 /// A page ends with the entry that reaches this size.
 const PAGE_BYTES: usize = 256 * 1024;
 
 /// A cursor over selected entries. Entries appended after its creation are not listed.
 pub struct Listing {
-    reader: Reader,
-    selection: Selection,
+    reader: LedgerReader,
+    selection: EntrySelection,
     /// The remaining range: indices into the selected job's entries, or ledger positions if no job is
     /// selected.
-    left: Range<u64>,
+    remaining: Range<u64>,
 }
 
 impl Listing {
     /// # Errors
     /// If the ledger cannot be read.
-    pub fn new(reader: Reader, selection: Selection) -> Result<Self, LedgerError> {
+    pub fn new(reader: LedgerReader, selection: EntrySelection) -> Result<Self, LedgerError> {
         let (least, end) = match selection.job {
-            Some(job) => (0, reader.job_entries(job)?.count_left()),
+            Some(job) => (0, reader.job_entries(job)?.remaining()),
             None => (selection.from, reader.head()?.head.tree.size),
         };
         let start = selection.last.map_or(0, |last| end.saturating_sub(last)).max(least);
-        Ok(Self { reader, selection, left: start..end })
+        Ok(Self { reader, selection, remaining: start..end })
     }
 
     /// Returns the next entries with their positions, or an empty page at the end.
@@ -38,11 +38,11 @@ impl Listing {
     /// If an entry cannot be read or is damaged.
     pub fn next_page(&mut self) -> Result<Vec<(u64, Entry)>, LedgerError> {
         let entries: Box<dyn Iterator<Item = _>> = match self.selection.job {
-            Some(job) => Box::new(self.reader.job_entries(job)?.behind(self.left.start)),
-            None => Box::new(self.reader.entries(self.left.clone())?),
+            Some(job) => Box::new(self.reader.job_entries(job)?.after(self.remaining.start)),
+            None => Box::new(self.reader.entries(self.remaining.clone())?),
         };
         let (mut page, mut page_bytes) = (Vec::new(), 0);
-        for (_, found) in self.left.by_ref().zip(entries) {
+        for (_, found) in self.remaining.by_ref().zip(entries) {
             let (position, entry) = found?;
             if position >= self.selection.from {
                 page_bytes += entry.to_bytes().len();

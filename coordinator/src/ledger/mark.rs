@@ -30,7 +30,7 @@ pub(super) const BLOCK_BYTES: usize = 4096;
 const MARK_BYTES: usize = 3 * BLOCK_BYTES;
 /// The possible offsets of a slot. Earlier versions put the second slot in the first block.
 const SLOTS: [usize; 3] = [0, 512, BLOCK_BYTES];
-const BEGINNING_AT: usize = 2 * BLOCK_BYTES;
+const HEADER_OFFSET: usize = 2 * BLOCK_BYTES;
 /// The checksum and the length that precede a block's body.
 const PREFIX_BYTES: usize = 32 + 2;
 const BODY_BYTES_MAX: usize = 512 - PREFIX_BYTES;
@@ -75,30 +75,30 @@ impl MarkFile {
     ///
     /// # Errors
     /// If the file cannot be read.
-    pub(super) fn beginning(&self) -> io::Result<Option<Vec<u8>>> {
+    pub(super) fn header(&self) -> io::Result<Option<Vec<u8>>> {
         let bytes = self.read()?;
-        Ok(read_body(&bytes[BEGINNING_AT..]).map(<[u8]>::to_vec))
+        Ok(read_body(&bytes[HEADER_OFFSET..]).map(<[u8]>::to_vec))
     }
 
     /// Durably records the header of the synced database.
     ///
     /// # Errors
     /// If the write or the sync fails.
-    pub(super) fn set_beginning(&self, beginning: &[u8]) -> io::Result<()> {
-        self.write(BEGINNING_AT, beginning)?;
+    pub(super) fn set_header(&self, header: &[u8]) -> io::Result<()> {
+        self.write(HEADER_OFFSET, header)?;
         self.file.sync_data()
     }
 }
 
 /// Writes heads to the two slots of the mark file.
 #[derive(Debug)]
-pub(super) struct Mark {
+pub(super) struct HeadMark {
     file: MarkFile,
     /// The offset of the slot for the next head.
     next: usize,
 }
 
-impl Mark {
+impl HeadMark {
     /// Opens the mark and returns the last acknowledged head, or `None` if no slot is readable.
     ///
     /// # Errors
@@ -124,11 +124,11 @@ impl Mark {
         Ok(())
     }
 
-    /// Like [`Mark::set`], but without a sync. The other slot keeps the last synced head.
+    /// Like [`HeadMark::set`], but without a sync. The other slot keeps the last synced head.
     ///
     /// # Errors
     /// If the write fails.
-    pub(super) fn note(&mut self, head: &SignedHead) -> Result<(), LedgerError> {
+    pub(super) fn set_unsynced(&mut self, head: &SignedHead) -> Result<(), LedgerError> {
         let written = self.file.write(self.next, &codec::encode(head));
         written.map_err(LedgerError::io("write", &self.file.path))
     }

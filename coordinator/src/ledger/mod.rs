@@ -22,7 +22,7 @@
 //! After a failed write or sync, the ledger accepts no more commits. The next open makes sure that the disk
 //! matches the page cache before anything depends on that data.
 //!
-//! A [`Ledger`] appends entries. A [`Reader`] reads them and checks each against its digest. A [`Writer`]
+//! A [`Ledger`] appends entries. A [`LedgerReader`] reads them and checks each against its digest. A [`LedgerWriter`]
 //! owns the ledger of a running coordinator, with a thread that groups the batches that arrive during one
 //! commit into the next commit.
 
@@ -43,8 +43,8 @@ mod listing;
 mod mark;
 mod names;
 mod old_journal;
-mod outline;
 mod overlay;
+mod pending_tree;
 mod proven;
 mod reader;
 mod recovery;
@@ -61,14 +61,16 @@ pub use archive_file::ARCHIVE_FOLDER;
 pub use check::restore_head;
 pub use describe::{describe, time};
 pub use error::LedgerError;
-pub use files::Files;
+pub use files::ExpressionFiles;
 pub use listing::Listing;
-pub use outline::Outline;
+pub use pending_tree::PendingTree;
 pub use proven::ProvenEntries;
-pub use reader::{Entries, JobEntries, JobRows, Reader, WrittenEntry, acknowledged_head, stopped_journal};
-pub use store::{Appended, Batch, Durability, Ledger, ShortOutcome, Storage, unix_now_ms};
-pub use verify::{FAULTS_SHOWN_MAX, Fault, Verified, verify};
-pub use writer::{Committer, Progress, Refused, Writer};
+pub use reader::{
+    EntryIter, JobEntries, JobRows, LedgerReader, WrittenEntry, acknowledged_head, stopped_journal,
+};
+pub use store::{Appended, Durability, Ledger, LedgerBatch, LedgerStorage, ShortOutcome, unix_now_ms};
+pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, verify};
+pub use writer::{BatchRefused, CommitProgress, Committer, LedgerWriter};
 
 /// Name of the database in the state directory.
 pub const DATABASE_FILE: &str = "ledger.redb";

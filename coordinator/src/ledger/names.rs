@@ -7,25 +7,25 @@ use std::collections::BTreeMap;
 
 use record::ledger::{Entry, Record};
 use redb::{Durability, ReadTransaction, ReadableTable, WriteTransaction};
-use wire::{message::JobMatch, names::JobId};
+use wire::{ids::JobId, message::JobMatch};
 
 use super::{
-    LedgerError, Reader,
+    LedgerError, LedgerReader,
     error::guarded,
-    snapshot::{Snapshot, if_there},
+    snapshot::{Snapshot, optional_table},
     tables::{JOB_NAMES, JOB_NAMES_SIZE, JOBS},
 };
 
 /// For each name, the number of jobs and the position of the newest submission.
 #[derive(Default)]
-pub(super) struct Names(BTreeMap<String, (u64, u64)>);
+pub(super) struct NameIndex(BTreeMap<String, (u64, u64)>);
 
 fn name_of(entry: &Entry) -> Option<String> {
     let Record::Submitted(submitted) = &entry.record else { return None };
     submitted.name()
 }
 
-impl Names {
+impl NameIndex {
     pub(super) fn add(&mut self, position: u64, entry: &Entry) {
         if let Some(name) = name_of(entry) {
             let (count, newest) = self.0.entry(name).or_default();
@@ -65,7 +65,7 @@ impl Names {
 }
 
 fn indexed_size(transaction: &ReadTransaction) -> Result<u64, redb::Error> {
-    let Some(table) = if_there(transaction.open_table(JOB_NAMES_SIZE))? else { return Ok(0) };
+    let Some(table) = optional_table(transaction.open_table(JOB_NAMES_SIZE))? else { return Ok(0) };
     Ok(table.get(())?.map_or(0, |size| size.value()))
 }
 
@@ -85,13 +85,13 @@ fn match_prefix(transaction: &ReadTransaction, prefix: &str) -> Result<JobMatch,
     Ok(JobMatch::IdPrefix { count, first })
 }
 
-impl Reader {
+impl LedgerReader {
     /// Finds the jobs with this name, or else those whose id starts with it.
     ///
     /// # Errors
     /// If the ledger cannot be read or is damaged.
     pub fn find_job(&self, text: &str) -> Result<JobMatch, LedgerError> {
-        self.behind.wait();
+        self.barrier.wait();
         guarded(&self.path, || {
             let failed = LedgerError::database("read", &self.path);
             let transaction = self.database.begin_read()?;
@@ -99,7 +99,7 @@ impl Reader {
             let named = if indexed_size(&transaction).map_err(&failed)? == snapshot.size()? {
                 look_up(&transaction, text).map_err(&failed)?
             } else {
-                Names::scan(&snapshot)?.0.remove(text)
+                NameIndex::scan(&snapshot)?.0.remove(text)
             };
             let Some((count, position)) = named else {
                 let is_found = |found: &JobMatch| !matches!(found, JobMatch::IdPrefix { count: 0, .. });
@@ -130,7 +130,7 @@ impl Reader {
         }
         // A damaged entry of an old job must not prevent startup. The damage is reported when that entry is
         // read.
-        let Ok(names) = Names::scan(&snapshot) else { return Ok(()) };
+        let Ok(names) = NameIndex::scan(&snapshot) else { return Ok(()) };
         let replace = |mut transaction: WriteTransaction| -> Result<(), redb::Error> {
             transaction.set_durability(Durability::None)?;
             transaction.delete_table(JOB_NAMES)?;

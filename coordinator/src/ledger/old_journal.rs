@@ -6,9 +6,9 @@ use record::ledger::Entry;
 use redb::StorageBackend;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use wire::{codec, digest::Digest, head::SignedHead, merkle::leaf_digest, names::JobId};
+use wire::{codec, digest::Digest, head::SignedHead, ids::JobId, merkle::leaf_digest};
 
-use super::{Batch, LedgerError, ShortOutcome};
+use super::{LedgerBatch, LedgerError, ShortOutcome};
 
 /// The alignment of records. Earlier versions used 512 bytes.
 const STEP_BYTES: usize = 512;
@@ -16,12 +16,12 @@ const STEP_BYTES: usize = 512;
 const PREFIX_BYTES: usize = 32 + 4;
 
 /// An acknowledged batch.
-struct Written {
+struct OldRecord {
     /// The Raft term and index. Layout 1 has none.
-    place: Option<(u64, u64)>,
+    log_id: Option<(u64, u64)>,
     /// The position of its first entry.
     first: u64,
-    batch: Batch,
+    batch: LedgerBatch,
     head: SignedHead,
 }
 
@@ -44,7 +44,7 @@ pub(super) fn read(
     file: &dyn StorageBackend,
     path: &Path,
     size: u64,
-) -> Result<Vec<(Batch, SignedHead)>, LedgerError> {
+) -> Result<Vec<(LedgerBatch, SignedHead)>, LedgerError> {
     let length = file.len().map_err(LedgerError::io("read", path))?;
     let mut bytes = vec![0; usize::try_from(length).unwrap_or(usize::MAX)];
     file.read(0, &mut bytes).map_err(LedgerError::io("read", path))?;
@@ -61,13 +61,13 @@ pub(super) fn read(
         };
     }
     found.retain(|written| written.first >= size);
-    found.sort_by_key(|written| (written.first, written.place));
+    found.sort_by_key(|written| (written.first, written.log_id));
     Ok(found.into_iter().map(|written| (written.batch, written.head)).collect())
 }
 
 /// Parses the record at the start of `bytes` and returns it with its length. Returns `None` if there is no
 /// complete, valid record.
-fn read_record(bytes: &[u8]) -> Option<(Written, usize)> {
+fn read_record(bytes: &[u8]) -> Option<(OldRecord, usize)> {
     let (checksum, rest) = bytes.split_first_chunk::<32>()?;
     let (length, body) = rest.split_first_chunk::<4>()?;
     let length = usize::try_from(u32::from_le_bytes(*length)).ok().filter(|length| *length > 0)?;
@@ -75,13 +75,13 @@ fn read_record(bytes: &[u8]) -> Option<(Written, usize)> {
     if leaf_digest(&rest[..4 + length]).0 != *checksum {
         return None;
     }
-    let Body { first, entries, outcomes, forget, head, place, .. } =
+    let Body { first, entries, outcomes, forget, head, place: log_id, .. } =
         codec::decode::<Body<ByteBuf>>("journal record", body, length).ok()?;
     let entries = entries.iter().map(|bytes| Entry::from_bytes(bytes).ok()).collect::<Option<Vec<_>>>()?;
     let outcomes = outcomes.into_iter().map(|(job, digest, bytes)| {
         let bytes = bytes.into_vec();
         ShortOutcome { job, digest, bytes }
     });
-    let batch = Batch { entries, outcomes: outcomes.collect(), forget, ..Batch::default() };
-    Some((Written { place, first, batch, head }, PREFIX_BYTES + length))
+    let batch = LedgerBatch { entries, outcomes: outcomes.collect(), forget, ..LedgerBatch::default() };
+    Some((OldRecord { log_id, first, batch, head }, PREFIX_BYTES + length))
 }

@@ -73,11 +73,11 @@ impl Changes {
         }
         let mut page = Box::new([0; PAGE_BYTES]);
         let start = number * PAGE_BYTES as u64;
-        let there = self.file_length.saturating_sub(start).min(PAGE_BYTES as u64);
-        if let Some(there) = page.get_mut(..usize::try_from(there).unwrap_or(0))
-            && !there.is_empty()
+        let visible = self.file_length.saturating_sub(start).min(PAGE_BYTES as u64);
+        if let Some(visible) = page.get_mut(..usize::try_from(visible).unwrap_or(0))
+            && !visible.is_empty()
         {
-            file.read(start, there)?;
+            file.read(start, visible)?;
         }
         Ok(page)
     }

@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
-use wire::{digest::Digest, head::SignedHead, merkle::subtree_root, names::JobId};
+use wire::{digest::Digest, head::SignedHead, ids::JobId, merkle::subtree_root};
 
 use super::{
     LedgerError,
-    reader::{JobEntries, Reader, WrittenEntry},
+    reader::{JobEntries, LedgerReader, WrittenEntry},
 };
 
 /// Iterates in order over a job's entries as of one commit.
@@ -23,12 +23,12 @@ impl ProvenEntries {
 
     /// Skips the job's first `read` entries.
     #[must_use]
-    pub fn behind(self, read: u64) -> Self {
-        Self { entries: self.entries.behind(read), ..self }
+    pub fn after(self, read: u64) -> Self {
+        Self { entries: self.entries.after(read), ..self }
     }
 
-    pub fn count_left(&self) -> u64 {
-        self.entries.count_left()
+    pub fn remaining(&self) -> u64 {
+        self.entries.remaining()
     }
 
     /// Returns the root of the subtree over `leaves`.
@@ -48,7 +48,7 @@ impl Iterator for ProvenEntries {
     }
 }
 
-impl Reader {
+impl LedgerReader {
     /// Returns a job's entries and the tree as of the last signed head. The iterator is empty for an unknown
     /// job.
     ///
@@ -61,7 +61,7 @@ impl Reader {
         let size = head.head.tree.size;
         snapshot.check_size(size)?;
         if snapshot.root(size)? != head.head.tree {
-            return Err(self.astray());
+            return Err(self.tree_error());
         }
         Ok(ProvenEntries { head, entries: JobEntries::of(snapshot, job)? })
     }

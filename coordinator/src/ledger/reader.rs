@@ -16,58 +16,58 @@ use redb::StorageBackend;
 use wire::{
     digest::Digest,
     head::SignedHead,
+    ids::JobId,
     merkle::{AuditPath, ConsistencyPath, Frontier, TreeRoot, audit_path, consistency_path},
-    names::JobId,
 };
 
 use super::{
-    DATABASE_FILE, FILES_FOLDER, Files, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
+    DATABASE_FILE, ExpressionFiles, FILES_FOLDER, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
     applied::SharedState,
     check::{check, check_base},
     database::OpenDatabase,
     error::guarded,
-    mark::{Mark, MarkFile},
+    mark::{HeadMark, MarkFile},
     overlay::Overlay,
     recovery,
     snapshot::Snapshot,
-    writer::Order,
+    writer::WriterRequest,
 };
 
 #[derive(Clone)]
-pub struct Reader {
+pub struct LedgerReader {
     pub(super) database: Arc<OpenDatabase>,
     pub(super) path: Arc<Path>,
-    pub(super) files: Files,
-    pub(super) behind: Arc<Behind>,
+    pub(super) files: ExpressionFiles,
+    pub(super) barrier: Arc<ReadBarrier>,
     pub(super) state: Arc<SharedState>,
 }
 
 /// Makes readers wait until the database contains every acknowledged batch.
 #[derive(Debug, Default)]
-pub(super) struct Behind {
-    batches: Mutex<Batches>,
+pub(super) struct ReadBarrier {
+    batches: Mutex<BatchCounts>,
     changed: Condvar,
 }
 
 #[derive(Debug, Default)]
-struct Batches {
+struct BatchCounts {
     acknowledged: u64,
-    followed: u64,
+    applied: u64,
     /// `entries` is the ledger's current size, and `expected` is its announced size.
     entries: u64,
     expected: u64,
     /// The channel for asking the writer thread to update the database, if there is such a thread.
-    orders: Option<SyncSender<Order>>,
+    requests: Option<SyncSender<WriterRequest>>,
 }
 
-impl Behind {
-    fn batches(&self) -> MutexGuard<'_, Batches> {
+impl ReadBarrier {
+    fn batches(&self) -> MutexGuard<'_, BatchCounts> {
         self.batches.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sets the channel on which waiting readers ask the writer thread to update the database.
-    pub(super) fn ask_at(&self, orders: Option<SyncSender<Order>>) {
-        self.batches().orders = orders;
+    pub(super) fn set_writer(&self, requests: Option<SyncSender<WriterRequest>>) {
+        self.batches().requests = requests;
     }
 
     /// Announces that the ledger will grow to `entries` committed entries. Readers wait until it has.
@@ -77,7 +77,7 @@ impl Behind {
     }
 
     /// Records a batch that is durable but not yet in the database. `entries` is the ledger's new size.
-    pub(super) fn acknowledged(&self, entries: u64) {
+    pub(super) fn mark_acknowledged(&self, entries: u64) {
         let mut batches = self.batches();
         batches.acknowledged += 1;
         batches.entries = entries;
@@ -85,79 +85,79 @@ impl Behind {
     }
 
     /// Wakes all readers, because no more batches will be written.
-    pub(super) fn given_up(&self) {
+    pub(super) fn release_readers(&self) {
         self.batches().expected = 0;
-        self.followed();
+        self.mark_applied();
     }
 
     /// Records that the database contains every acknowledged batch, or never will.
-    pub(super) fn followed(&self) {
+    pub(super) fn mark_applied(&self) {
         let mut batches = self.batches();
-        batches.followed = batches.acknowledged;
+        batches.applied = batches.acknowledged;
         self.changed.notify_all();
     }
 
     /// Asks the writer thread to update the database, and waits until the database contains everything
     /// acknowledged so far.
     pub(super) fn wait(&self) {
-        let is_expecting = |batches: &mut Batches| batches.entries < batches.expected;
+        let is_expecting = |batches: &mut BatchCounts| batches.entries < batches.expected;
         let batches = self.changed.wait_while(self.batches(), is_expecting);
         let batches = batches.unwrap_or_else(PoisonError::into_inner);
         let now = batches.acknowledged;
-        if batches.followed < now
-            && let Some(orders) = &batches.orders
+        if batches.applied < now
+            && let Some(requests) = &batches.requests
         {
             // If the channel is full, the writer still updates the database within 100 ms.
-            let _ = orders.try_send(Order::CatchUp);
+            let _ = requests.try_send(WriterRequest::CatchUp);
         }
-        drop(self.changed.wait_while(batches, |batches| batches.followed < now));
+        drop(self.changed.wait_while(batches, |batches| batches.applied < now));
     }
 }
 
-impl fmt::Debug for Reader {
+impl fmt::Debug for LedgerReader {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("Reader").field("path", &self.path).finish_non_exhaustive()
     }
 }
 
-impl Reader {
-    pub(super) fn new(database: OpenDatabase, path: &Path, files: Files) -> Self {
+impl LedgerReader {
+    pub(super) fn new(database: OpenDatabase, path: &Path, files: ExpressionFiles) -> Self {
         Self {
             database: Arc::new(database),
             path: path.into(),
             files,
-            behind: Arc::default(),
+            barrier: Arc::default(),
             state: Arc::default(),
         }
     }
 
     /// Opens the ledger of a stopped coordinator without modifying the state directory. Also returns the last
-    /// acknowledged head from the head file. Blocks like [`super::Ledger::open`].
+    /// acknowledged head from the head file. Blocks like [`super::LedgerArgs::open`].
     ///
     /// # Errors
     /// If the ledger is missing, unreadable or in use by a coordinator. Its integrity is not checked.
     pub fn open(state_dir: &Path) -> Result<(Self, Option<SignedHead>), LedgerError> {
         let path = state_dir.join(DATABASE_FILE);
-        let database = open_to_look(&path, &state_dir.join(HEAD_FILE))?;
+        let database = open_read_only(&path, &state_dir.join(HEAD_FILE))?;
         let acknowledged = acknowledged_head(state_dir)?;
-        let files = Files::in_folder(state_dir.join(FILES_FOLDER));
+        let files = ExpressionFiles::in_folder(state_dir.join(FILES_FOLDER));
         let reader = Self::new(database, &path, files);
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = match Overlay::open(&journal_path) {
             Err(LedgerError::Absent { .. }) => return Ok((reader, acknowledged)),
             journal => journal?,
         };
-        // The journal is not replayed on a damaged database. `Reader::check` and `verify` report the damage.
+        // The journal is not replayed on a damaged database. `LedgerReader::check` and `verify` report the damage.
         if let Ok(mut end) = check_base(&reader, None, acknowledged.as_ref()) {
             recovery::replay(&reader, &mut end, &journal, &journal_path)?;
         }
         Ok((reader, acknowledged))
     }
 
-    /// Like [`Reader::open`], but fails if a coordinator would refuse the ledger.
+    /// Like [`LedgerReader::open`], but fails if a coordinator would refuse the ledger.
     ///
     /// # Errors
-    /// As [`Reader::open`], or if the ledger is damaged, has lost entries or has another version.
+    /// As [`LedgerReader::open`], or if the ledger is damaged, has lost entries or has another version.
     pub fn open_checked(state_dir: &Path) -> Result<Self, LedgerError> {
         let (reader, acknowledged) = Self::open(state_dir)?;
         reader.check(acknowledged.as_ref())?;
@@ -175,7 +175,7 @@ impl Reader {
     /// Uses the expression files of another state directory, as needed for a copy of that directory's ledger.
     #[must_use]
     pub fn with_files_of(self, state_dir: &Path) -> Self {
-        Self { files: Files::in_folder(state_dir.join(FILES_FOLDER)), ..self }
+        Self { files: ExpressionFiles::in_folder(state_dir.join(FILES_FOLDER)), ..self }
     }
 
     /// Returns the path of the database, for messages.
@@ -183,7 +183,7 @@ impl Reader {
         &self.path
     }
 
-    pub fn files(&self) -> &Files {
+    pub fn files(&self) -> &ExpressionFiles {
         &self.files
     }
 
@@ -210,7 +210,7 @@ impl Reader {
     ///
     /// # Errors
     /// If the database cannot be read. The iterator reports errors for individual entries.
-    pub fn entries(&self, range: impl RangeBounds<u64>) -> Result<Entries, LedgerError> {
+    pub fn entries(&self, range: impl RangeBounds<u64>) -> Result<EntryIter, LedgerError> {
         let end = match range.end_bound() {
             Bound::Included(last) => last.saturating_add(1),
             Bound::Excluded(end) => *end,
@@ -223,7 +223,7 @@ impl Reader {
         };
         let snapshot = self.snapshot()?;
         let end = end.min(snapshot.size()?);
-        Ok(Entries { snapshot, next, end })
+        Ok(EntryIter { snapshot, next, end })
     }
 
     /// Returns the entry at `position`, or `None` if the ledger is shorter.
@@ -330,7 +330,7 @@ impl Reader {
         snapshot.check_size(size)?;
         let path = audit_path(position, size, &snapshot)?;
         let (leaf, root) = (snapshot.leaf(position)?, snapshot.root(size)?);
-        root.check_inclusion(&leaf, &path).map_err(|_| self.astray())?;
+        root.check_inclusion(&leaf, &path).map_err(|_| self.tree_error())?;
         Ok(path)
     }
 
@@ -343,12 +343,12 @@ impl Reader {
         snapshot.check_size(size)?;
         let path = consistency_path(old_size, size, &snapshot)?;
         let (old, new) = (snapshot.root(old_size)?, snapshot.root(size)?);
-        new.check_consistency(&old, &path).map_err(|_| self.astray())?;
+        new.check_consistency(&old, &path).map_err(|_| self.tree_error())?;
         Ok(path)
     }
 
     /// Returns the error for a tree whose nodes are inconsistent.
-    pub(super) fn astray(&self) -> LedgerError {
+    pub(super) fn tree_error(&self) -> LedgerError {
         LedgerError::damaged(&self.path, "the nodes of its tree do not fit together")
     }
 
@@ -368,7 +368,7 @@ impl Reader {
 
     pub(super) fn snapshot(&self) -> Result<Snapshot, LedgerError> {
         // Every acknowledged batch must be visible to the reader.
-        self.behind.wait();
+        self.barrier.wait();
         self.snapshot_now()
     }
 
@@ -426,16 +426,20 @@ impl JobRows {
 }
 
 /// Opens a database without modifying it. If a power cut has corrupted its header, uses the copy in the mark.
-fn open_to_look(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerError> {
+fn open_read_only(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerError> {
     let opened = OpenDatabase::open(Overlay::open(path)?, path);
-    let known = || {
+    let with_marked_header = || {
         let mark = MarkFile::open(Overlay::open(mark_path).ok()?, mark_path).ok()?;
         let overlay = Overlay::open(path).ok()?;
-        overlay.write(0, &mark.beginning().ok()??).ok()?;
+        overlay.write(0, &mark.header().ok()??).ok()?;
         OpenDatabase::open(overlay, path).ok()
     };
     opened.or_else(|error| {
-        if matches!(error, LedgerError::Damaged { .. }) { known().ok_or(error) } else { Err(error) }
+        if matches!(error, LedgerError::Damaged { .. }) {
+            with_marked_header().ok_or(error)
+        } else {
+            Err(error)
+        }
     })
 }
 
@@ -447,7 +451,7 @@ fn open_to_look(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerErr
 pub fn acknowledged_head(state_dir: &Path) -> Result<Option<SignedHead>, LedgerError> {
     let path = state_dir.join(HEAD_FILE);
     match Overlay::open(&path) {
-        Ok(mark) => Ok(Mark::open(MarkFile::open(mark, &path)?)?.1),
+        Ok(mark) => Ok(HeadMark::open(MarkFile::open(mark, &path)?)?.1),
         Err(LedgerError::Absent { .. }) => Ok(None),
         Err(error) => Err(error),
     }
@@ -457,22 +461,22 @@ pub fn acknowledged_head(state_dir: &Path) -> Result<Option<SignedHead>, LedgerE
 ///
 /// # Errors
 /// If the journal is unreadable or damaged.
-pub fn stopped_journal(state_dir: &Path) -> Result<journal::Contents, LedgerError> {
+pub fn stopped_journal(state_dir: &Path) -> Result<journal::JournalContents, LedgerError> {
     let path = state_dir.join(JOURNAL_FILE);
     match Overlay::open(&path) {
-        Err(LedgerError::Absent { .. }) => Ok(journal::Contents::default()),
+        Err(LedgerError::Absent { .. }) => Ok(journal::JournalContents::default()),
         file => Ok(recovery::read_journal(&file?, &path)?.contents),
     }
 }
 
 /// Iterates over a range of entries in order.
-pub struct Entries {
+pub struct EntryIter {
     snapshot: Snapshot,
     next: u64,
     end: u64,
 }
 
-impl Iterator for Entries {
+impl Iterator for EntryIter {
     type Item = Result<(u64, Entry), LedgerError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -493,24 +497,24 @@ pub struct JobEntries {
     /// The index of the next entry among the job's entries.
     next: u64,
     /// The smallest position that the next entry can have.
-    least: u64,
+    min_position: u64,
     end: u64,
 }
 
 impl JobEntries {
     pub(super) fn of(snapshot: Snapshot, job: JobId) -> Result<Self, LedgerError> {
         let end = snapshot.job_row(job)?.map_or(0, |row| row.entries);
-        Ok(Self { snapshot, job, next: 0, least: 0, end })
+        Ok(Self { snapshot, job, next: 0, min_position: 0, end })
     }
 
     /// Skips the job's first `read` entries.
     #[must_use]
-    pub fn behind(mut self, read: u64) -> Self {
+    pub fn after(mut self, read: u64) -> Self {
         self.next = read.min(self.end);
         self
     }
 
-    pub fn count_left(&self) -> u64 {
+    pub fn remaining(&self) -> u64 {
         self.end - self.next
     }
 
@@ -523,8 +527,8 @@ impl JobEntries {
             let (entry, bytes) = self.snapshot.entry_with_bytes(position)?;
             // If the index yields as many distinct entries of this job as the job has, it yields the right
             // ones.
-            if position >= self.least && entry.record.job() == Some(self.job) {
-                self.least = position + 1;
+            if position >= self.min_position && entry.record.job() == Some(self.job) {
+                self.min_position = position + 1;
                 return Ok(WrittenEntry { position, entry, bytes });
             }
             let what = format!("its index is wrong about job {}, at entry {position}", self.job);

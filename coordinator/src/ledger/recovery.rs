@@ -7,7 +7,7 @@ use redb::StorageBackend;
 use wire::{head::SignedHead, merkle::Frontier};
 
 use super::{
-    Batch, LedgerError, Reader, change,
+    LedgerBatch, LedgerError, LedgerReader, change,
     commit::{self, Pending, Prepared},
     old_journal,
 };
@@ -22,14 +22,14 @@ pub(super) fn read_journal(file: &dyn StorageBackend, path: &Path) -> Result<Rec
 /// Replays a standalone coordinator's journal on the ledger that ends at `end`, and advances `end`. A
 /// member's journal is left to Raft, because only Raft knows which of its changes are committed.
 pub(super) fn replay(
-    reader: &Reader,
+    reader: &LedgerReader,
     end: &mut (Frontier, SignedHead),
     file: &dyn StorageBackend,
     path: &Path,
 ) -> Result<Recovered, LedgerError> {
     let recovered = read_journal(file, path)?;
     let mut tree = end.1.head.tree;
-    let mut append = |batch: Batch, head: Option<SignedHead>| {
+    let mut append = |batch: LedgerBatch, head: Option<SignedHead>| {
         let prepared = Prepared::encode(&batch.entries, Vec::new(), &end.0, end.1.head.at_ms)?;
         let fits = |signed: &SignedHead| {
             signed.head.coordinator == end.1.head.coordinator
@@ -51,9 +51,9 @@ pub(super) fn replay(
         }
     }
     for bytes in recovered.contents.changes().filter(|_| recovered.contents.member.is_none()) {
-        let fitted = change::fit(reader, bytes, &mut tree)
+        let decoded = change::decode_next(reader, bytes, &mut tree)
             .map_err(|error| LedgerError::damaged(path, error.to_string()))?;
-        fitted.map_or(Ok(()), |(batch, head)| append(batch, head))?;
+        decoded.map_or(Ok(()), |(batch, head)| append(batch, head))?;
     }
     Ok(recovered)
 }

@@ -8,8 +8,8 @@ use wire::{
     codec,
     digest::Digest,
     head::SignedHead,
+    ids::JobId,
     merkle::{Frontier, MerkleError, NodeStore, TreeRoot, leaf_digest},
-    names::JobId,
 };
 
 use super::{
@@ -48,7 +48,7 @@ pub(super) struct Snapshot {
     /// The last archive that was read, with its recorded path.
     archive: RefCell<Option<(PathBuf, Arc<ArchiveFile>)>>,
     /// `None` until the first state snapshot is written.
-    memory: Option<ReadOnlyTable<&'static str, &'static [u8]>>,
+    state_snapshots: Option<ReadOnlyTable<&'static str, &'static [u8]>>,
     path: Arc<Path>,
 }
 
@@ -60,13 +60,13 @@ impl Snapshot {
     pub(super) fn new(transaction: &ReadTransaction, path: &Arc<Path>) -> Result<Self, LedgerError> {
         let failed = LedgerError::database("read", path);
         Ok(Self {
-            outcome_bytes: if_there(transaction.open_table(OUTCOME_BYTES)).map_err(&failed)?,
-            blocks: if_there(transaction.open_table(BLOCKS)).map_err(&failed)?,
-            archives: if_there(transaction.open_table(ARCHIVES)).map_err(&failed)?,
+            outcome_bytes: optional_table(transaction.open_table(OUTCOME_BYTES)).map_err(&failed)?,
+            blocks: optional_table(transaction.open_table(BLOCKS)).map_err(&failed)?,
+            archives: optional_table(transaction.open_table(ARCHIVES)).map_err(&failed)?,
             meta: transaction.open_table(META).map_err(&failed)?,
             unpacked: RefCell::default(),
             archive: RefCell::default(),
-            memory: if_there(transaction.open_table(SNAPSHOT)).map_err(&failed)?,
+            state_snapshots: optional_table(transaction.open_table(SNAPSHOT)).map_err(&failed)?,
             entries: transaction.open_table(ENTRIES).map_err(&failed)?,
             nodes: transaction.open_table(NODES).map_err(&failed)?,
             heads: transaction.open_table(HEADS).map_err(&failed)?,
@@ -152,14 +152,14 @@ impl Snapshot {
         Ok(file)
     }
 
-    /// Runs `look` on each archive until it returns `Some`. Tries the open archive first, then the others
+    /// Runs `search` on each archive until it returns `Some`. Tries the open archive first, then the others
     /// from newest to oldest.
     pub(super) fn search_archives<T>(
         &self,
-        mut look: impl FnMut(&ReadTransaction) -> Result<Option<T>, redb::Error>,
+        mut search: impl FnMut(&ReadTransaction) -> Result<Option<T>, redb::Error>,
     ) -> Result<Option<T>, LedgerError> {
         let (open_path, open) = self.archive.borrow().clone().unzip();
-        if let Some(found) = open.map(|file| file.read(&mut look)).transpose()?.flatten() {
+        if let Some(found) = open.map(|file| file.read(&mut search)).transpose()?.flatten() {
             return Ok(Some(found));
         }
         let others = self
@@ -167,7 +167,7 @@ impl Snapshot {
             .into_iter()
             .rev()
             .filter(|path| Some(path) != open_path.as_ref());
-        others.map(|path| self.open_archive(path)?.read(&mut look)).find_map(Result::transpose).transpose()
+        others.map(|path| self.open_archive(path)?.read(&mut search)).find_map(Result::transpose).transpose()
     }
 
     pub(super) fn first_unarchived_block(&self) -> Result<u64, LedgerError> {
@@ -185,11 +185,12 @@ impl Snapshot {
 
     /// Returns the last snapshot of the state, or `None` if it is missing or damaged.
     pub(super) fn state_snapshot(&self) -> Result<Option<Vec<u8>>, LedgerError> {
-        let row =
-            self.read(|| self.memory.as_ref().map(|memory| memory.get(SNAPSHOT_KEY)).transpose())?.flatten();
+        let row = self
+            .read(|| self.state_snapshots.as_ref().map(|stored| stored.get(SNAPSHOT_KEY)).transpose())?
+            .flatten();
         Ok(row.and_then(|row| {
-            let (checksum, memory) = row.value().split_first_chunk::<32>()?;
-            (leaf_digest(memory).0 == *checksum).then(|| memory.to_vec())
+            let (checksum, stored) = row.value().split_first_chunk::<32>()?;
+            (leaf_digest(stored).0 == *checksum).then(|| stored.to_vec())
         }))
     }
 
@@ -358,7 +359,7 @@ impl Snapshot {
 }
 
 /// Maps a missing table to `None`, for tables that earlier versions did not create.
-pub(super) fn if_there<T>(table: Result<T, TableError>) -> Result<Option<T>, TableError> {
+pub(super) fn optional_table<T>(table: Result<T, TableError>) -> Result<Option<T>, TableError> {
     match table {
         Err(TableError::TableDoesNotExist(_)) => Ok(None),
         table => table.map(Some),

@@ -12,28 +12,28 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use journal::{DirectFile, Journal, Operation, Payload};
+use journal::{DirectFile, Journal, JournalOp, Payload};
 use record::ledger::{Entry, LEDGER_VERSION, Record};
 use redb::{
     StorageBackend,
     backends::{FileBackend, InMemoryBackend},
 };
-use transport::folder::sync_names;
+use transport::directory::sync_directory;
 use wire::{
     digest::Digest,
     head::SignedHead,
     identity::SecretKey,
+    ids::JobId,
     merkle::{Frontier, TreeRoot},
-    names::JobId,
 };
 
 use super::{
-    DATABASE_FILE, FILES_FOLDER, Files, HEAD_FILE, JOURNAL_FILE, LedgerError, Reader, change,
+    DATABASE_FILE, ExpressionFiles, FILES_FOLDER, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader, change,
     check::{check_acknowledged, check_base},
     commit::{self, Pending, Prepared},
     database::OpenDatabase,
     error::guarded,
-    mark::{Mark, MarkFile},
+    mark::{HeadMark, MarkFile},
     recovery,
     synced::SyncedFile,
 };
@@ -67,7 +67,7 @@ pub enum Durability {
 
 /// The content of one atomic commit.
 #[derive(Debug, Clone, Default)]
-pub struct Batch {
+pub struct LedgerBatch {
     pub entries: Vec<Entry>,
     /// The canonical bytes of a prefix of `entries`, if they were decoded from bytes.
     pub encoded: Vec<Vec<u8>>,
@@ -77,34 +77,35 @@ pub struct Batch {
     pub forget: Vec<JobId>,
     /// Whether the batch is durable elsewhere and will be replayed after a crash. If so, the commit does not
     /// wait for the disk.
-    pub comes_again: bool,
+    pub is_replay: bool,
     /// Whether the database itself must be durable before the batch counts as written.
-    pub settles: bool,
+    pub needs_checkpoint: bool,
     /// The root that the ledger must have after this batch, if Raft has committed one. On a mismatch the
     /// ledger stops accepting writes.
-    pub then: Option<TreeRoot>,
+    pub expected_root: Option<TreeRoot>,
 }
 
-impl Batch {
+impl LedgerBatch {
     fn check_root(&self, root: TreeRoot) -> Result<(), LedgerError> {
-        if self.then.is_some_and(|expected| expected != root) {
-            return Err(LedgerError::Otherwise { entries: root.size });
+        if self.expected_root.is_some_and(|expected| expected != root) {
+            return Err(LedgerError::RootMismatch { entries: root.size });
         }
         Ok(())
     }
 
     /// Appends the batch that follows this one.
     pub fn extend(&mut self, next: Self) {
-        let Self { entries, encoded, outcomes, forget, comes_again, settles, then } = next;
-        self.settles |= settles;
-        self.then = if entries.is_empty() { then.or(self.then) } else { then };
+        let Self { entries, encoded, outcomes, forget, is_replay, needs_checkpoint, expected_root } = next;
+        self.needs_checkpoint |= needs_checkpoint;
+        self.expected_root =
+            if entries.is_empty() { expected_root.or(self.expected_root) } else { expected_root };
         if self.encoded.len() == self.entries.len() {
             self.encoded.extend(encoded);
         }
         self.entries.extend(entries);
         self.outcomes.extend(outcomes);
         self.forget.extend(forget);
-        self.comes_again &= comes_again;
+        self.is_replay &= is_replay;
     }
 }
 
@@ -128,7 +129,7 @@ pub struct Appended {
 }
 
 /// The storage backends of a ledger.
-pub struct Storage<S, J = S> {
+pub struct LedgerStorage<S, J = S> {
     pub database: S,
     /// Holds the last acknowledged head.
     pub mark: S,
@@ -139,14 +140,14 @@ pub struct Storage<S, J = S> {
 /// The appending side of a ledger.
 #[derive(Debug)]
 pub struct Ledger {
-    reader: Reader,
-    mark: Mark,
+    reader: LedgerReader,
+    mark: HeadMark,
     journal: Journal,
     key: SecretKey,
     frontier: Frontier,
     head: SignedHead,
     /// Whether every commit is durable in the database.
-    is_settled: bool,
+    is_checkpointed: bool,
     /// The committed batches that are not yet in the database, in order.
     pending: Vec<Pending>,
     /// The approximate size of the batches that bypassed the journal and are not yet durable in the database.
@@ -169,15 +170,15 @@ impl Ledger {
         let path = state_dir.join(DATABASE_FILE);
         if durability == Durability::Memory {
             let memory = InMemoryBackend::new;
-            let storage = Storage { database: memory(), mark: memory(), journal: memory() };
-            return Self::open_on(storage, &path, Files::in_memory(), key);
+            let storage = LedgerStorage { database: memory(), mark: memory(), journal: memory() };
+            return Self::open_on(storage, &path, ExpressionFiles::in_memory(), key);
         }
         let mark_path = state_dir.join(HEAD_FILE);
         if !path.try_exists().map_err(LedgerError::io("look for", &path))? {
             if mark_path.try_exists().map_err(LedgerError::io("look for", &mark_path))? {
                 return Err(LedgerError::Gone { path });
             }
-            found_file(state_dir, &path, key)?;
+            create_ledger_file(state_dir, &path, key)?;
         }
         let open = |path: &Path, create| {
             let file = OpenOptions::new().read(true).write(true).create(create).open(path);
@@ -188,9 +189,9 @@ impl Ledger {
         let mark = open(&mark_path, true)?;
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = DirectFile::open(&journal_path).map_err(LedgerError::io("open", &journal_path))?;
-        sync_names(state_dir).map_err(LedgerError::io("write", state_dir))?;
-        let storage = Storage { database, mark, journal };
-        Self::open_on(storage, &path, Files::in_folder(state_dir.join(FILES_FOLDER)), key)
+        sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
+        let storage = LedgerStorage { database, mark, journal };
+        Self::open_on(storage, &path, ExpressionFiles::in_folder(state_dir.join(FILES_FOLDER)), key)
     }
 
     /// Like [`Ledger::open`], on any storage backend. `path` names the database in messages.
@@ -198,15 +199,15 @@ impl Ledger {
     /// # Errors
     /// As [`Ledger::open`].
     pub fn open_on<S: StorageBackend, J: StorageBackend>(
-        storage: Storage<S, J>,
+        storage: LedgerStorage<S, J>,
         path: &Path,
-        files: Files,
+        files: ExpressionFiles,
         key: &SecretKey,
     ) -> Result<Self, LedgerError> {
-        let Storage { database, mark, journal } = storage;
+        let LedgerStorage { database, mark, journal } = storage;
         let (mark_path, journal_path) = (path.with_file_name(HEAD_FILE), path.with_file_name(JOURNAL_FILE));
         let mark_file = MarkFile::open(mark, &mark_path)?;
-        let (mut mark, marked) = Mark::open(mark_file.clone())?;
+        let (mut mark, marked) = HeadMark::open(mark_file.clone())?;
         guarded(path, || {
             let is_new = database.len().map_err(LedgerError::io("read", path))? == 0;
             if let (true, Some(marked)) = (is_new, marked) {
@@ -215,9 +216,9 @@ impl Ledger {
             }
             let database = OpenDatabase::open(SyncedFile::new(database, path, mark_file), path)?;
             if is_new {
-                found(&database, path, key)?;
+                write_founding(&database, path, key)?;
             }
-            let reader = Reader::new(database, path, files);
+            let reader = LedgerReader::new(database, path, files);
             let (ours, marked) = (Some(key.node_id()), marked.as_ref());
             let mut end = check_base(&reader, ours, marked)?;
             let (is_old, stored) = (!reader.snapshot()?.has_current_layout()?, end.1);
@@ -235,7 +236,7 @@ impl Ledger {
             mark.set(&head)?;
             let journal = Journal::resume(Box::new(journal), recovered)
                 .map_err(LedgerError::io("write", &journal_path))?;
-            checkpoint(&journal);
+            reset_journal(&journal);
             let (key, pending) = (key.clone(), Vec::new());
             let (unwritten_bytes, marked, stopped) = (0, head, false);
             let snapshot_size = reader.load_state()?;
@@ -246,14 +247,14 @@ impl Ledger {
                 key,
                 frontier,
                 head,
-                is_settled: true,
+                is_checkpointed: true,
                 pending,
                 unwritten_bytes,
                 snapshot_size,
                 marked,
                 stopped,
             };
-            if ledger.snapshot_after(SNAPSHOT_EVERY)? {
+            if ledger.snapshot_if_due(SNAPSHOT_EVERY)? {
                 ledger.reader.database.persist()?;
             }
             Ok(ledger)
@@ -261,7 +262,7 @@ impl Ledger {
     }
 
     /// Returns a reader that any thread can use while this ledger appends.
-    pub fn reader(&self) -> &Reader {
+    pub fn reader(&self) -> &LedgerReader {
         &self.reader
     }
 
@@ -278,7 +279,7 @@ impl Ledger {
     ///
     /// # Errors
     /// The errors of either call. If the commit fails, no part of the batch counts as written.
-    pub fn append(&mut self, batch: &Batch) -> Result<Appended, LedgerError> {
+    pub fn append(&mut self, batch: &LedgerBatch) -> Result<Appended, LedgerError> {
         let appended = self.commit(batch.clone())?;
         self.catch_up()?;
         Ok(appended)
@@ -291,34 +292,38 @@ impl Ledger {
     /// # Errors
     /// No part of a failed batch counts as written. An invalid batch leaves the ledger unchanged. After an
     /// I/O error the ledger accepts no more batches.
-    pub fn commit(&mut self, mut batch: Batch) -> Result<Appended, LedgerError> {
+    pub fn commit(&mut self, mut batch: LedgerBatch) -> Result<Appended, LedgerError> {
         if self.stopped {
             return Err(LedgerError::Stopped { path: self.reader.path().to_owned() });
         }
         // Only Raft appends to a member's journal, and a journal must continue the durable database without a gap.
-        let may_append = self.unwritten_bytes == 0 && self.journal.look(|contents| contents.member.is_none());
-        let settles = batch.settles || !(batch.comes_again || may_append);
+        let may_append =
+            self.unwritten_bytes == 0 && self.journal.with_contents(|contents| contents.member.is_none());
+        let needs_checkpoint = batch.needs_checkpoint || !(batch.is_replay || may_append);
         let prepared = Prepared::new(&mut batch, &self.frontier, self.head.head.at_ms)?;
         let first = prepared.first;
         let head = if prepared.leaves.is_empty() { self.head } else { prepared.head(&self.key) };
         batch.check_root(head.head.tree)?;
         let frontier = prepared.frontier.clone();
-        if batch.entries.is_empty() && batch.outcomes.is_empty() && batch.forget.is_empty() && self.is_settled
+        if batch.entries.is_empty()
+            && batch.outcomes.is_empty()
+            && batch.forget.is_empty()
+            && self.is_checkpointed
         {
             return Ok(Appended { first, head });
         }
         self.stopped = true;
         let pending = Pending { batch, prepared, head };
-        if pending.batch.comes_again || settles {
+        if pending.batch.is_replay || needs_checkpoint {
             self.unwritten_bytes += pending.length_bytes();
         } else {
             self.write_ahead(&pending)?;
         }
-        self.reader.behind.acknowledged(head.head.tree.size);
+        self.reader.barrier.mark_acknowledged(head.head.tree.size);
         self.pending.push(pending);
-        (self.frontier, self.head, self.is_settled, self.stopped) = (frontier, head, false, false);
-        if settles {
-            self.settle()?;
+        (self.frontier, self.head, self.is_checkpointed, self.stopped) = (frontier, head, false, false);
+        if needs_checkpoint {
+            self.checkpoint()?;
         }
         Ok(Appended { first, head })
     }
@@ -329,7 +334,7 @@ impl Ledger {
             change::encode(self.head.head.tree, batch, prepared, Some(*head)).into(),
         ));
         self.journal.stage(|contents| {
-            [Operation::Append((0, contents.last().map_or(0, |(_, index)| index + 1)), change)]
+            [JournalOp::Append((0, contents.last().map_or(0, |(_, index)| index + 1)), change)]
         });
         self.journal
             .sync()
@@ -341,13 +346,13 @@ impl Ledger {
     ///
     /// # Errors
     /// If the write fails. The ledger then accepts no more batches.
-    pub fn note(&mut self) -> Result<(), LedgerError> {
+    pub fn update_mark(&mut self) -> Result<(), LedgerError> {
         // The mark must not run ahead of the disk, or the next startup would report lost entries.
         if self.stopped || self.marked == self.head || self.unwritten_bytes > 0 {
             return Ok(());
         }
         self.stopped = true;
-        self.mark.note(&self.head)?;
+        self.mark.set_unsynced(&self.head)?;
         (self.marked, self.stopped) = (self.head, false);
         Ok(())
     }
@@ -355,11 +360,11 @@ impl Ledger {
     /// Returns whether the database lags so far that it should be updated before the next batch.
     pub fn is_far_behind(&self) -> bool {
         let entries: usize = self.pending.iter().map(|pending| pending.batch.entries.len()).sum();
-        self.pending.len() >= PENDING_MAX || entries >= PENDING_ENTRIES_MAX || !self.has_room()
+        self.pending.len() >= PENDING_MAX || entries >= PENDING_ENTRIES_MAX || !self.has_capacity()
     }
 
     /// Returns whether more batches fit before a checkpoint is needed.
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         // In a group, Raft requests the checkpoints.
         if self.unwritten_bytes > 0 {
             self.unwritten_bytes < UNWRITTEN_BYTES_MAX
@@ -374,8 +379,8 @@ impl Ledger {
     }
 
     /// Returns whether every commit is durable in the database.
-    pub fn is_settled(&self) -> bool {
-        self.is_settled
+    pub fn is_checkpointed(&self) -> bool {
+        self.is_checkpointed
     }
 
     /// Updates the database and the mark to the ledger's head. Only readers need to wait for this. Blocks on
@@ -384,24 +389,24 @@ impl Ledger {
     /// # Errors
     /// If a write fails. The ledger then accepts no more batches.
     pub fn catch_up(&mut self) -> Result<(), LedgerError> {
-        self.note()?;
+        self.update_mark()?;
         if self.stopped {
             return Ok(());
         }
         self.stopped = true;
-        self.follow_up()?;
+        self.write_pending()?;
         self.stopped = false;
-        if self.has_room() { Ok(()) } else { self.settle() }
+        if self.has_capacity() { Ok(()) } else { self.checkpoint() }
     }
 
     /// Wakes waiting readers after a failure. The pending batches will not reach the database until the
     /// ledger is reopened.
-    pub fn let_readers_go(&self) {
-        self.reader.behind.given_up();
+    pub fn release_readers(&self) {
+        self.reader.barrier.release_readers();
     }
 
     /// Writes the pending batches to the database and applies them to the state.
-    fn follow_up(&mut self) -> Result<(), LedgerError> {
+    fn write_pending(&mut self) -> Result<(), LedgerError> {
         if self.pending.is_empty() {
             return Ok(());
         }
@@ -409,12 +414,12 @@ impl Ledger {
         let (database, path) = (&self.reader.database, &self.reader.path);
         let written = guarded(path, || commit::write(database, path, &pending))
             .and_then(|()| self.reader.apply(&pending));
-        self.reader.behind.followed();
+        self.reader.barrier.mark_applied();
         written
     }
 
     /// Writes a state snapshot if the last one is at least `entries` entries old. Returns whether it did.
-    fn snapshot_after(&mut self, entries: u64) -> Result<bool, LedgerError> {
+    fn snapshot_if_due(&mut self, entries: u64) -> Result<bool, LedgerError> {
         let tree = self.head.head.tree;
         let is_due = tree.size >= self.snapshot_size + entries;
         if is_due {
@@ -429,18 +434,18 @@ impl Ledger {
     ///
     /// # Errors
     /// If a write fails. The ledger then accepts no more batches.
-    pub fn settle(&mut self) -> Result<(), LedgerError> {
-        if self.stopped || self.is_settled() {
+    pub fn checkpoint(&mut self) -> Result<(), LedgerError> {
+        if self.stopped || self.is_checkpointed() {
             return Ok(());
         }
         self.stopped = true;
-        self.follow_up()?;
-        self.snapshot_after(SNAPSHOT_EVERY)?;
+        self.write_pending()?;
+        self.snapshot_if_due(SNAPSHOT_EVERY)?;
         self.reader.database.persist()?;
         // The database is durable, so sync the mark and reset the journal.
         self.mark.set(&self.head)?;
-        checkpoint(&self.journal);
-        self.is_settled = true;
+        reset_journal(&self.journal);
+        self.is_checkpointed = true;
         (self.unwritten_bytes, self.marked, self.stopped) = (0, self.head, false);
         Ok(())
     }
@@ -450,18 +455,24 @@ impl Ledger {
 impl Drop for Ledger {
     fn drop(&mut self) {
         // Errors can be ignored: the batches are still in the journal, or will be replayed.
-        if !self.stopped && self.settle().is_ok() && matches!(self.snapshot_after(SNAPSHOT_AT_STOP), Ok(true))
+        if !self.stopped
+            && self.checkpoint().is_ok()
+            && matches!(self.snapshot_if_due(SNAPSHOT_AT_STOP), Ok(true))
         {
             let _ = self.reader.database.persist();
         }
         self.journal.close();
-        self.let_readers_go();
+        self.release_readers();
     }
 }
 
-impl Reader {
-    /// Appends a batch to a ledger opened by [`Reader::open`]. The change stays in memory.
-    pub(crate) fn append_in_memory(&self, mut batch: Batch, key: &SecretKey) -> Result<(), LedgerError> {
+impl LedgerReader {
+    /// Appends a batch to a ledger opened by [`LedgerReader::open`]. The change stays in memory.
+    pub(crate) fn append_in_memory(
+        &self,
+        mut batch: LedgerBatch,
+        key: &SecretKey,
+    ) -> Result<(), LedgerError> {
         let last = self.head()?.head;
         let prepared = Prepared::new(&mut batch, &self.frontier(last.tree.size)?, last.at_ms)?;
         let head = prepared.head(key);
@@ -473,17 +484,17 @@ impl Reader {
 }
 
 /// Drops a standalone coordinator's changes from the journal. They must be durable in the database.
-fn checkpoint(journal: &Journal) {
-    journal.stage(|contents| contents.member.is_none().then_some(Operation::Reset { member: None }));
+fn reset_journal(journal: &Journal) {
+    journal.stage(|contents| contents.member.is_none().then_some(JournalOp::Reset { member: None }));
 }
 
 /// Creates a ledger in a temporary file, and renames the file when it is complete.
-fn found_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
+fn create_ledger_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
     let file = tempfile::NamedTempFile::new_in(state_dir).map_err(LedgerError::io("write in", state_dir))?;
     let clone = file.reopen().map_err(LedgerError::io("open", file.path()))?;
     let backend = FileBackend::new(clone).map_err(LedgerError::database("open", path))?;
     let database = OpenDatabase::open(backend, path)?;
-    found(&database, path, key)?;
+    write_founding(&database, path, key)?;
     drop(database);
     file.as_file().sync_all().map_err(LedgerError::io("write", path))?;
     match file.persist_noclobber(path) {
@@ -492,14 +503,15 @@ fn found_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), Ledg
         Err(error) => return Err(LedgerError::io("write", path)(error.error)),
         Ok(_) => {}
     }
-    sync_names(state_dir).map_err(LedgerError::io("write", state_dir))
+    sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))
 }
 
 /// Writes the first entry and its head.
-fn found(database: &OpenDatabase, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
+fn write_founding(database: &OpenDatabase, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
     let coordinator = key.node_id();
     let record = Record::Founded { coordinator, version: LEDGER_VERSION };
-    let batch = Batch { entries: vec![Entry { at_ms: unix_now_ms(), record }], ..Batch::default() };
+    let batch =
+        LedgerBatch { entries: vec![Entry { at_ms: unix_now_ms(), record }], ..LedgerBatch::default() };
     let prepared = Prepared::encode(&batch.entries, Vec::new(), &Frontier::default(), 0)?;
     let head = prepared.head(key);
     commit::write(database, path, &[Pending { batch, prepared, head }])?;

@@ -28,9 +28,9 @@ use tracing::{info, warn};
 use super::{database::OpenDatabase, mark::MarkFile, overlay::Overlay};
 
 /// The size of redb's header with its two commit slots, which changes with every commit.
-const BEGINNING_BYTES: usize = 320;
+const HEADER_BYTES: usize = 320;
 /// The chunk size for rewriting the file.
-const PIECE_BYTES: usize = 1024 * 1024;
+const CHUNK_BYTES: usize = 1024 * 1024;
 
 #[derive(Debug)]
 pub(super) struct SyncedFile {
@@ -39,33 +39,33 @@ pub(super) struct SyncedFile {
     mark: MarkFile,
     /// Whether the disk is known to match the page cache. This is established on the first read, because redb
     /// locks the file before it reads.
-    is_settled: AtomicBool,
-    settling: Mutex<()>,
+    is_durable: AtomicBool,
+    rewrite_lock: Mutex<()>,
 }
 
 impl SyncedFile {
     pub(super) fn new(file: impl StorageBackend, path: &Path, mark: MarkFile) -> Self {
-        let (is_settled, settling) = (AtomicBool::new(false), Mutex::default());
-        Self { file: Arc::new(file), path: path.to_owned(), mark, is_settled, settling }
+        let (is_durable, rewrite_lock) = (AtomicBool::new(false), Mutex::default());
+        Self { file: Arc::new(file), path: path.to_owned(), mark, is_durable, rewrite_lock }
     }
 
     /// Makes sure that the disk matches the page cache. If that is in doubt, blocks while the whole file is
     /// rewritten.
-    fn settle(&self) -> io::Result<()> {
-        if self.is_settled.load(Ordering::Acquire) {
+    fn ensure_durable(&self) -> io::Result<()> {
+        if self.is_durable.load(Ordering::Acquire) {
             return Ok(());
         }
-        let _one_at_a_time = self.settling.lock().unwrap_or_else(PoisonError::into_inner);
-        if !self.is_settled.load(Ordering::Acquire) {
-            self.write_again_if_in_doubt()?;
-            self.is_settled.store(true, Ordering::Release);
+        let _one_at_a_time = self.rewrite_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        if !self.is_durable.load(Ordering::Acquire) {
+            self.rewrite_if_in_doubt()?;
+            self.is_durable.store(true, Ordering::Release);
         }
         Ok(())
     }
 
-    fn write_again_if_in_doubt(&self) -> io::Result<()> {
-        let known = self.mark.beginning()?;
-        let found = beginning(&*self.file)?;
+    fn rewrite_if_in_doubt(&self) -> io::Result<()> {
+        let known = self.mark.header()?;
+        let found = read_header(&*self.file)?;
         if found.is_empty() || known.as_ref() == Some(&found) {
             return Ok(());
         }
@@ -75,63 +75,63 @@ impl SyncedFile {
         } else {
             info!(%path, "the ledger's database has no record of its last sync; writing all of it once more");
         }
-        if let Some(known) = known.filter(|known| is_spoiled(&self.file, known, &self.path)) {
+        if let Some(known) = known.filter(|known| is_header_corrupt(&self.file, known, &self.path)) {
             self.file.write(0, &known)?;
         }
-        write_again(&*self.file)?;
-        self.note_beginning()
+        rewrite(&*self.file)?;
+        self.record_header()
     }
 
     /// Copies the header of the synced file to the mark.
-    fn note_beginning(&self) -> io::Result<()> {
-        let beginning = beginning(&*self.file)?;
-        if self.mark.beginning()?.as_ref() == Some(&beginning) {
+    fn record_header(&self) -> io::Result<()> {
+        let header = read_header(&*self.file)?;
+        if self.mark.header()?.as_ref() == Some(&header) {
             return Ok(());
         }
-        self.mark.set_beginning(&beginning)
+        self.mark.set_header(&header)
     }
 }
 
-fn beginning(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
-    let length = usize::try_from(file.len()?).unwrap_or(usize::MAX).min(BEGINNING_BYTES);
-    let mut beginning = vec![0; length];
-    file.read(0, &mut beginning)?;
-    Ok(beginning)
+fn read_header(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
+    let length = usize::try_from(file.len()?).unwrap_or(usize::MAX).min(HEADER_BYTES);
+    let mut header = vec![0; length];
+    file.read(0, &mut header)?;
+    Ok(header)
 }
 
 /// Returns whether the database opens with the `known` synced header but not with its own. Does not modify
 /// the file.
-fn is_spoiled(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) -> bool {
-    let opens = |beginning: &[u8]| {
-        let overlay = Overlay::over(Lent(Arc::clone(file)));
-        let overlay = overlay.and_then(|overlay| overlay.write(0, beginning).map(|()| overlay));
+fn is_header_corrupt(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) -> bool {
+    let opens = |header: &[u8]| {
+        let overlay = Overlay::over(BorrowedFile(Arc::clone(file)));
+        let overlay = overlay.and_then(|overlay| overlay.write(0, header).map(|()| overlay));
         overlay.is_ok_and(|overlay| OpenDatabase::open(overlay, path).is_ok())
     };
     !opens(&[]) && opens(known)
 }
 
 /// Rewrites the whole file in place and syncs it, so that it reaches the disk even if an earlier sync failed.
-fn write_again(file: &dyn StorageBackend) -> io::Result<()> {
+fn rewrite(file: &dyn StorageBackend) -> io::Result<()> {
     let length = file.len()?;
-    let mut piece = vec![0; PIECE_BYTES];
+    let mut piece = vec![0; CHUNK_BYTES];
     let mut at = 0;
     while at < length {
-        let there = usize::try_from(length - at).unwrap_or(usize::MAX).min(PIECE_BYTES);
-        file.read(at, &mut piece[..there])?;
-        file.write(at, &piece[..there])?;
-        at += there as u64;
+        let chunk_bytes = usize::try_from(length - at).unwrap_or(usize::MAX).min(CHUNK_BYTES);
+        file.read(at, &mut piece[..chunk_bytes])?;
+        file.write(at, &piece[..chunk_bytes])?;
+        at += chunk_bytes as u64;
     }
     file.sync_data()
 }
 
 impl StorageBackend for SyncedFile {
     fn len(&self) -> io::Result<u64> {
-        self.settle()?;
+        self.ensure_durable()?;
         self.file.len()
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.settle()?;
+        self.ensure_durable()?;
         self.file.read(offset, out)
     }
 
@@ -141,7 +141,7 @@ impl StorageBackend for SyncedFile {
 
     fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()?;
-        self.note_beginning()
+        self.record_header()
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
@@ -179,9 +179,9 @@ impl StorageBackend for SyncedFile {
 
 /// A read-only view of a file that neither locks nor closes it.
 #[derive(Debug)]
-struct Lent(Arc<dyn StorageBackend>);
+struct BorrowedFile(Arc<dyn StorageBackend>);
 
-impl StorageBackend for Lent {
+impl StorageBackend for BorrowedFile {
     fn len(&self) -> io::Result<u64> {
         self.0.len()
     }

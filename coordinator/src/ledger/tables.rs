@@ -1,7 +1,7 @@
 //! Defines the tables of the ledger's database and the formats of their rows.
 
 use redb::TableDefinition;
-use wire::{digest::Digest, merkle::leaf_digest, names::JobId};
+use wire::{digest::Digest, ids::JobId, merkle::leaf_digest};
 
 /// The layout version that this program writes, stored under [`LAYOUT_KEY`]. Layouts 1 and 2 have a row for
 /// every entry and a different journal format.
@@ -105,8 +105,8 @@ pub(super) fn split_row(position: u64, row: &[u8]) -> Option<(Digest, &[u8])> {
 
 /// Returns the entry's bytes from a row of [`ENTRIES`], or a description of the damage.
 pub(super) fn checked_bytes(position: u64, row: &[u8]) -> Result<&[u8], String> {
-    let (digest, bytes) =
-        split_row(position, row).ok_or_else(|| format!("the row of entry {position} belongs to another position"))?;
+    let (digest, bytes) = split_row(position, row)
+        .ok_or_else(|| format!("the row of entry {position} belongs to another position"))?;
     if leaf_digest(bytes) != digest {
         return Err(format!("entry {position} does not have its digest"));
     }

@@ -53,7 +53,7 @@ impl AdmissionError {
     /// Returns whether a retry with the same key and token may succeed after the coordinator changes. A node
     /// without a token was enrolled earlier, so its rejection may mean that the coordinator is temporarily
     /// running on an old copy of its state.
-    pub fn can_end(&self) -> bool {
+    pub fn is_temporary(&self) -> bool {
         matches!(self, Self::Version(_) | Self::Introduction(_) | Self::NoCredential)
     }
 }
@@ -68,7 +68,7 @@ impl Admission {
     }
 
     /// Applies a ledger entry that enrols, revokes or otherwise changes a key.
-    pub fn note(&self, entry: &Entry) {
+    pub fn apply(&self, entry: &Entry) {
         // Most entries concern jobs and do not need the lock.
         if entry.record.job().is_none() {
             // `ledger verify` reports invalid entries.
@@ -90,7 +90,7 @@ impl Admission {
             Introduction::Worker(worker) => {
                 let names = [&worker.name, &worker.build];
                 let devices = worker.engines.iter().map(|engine| &engine.device);
-                if !names.into_iter().chain(devices).all(|name| fits_on_a_line(name)) {
+                if !names.into_iter().chain(devices).all(|name| is_printable_name(name)) {
                     return Err(AdmissionError::Introduction(
                         "a name has more than 64 bytes, or a control character",
                     ));
@@ -149,7 +149,7 @@ impl Admission {
 ///
 /// # Errors
 /// Fails if the file exists but cannot be read or parsed.
-pub(crate) fn revoked_by_earlier_versions(state_dir: &Path) -> io::Result<Vec<NodeId>> {
+pub(crate) fn read_legacy_revoked(state_dir: &Path) -> io::Result<Vec<NodeId>> {
     let path = state_dir.join(REVOKED_FILE);
     let text = match fs::read_to_string(&path) {
         Ok(text) => text,
@@ -166,7 +166,7 @@ pub(crate) fn revoked_by_earlier_versions(state_dir: &Path) -> io::Result<Vec<No
 }
 
 /// Returns whether a name from a peer is safe to store and to print in logs, tables and reports.
-pub(crate) fn fits_on_a_line(name: &str) -> bool {
+pub(crate) fn is_printable_name(name: &str) -> bool {
     name.len() <= NAME_BYTES_MAX && !name.chars().any(char::is_control)
 }
 
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn each_reason_for_a_refusal_is_said_in_words() {
+    fn each_rejection_explains_its_reason() {
         let admission = Admission::new(key(1));
         let stranger = key(2).node_id();
         let refusal = |hello: &Hello| admission.check(stranger, hello).expect_err("refused").to_string();
@@ -291,10 +291,10 @@ mod tests {
     }
 
     #[test]
-    fn an_enrolled_key_comes_back_without_a_valid_token_in_its_role_only() {
+    fn an_enrolled_key_reconnects_without_a_token_only_in_its_role() {
         let admission = Admission::new(key(1));
-        admission.note(&enrolled(1, 2, "alice", Role::Worker));
-        admission.note(&enrolled(1, 3, "bob", Role::Client));
+        admission.apply(&enrolled(1, 2, "alice", Role::Worker));
+        admission.apply(&enrolled(1, 3, "bob", Role::Client));
         let expired = |role| Some(token(&key(1), role, 5));
         for (number, hello, operator) in [
             (2, worker(None), Ok("alice")),
@@ -311,19 +311,19 @@ mod tests {
     }
 
     #[test]
-    fn a_valid_token_says_whose_an_enrolled_key_is_from_now_on() {
+    fn a_valid_token_moves_an_enrolled_key_to_its_operator() {
         let admission = Admission::new(key(1));
-        admission.note(&enrolled(7, 2, "bob", Role::Client));
+        admission.apply(&enrolled(7, 2, "bob", Role::Client));
         let good = client(Some(token(&key(1), Role::Client, unix_now_s() + 60)));
         let node = key(2).node_id();
         assert_eq!(admission.check(node, &good), Ok("alice".to_owned()));
-        admission.note(&enrolled(9, 2, "alice", Role::Client));
+        admission.apply(&enrolled(9, 2, "alice", Role::Client));
         assert_eq!(admission.check(node, &client(None)), Ok("alice".to_owned()));
         assert_eq!(admission.members().clients.get(&node).map(|client| client.since_ms), Some(7));
     }
 
     #[test]
-    fn a_revoked_key_stays_out_with_any_token_and_is_no_client_any_more() {
+    fn a_revoked_key_is_rejected_even_with_a_valid_token() {
         let admission = Admission::new(key(1));
         let node = key(2).node_id();
         for entry in [
@@ -331,7 +331,7 @@ mod tests {
             Entry { at_ms: 2, record: Record::Revoked { node } },
             Entry { at_ms: 3, record: Record::Revoked { node: key(1).node_id() } },
         ] {
-            admission.note(&entry);
+            admission.apply(&entry);
         }
         let good = client(Some(token(&key(1), Role::Client, unix_now_s() + 60)));
         assert_eq!(admission.check(node, &good), Err(AdmissionError::Revoked(node)));
@@ -342,12 +342,12 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_an_earlier_version_revoked_are_read_and_a_damaged_file_is_told() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let read = || revoked_by_earlier_versions(folder.path());
+    fn legacy_revoked_keys_are_read_and_a_damaged_file_is_reported() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let read = || read_legacy_revoked(dir.path());
         assert_eq!(read().expect("a missing file is not an error"), []);
         let keys = [key(2).node_id(), key(3).node_id()];
-        let write = |text: String| std::fs::write(folder.path().join(REVOKED_FILE), text).expect("writable");
+        let write = |text: String| std::fs::write(dir.path().join(REVOKED_FILE), text).expect("writable");
         write(format!("{}\n{}", keys[0], keys[1]));
         assert_eq!(read().expect("the file is valid"), keys);
         write(format!("{}\n12ab", keys[0]));

@@ -1,7 +1,7 @@
 //! Serves a client's connection. Each stream carries one request, which is handled in its own task.
 
 mod agreed;
-mod answers;
+mod inspection;
 pub(crate) mod listing;
 mod outcomes;
 mod reports;
@@ -26,7 +26,7 @@ use tokio_util::task::TaskTracker;
 use tracing::debug;
 use transport::{
     Connection, FrameError, Opening, Stream, StreamError,
-    blob::{self, ServeError},
+    blob::{self, ServeBlobError},
     task,
 };
 use wire::{
@@ -34,32 +34,32 @@ use wire::{
     digest::{Digest, Domain},
     head::ProvenEntry,
     identity::NodeId,
+    ids::JobId,
     limits::{EXPRESSION_FILE_BYTES_MAX, FRAME_GATHERED_BYTES_MAX, JOB_FILE_BYTES_MAX},
     message::{BlobName, Request, Response},
-    names::JobId,
     status::JobProgress,
 };
 
 use super::{
-    Shared,
-    core::{Asked, Event, Received, Submission, Taken},
+    ServerContext,
+    core::{AdmittedJob, CoreEvent, CoreRequest, Submission, SubmitResult},
 };
 use crate::ledger::{
-    LedgerError, Reader,
+    LedgerError, LedgerReader,
     certificate::{CertificateError, Extent},
 };
 
 /// How long a job upload may stall.
-const STALL: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The minimum interval between progress updates for a running job.
-const PROGRESS_PAUSE: Duration = Duration::from_millis(50);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Job files up to this size are planned inline, which is cheaper than waking another thread.
-const PLAN_AT_ONCE_BYTES_MAX: usize = 4 * 1024;
+const PLAN_INLINE_BYTES_MAX: usize = 4 * 1024;
 /// The chunk size for sending a certificate or a report.
-const PIECE_BYTES: usize = 256 * 1024;
+const CHUNK_BYTES: usize = 256 * 1024;
 /// Short outcomes are buffered up to this size before they are sent.
-const SEND_TOGETHER_BYTES: usize = 64 * 1024;
+const SEND_BUFFER_BYTES: usize = 64 * 1024;
 
 /// An expression file up to this size is received without waiting for a permit.
 const SHORT_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -69,7 +69,7 @@ pub(crate) const LONG_FILES_MAX: usize = 8;
 pub(crate) const REQUESTS_MAX: u32 = 48;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Unanswered {
+pub(crate) enum ClientRequestError {
     #[error(transparent)]
     Frame(#[from] FrameError),
     #[error(transparent)]
@@ -82,7 +82,7 @@ pub(crate) enum Unanswered {
     #[error("the client left")]
     Gone,
     #[error(transparent)]
-    Blob(#[from] ServeError),
+    Blob(#[from] ServeBlobError),
     #[error("a client may only send requests and ask for blobs")]
     NoRequest,
     #[error("a temporary file cannot be read: {0}")]
@@ -96,7 +96,7 @@ pub(crate) enum Unanswered {
 }
 
 /// Serves an admitted client until its connection ends.
-pub(crate) async fn serve(connection: Connection, shared: &Shared, tasks: &TaskTracker) {
+pub(crate) async fn serve(connection: Connection, shared: &ServerContext, tasks: &TaskTracker) {
     loop {
         let mut stream = match connection.accept_stream().await {
             Ok(stream) => stream,
@@ -106,17 +106,19 @@ pub(crate) async fn serve(connection: Connection, shared: &Shared, tasks: &TaskT
         let (connection, watched, stop) = (connection.clone(), connection.clone(), shared.stop.clone());
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
-                Ok(Opening::Request(request)) => match answer(&mut stream, request, &connection, &shared)
-                    .await
-                {
-                    Err(Unanswered::Refused(reason)) => finish(&mut stream, &Response::Error(reason)).await,
-                    answered => answered,
-                },
-                Ok(Opening::Blob(request)) => {
-                    let source = outcomes::ForClients(shared);
-                    blob::serve(stream, request, &source).await.map(drop).map_err(Unanswered::from)
+                Ok(Opening::Request(request)) => {
+                    match handle_request(&mut stream, request, &connection, &shared).await {
+                        Err(ClientRequestError::Refused(reason)) => {
+                            finish(&mut stream, &Response::Error(reason)).await
+                        }
+                        answered => answered,
+                    }
                 }
-                Ok(_) => Err(Unanswered::NoRequest),
+                Ok(Opening::Blob(request)) => {
+                    let source = outcomes::ClientBlobs(shared);
+                    blob::serve(stream, request, &source).await.map(drop).map_err(ClientRequestError::from)
+                }
+                Ok(_) => Err(ClientRequestError::NoRequest),
                 Err(error) => Err(error.into()),
             };
             if let Err(error) = answered {
@@ -134,26 +136,26 @@ pub(crate) async fn serve(connection: Connection, shared: &Shared, tasks: &TaskT
     }
 }
 
-async fn answer(
+async fn handle_request(
     stream: &mut Stream,
     request: Request,
     connection: &Connection,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
     let client = connection.peer();
     let is_owner = shared.admission.is_owner(client);
     let response = match request {
-        request if shared.only_reads && !only_reads(&request) => Response::Error(
+        request if shared.read_only && !is_read_only(&request) => Response::Error(
             "this coordinator is not the leader and serves only read requests".to_owned(),
         ),
         Request::Submit { job_bytes, file_bytes, follow, nonce, user } => {
             match submit(stream, (job_bytes, file_bytes), follow, (client, user, nonce), shared).await? {
-                Ok(Received::New(taken)) if follow && taken.is_question => {
-                    return follow_question(stream, taken, shared).await;
+                Ok(SubmitResult::New(admitted)) if follow && admitted.is_question => {
+                    return follow_question(stream, admitted, shared).await;
                 }
-                Ok(Received::New(taken)) if follow => return follow_job(stream, taken, shared).await,
-                Ok(Received::Again(job)) if follow => return follow_again(stream, job, shared).await,
-                Ok(Received::New(Taken { job, .. }) | Received::Again(job)) => Response::Submitted(job),
+                Ok(SubmitResult::New(admitted)) if follow => return follow_job(stream, admitted, shared).await,
+                Ok(SubmitResult::Duplicate(job)) if follow => return follow_resubmitted(stream, job, shared).await,
+                Ok(SubmitResult::New(AdmittedJob { job, .. }) | SubmitResult::Duplicate(job)) => Response::Submitted(job),
                 Err(reason) => Response::Error(reason),
             }
         }
@@ -180,26 +182,26 @@ async fn answer(
         }
         Request::Abandon(job) => {
             let by = (!is_owner).then_some(client);
-            match ask(shared, |reply| Asked::Abandon { job, by, reply }).await? {
+            match call_core(shared, |reply| CoreRequest::Abandon { job, by, reply }).await? {
                 Ok(()) => Response::Done,
                 Err(reason) => Response::Error(reason),
             }
         }
         Request::Forget(job) => {
-            match ask(shared, |reply| Asked::Forget { job, by: client, is_owner, reply }).await? {
+            match call_core(shared, |reply| CoreRequest::Forget { job, by: client, is_owner, reply }).await? {
                 Ok(()) => Response::Done,
                 Err(reason) => Response::Error(reason),
             }
         }
-        Request::Room => Response::Room(ask(shared, Asked::Room).await?),
+        Request::Room => Response::Room(call_core(shared, CoreRequest::StorageUsage).await?),
         Request::Status => {
-            return send_list(stream, ask(shared, Asked::Status).await?, Response::Status).await;
+            return send_list(stream, call_core(shared, CoreRequest::Status).await?, Response::Status).await;
         }
         Request::Workers => {
-            return send_list(stream, ask(shared, Asked::Workers).await?, Response::Workers).await;
+            return send_list(stream, call_core(shared, CoreRequest::Workers).await?, Response::Workers).await;
         }
         Request::Clients => {
-            return send_list(stream, ask(shared, Asked::Clients).await?, Response::Clients).await;
+            return send_list(stream, call_core(shared, CoreRequest::Clients).await?, Response::Clients).await;
         }
         Request::Revoke(_)
         | Request::Remove(_)
@@ -221,28 +223,28 @@ async fn answer(
             )
         }
         Request::Members => {
-            Response::Members(shared.colleagues.as_ref().map(|others| others.members()).unwrap_or_default())
+            Response::Members(shared.peers.as_ref().map(|others| others.members()).unwrap_or_default())
         }
-        Request::Health => Response::Health(shared.colleagues.as_ref().map(|others| others.health()).unwrap_or_default()),
-        Request::HandOver(address) => match &shared.colleagues {
-            Some(colleagues) => colleagues.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
+        Request::Health => Response::Health(shared.peers.as_ref().map(|others| others.health()).unwrap_or_default()),
+        Request::HandOver(address) => match &shared.peers {
+            Some(peers) => peers.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
             None => Response::Error("this coordinator is alone".to_owned()),
         },
         Request::Archive { folder, before_ms } => return listing::archive(stream, folder, before_ms, &shared.ledger).await,
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
-        Request::Dismiss(address) => match &shared.colleagues {
-            Some(colleagues) => colleagues.dismiss(address).await.map_or_else(Response::Error, |()| Response::Done),
+        Request::Dismiss(address) => match &shared.peers {
+            Some(peers) => peers.dismiss(address).await.map_or_else(Response::Error, |()| Response::Done),
             None => Response::Error("this coordinator is alone".to_owned()),
         },
-        Request::Promote(address) => match &shared.colleagues {
-            Some(colleagues) => colleagues.promote(address).await.map_or_else(Response::Error, |()| Response::Done),
+        Request::Promote(address) => match &shared.peers {
+            Some(peers) => peers.promote(address).await.map_or_else(Response::Error, |()| Response::Done),
             None => Response::Error("this coordinator is alone".to_owned()),
         },
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
         Request::FollowLedger { copy, awaited_bytes } => {
             let (ledger, progress) = (shared.ledger.clone(), shared.progress.clone());
-            let source = standby::Source { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
+            let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
             let followed = standby::follow(stream, (copy, awaited_bytes), connection, source).await;
             if followed.is_err() {
                 // The client would take a clean end of the stream to mean that the request is not supported.
@@ -252,7 +254,7 @@ async fn answer(
         }
         Request::Propose { key, value, if_version } => {
             let (proposed, by) = ((key, value), (client, is_owner));
-            match ask(shared, |reply| Asked::Propose { proposed, if_version, by, reply }).await? {
+            match call_core(shared, |reply| CoreRequest::Propose { proposed, if_version, by, reply }).await? {
                 Ok(value) => Response::Agreed { value, proof: None },
                 Err(reason) => Response::Error(reason),
             }
@@ -261,20 +263,20 @@ async fn answer(
             Ok(proven) => Response::Entry(Box::new(proven)),
             Err(error) => Response::Error(error.to_string()),
         },
-        Request::Agreed(key) => agreed::proven(key, shared).await?,
+        Request::Agreed(key) => agreed::get_with_proof(key, shared).await?,
         Request::FollowAgreed(prefix) => return agreed::follow(stream, prefix, connection, shared).await,
         Request::Revoke(node) if node == client => Response::Error(
             "this is the key of the coordinator and of its operator, which cannot be revoked".to_owned(),
         ),
         Request::Revoke(node) => {
-            ask(shared, |reply| Asked::Revoke { node, reply }).await?;
+            call_core(shared, |reply| CoreRequest::Revoke { node, reply }).await?;
             Response::Done
         }
-        Request::Readmit(worker) => match ask(shared, |reply| Asked::Readmit { worker, reply }).await? {
+        Request::Readmit(worker) => match call_core(shared, |reply| CoreRequest::Readmit { worker, reply }).await? {
             Ok(()) => Response::Done,
             Err(reason) => Response::Error(reason),
         },
-        Request::Remove(workers) => match ask(shared, |reply| Asked::Remove { workers, reply }).await? {
+        Request::Remove(workers) => match call_core(shared, |reply| CoreRequest::Remove { workers, reply }).await? {
             Ok(()) => Response::Done,
             Err(reason) => Response::Error(reason),
         },
@@ -282,23 +284,26 @@ async fn answer(
     finish(stream, &response).await
 }
 
-async fn finish(stream: &mut Stream, response: &Response) -> Result<(), Unanswered> {
+async fn finish(stream: &mut Stream, response: &Response) -> Result<(), ClientRequestError> {
     stream.writer.feed(response).await?;
     Ok(stream.writer.finish().await?)
 }
 
-async fn ask<T>(shared: &Shared, asked: impl FnOnce(oneshot::Sender<T>) -> Asked) -> Result<T, Unanswered> {
+async fn call_core<T>(
+    shared: &ServerContext,
+    asked: impl FnOnce(oneshot::Sender<T>) -> CoreRequest,
+) -> Result<T, ClientRequestError> {
     let (reply, answer) = oneshot::channel();
-    shared.events.send(Event::Asked(asked(reply))).await.map_err(|_| Unanswered::Stopping)?;
-    answer.await.map_err(|_| Unanswered::Stopping)
+    shared.events.send(CoreEvent::Request(asked(reply))).await.map_err(|_| ClientRequestError::Stopping)?;
+    answer.await.map_err(|_| ClientRequestError::Stopping)
 }
 
 /// Returns the ledger entry at `position` (by default the last one) with its inclusion proof. The inner error
 /// is meant for the client.
 async fn prove(
-    shared: &Shared,
+    shared: &ServerContext,
     position: Option<u64>,
-) -> Result<Result<ProvenEntry, LedgerError>, Unanswered> {
+) -> Result<Result<ProvenEntry, LedgerError>, ClientRequestError> {
     let ledger = shared.ledger.clone();
     let proven = task::spawn_blocking(move || {
         let head = ledger.head()?;
@@ -308,7 +313,7 @@ async fn prove(
         let entry = ledger.job_rows()?.entry(position)?.to_bytes();
         Ok(ProvenEntry { head, path, entry })
     });
-    proven.await.map_err(|_| Unanswered::Stopping)
+    proven.await.map_err(|_| ClientRequestError::Stopping)
 }
 
 fn unknown_job(job: JobId) -> Response {
@@ -320,7 +325,7 @@ async fn send_list<T: Serialize>(
     stream: &mut Stream,
     items: Vec<T>,
     response: fn(Vec<T>) -> Response,
-) -> Result<(), Unanswered> {
+) -> Result<(), ClientRequestError> {
     let (mut part, mut part_bytes, mut is_sent) = (Vec::new(), 0, false);
     for item in items {
         let bytes = codec::encode_message(&item).len();
@@ -343,16 +348,16 @@ async fn submit(
     (job_bytes, file_bytes): (u64, Option<u64>),
     follow: bool,
     by: (NodeId, u64, [u8; 16]),
-    shared: &Shared,
-) -> Result<Result<Received, String>, Unanswered> {
+    shared: &ServerContext,
+) -> Result<Result<SubmitResult, String>, ClientRequestError> {
     // Limits concurrent long uploads, so that many clients cannot exhaust the memory.
     let is_long = file_bytes.is_some_and(|bytes| bytes > SHORT_FILE_BYTES_MAX);
-    let _place = if is_long {
-        Some(shared.long_files.acquire().await.map_err(|_| Unanswered::Stopping)?)
+    let _permit = if is_long {
+        Some(shared.long_files.acquire().await.map_err(|_| ClientRequestError::Stopping)?)
     } else {
         None
     };
-    let text = match stream.reader.exact_bytes(job_bytes, JOB_FILE_BYTES_MAX as u64, STALL).await {
+    let text = match stream.reader.exact_bytes(job_bytes, JOB_FILE_BYTES_MAX as u64, STALL_TIMEOUT).await {
         Ok(bytes) => bytes,
         Err(error @ FrameError::OverLimit { .. }) => {
             return Ok(Err(format!("job file: {error}")));
@@ -361,7 +366,8 @@ async fn submit(
     };
     let file = match file_bytes {
         None => None,
-        Some(count) => match stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, STALL).await {
+        Some(count) => match stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, STALL_TIMEOUT).await
+        {
             Ok(bytes) => Some(bytes),
             Err(error @ FrameError::OverLimit { .. }) => {
                 return Ok(Err(format!("expression file: {error}")));
@@ -369,11 +375,11 @@ async fn submit(
             Err(error) => return Err(error.into()),
         },
     };
-    let planned = if file.is_none() && text.len() <= PLAN_AT_ONCE_BYTES_MAX {
+    let planned = if file.is_none() && text.len() <= PLAN_INLINE_BYTES_MAX {
         plan(text, file, by)
     } else {
         let planned = task::spawn_blocking(move || plan(text, file, by)).await;
-        planned.map_err(|_| Unanswered::Stopping)?
+        planned.map_err(|_| ClientRequestError::Stopping)?
     };
     let submission = match planned {
         Ok(submission) => Box::new(submission),
@@ -384,17 +390,17 @@ async fn submit(
         // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));
         let put = task::spawn_blocking(move || files.put(digest, bytes)).await;
-        if let Err(error) = put.map_err(|_| Unanswered::Stopping)? {
+        if let Err(error) = put.map_err(|_| ClientRequestError::Stopping)? {
             return Ok(Err(format!("the expression file cannot be stored: {error}")));
         }
-        shared.outcomes.copied(BlobName::ExpressionFile(digest)).await;
+        shared.outcomes.replicate(BlobName::ExpressionFile(digest)).await;
     }
     let file = submission.submitted.file;
-    let taken = ask(shared, |reply| Asked::Submit { submission, follow, reply }).await?;
-    if let (Err(_) | Ok(Received::Again(_)), Some(file)) = (&taken, file) {
+    let admitted = call_core(shared, |reply| CoreRequest::Submit { submission, follow, reply }).await?;
+    if let (Err(_) | Ok(SubmitResult::Duplicate(_)), Some(file)) = (&admitted, file) {
         shared.ledger.files().store().release(&file);
     }
-    Ok(taken)
+    Ok(admitted)
 }
 
 fn plan(
@@ -422,81 +428,102 @@ fn plan(
     };
     let job = JobId::of_submission(&text, file_digest, nonce);
     let policy = spec.policy.clone();
-    let answers = plan.answers();
+    let answers = plan.answer_version();
     let submitted = Submitted { job, nonce, submitter: client, policy, text, file: file_digest, answers };
     Ok(Submission { submitted, file, spec, plan: Arc::new(plan), user })
 }
 
 /// Like `follow_job`, but abandons the question if the client leaves before the answer.
-async fn follow_question(stream: &mut Stream, taken: Taken, shared: &Shared) -> Result<(), Unanswered> {
-    let (job, unwanted) = (taken.job, stream.writer.unwanted());
+async fn follow_question(
+    stream: &mut Stream,
+    admitted: AdmittedJob,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let (job, unwanted) = (admitted.job, stream.writer.stopped());
     let answered = tokio::select! {
         biased;
-        answered = follow_job(stream, taken, shared) => answered,
-        () = unwanted => Err(Unanswered::Gone),
+        answered = follow_job(stream, admitted, shared) => answered,
+        () = unwanted => Err(ClientRequestError::Gone),
     };
     if answered.is_err() {
         // The question may already be finished and dropped.
-        let _ = ask(shared, |reply| Asked::Abandon { job, by: None, reply }).await?;
+        let _ = call_core(shared, |reply| CoreRequest::Abandon { job, by: None, reply }).await?;
     }
     answered
 }
 
 /// Sends the job's id, progress and result to the submitter.
-async fn follow_job(stream: &mut Stream, taken: Taken, shared: &Shared) -> Result<(), Unanswered> {
-    let Taken { job, is_durable, mut progress, mut result, .. } = taken;
+async fn follow_job(
+    stream: &mut Stream,
+    admitted: AdmittedJob,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let AdmittedJob { job, is_durable, mut progress, mut result, .. } = admitted;
     let mut is_durable = std::pin::pin!(is_durable);
     // If the result arrives before the submission is durable and needs no disk access, prepare the report
     // during the write.
     let early = tokio::select! {
         biased;
         durable = &mut is_durable => {
-            durable.map_err(|_| Unanswered::Stopping)?;
+            durable.map_err(|_| ClientRequestError::Stopping)?;
             None
         }
-        result = &mut result => Some(result.map_err(|_| Unanswered::Stopping)?),
+        result = &mut result => Some(result.map_err(|_| ClientRequestError::Stopping)?),
     };
     let ready = match early {
         Some(result) => {
-            let at_hand = reports::is_at_hand(&result);
-            let ready = if at_hand { Ok(reports::write(*result, shared).await?) } else { Err(result) };
-            progress.wait_for(|progress| progress.state.is_over()).await.map_err(|_| Unanswered::Stopping)?;
+            let in_memory = reports::is_in_memory(&result);
+            let ready = if in_memory { Ok(reports::write(*result, shared).await?) } else { Err(result) };
+            progress
+                .wait_for(|progress| progress.state.is_over())
+                .await
+                .map_err(|_| ClientRequestError::Stopping)?;
             Some(ready)
         }
         None => None,
     };
     // Buffer without flushing, so that responses that are ready together are sent together.
     stream.writer.feed(&Response::Submitted(job)).await?;
-    tell_progress(stream, progress).await?;
+    send_progress(stream, progress).await?;
     let ready = match ready {
         Some(Ok(ready)) => ready,
         Some(Err(result)) => reports::write(*result, shared).await?,
-        None => reports::write(*result.await.map_err(|_| Unanswered::Stopping)?, shared).await?,
+        None => reports::write(*result.await.map_err(|_| ClientRequestError::Stopping)?, shared).await?,
     };
     reports::send(stream, ready, (true, false), shared).await
 }
 
 /// Sends the id, progress and result of a job that was submitted a second time.
-async fn follow_again(stream: &mut Stream, job: JobId, shared: &Shared) -> Result<(), Unanswered> {
+async fn follow_resubmitted(
+    stream: &mut Stream,
+    job: JobId,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
     // The core replies only after the submission is durable.
-    let progress = ask(shared, |reply| Asked::Watch { job, reply }).await?.ok_or(Unanswered::Stopping)?;
+    let progress = call_core(shared, |reply| CoreRequest::Watch { job, reply })
+        .await?
+        .ok_or(ClientRequestError::Stopping)?;
     stream.writer.feed(&Response::Submitted(job)).await?;
-    tell_progress(stream, progress).await?;
+    send_progress(stream, progress).await?;
     let ready = reports::write(results::decided(job, None, shared).await?, shared).await?;
     reports::send(stream, ready, (false, false), shared).await
 }
 
-async fn watch_job(stream: &mut Stream, job: JobId, shared: &Shared) -> Result<(), Unanswered> {
-    match ask(shared, |reply| Asked::Watch { job, reply }).await? {
-        Some(progress) => tell_progress(stream, progress).await,
+async fn watch_job(
+    stream: &mut Stream,
+    job: JobId,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    match call_core(shared, |reply| CoreRequest::Watch { job, reply }).await? {
+        Some(progress) => send_progress(stream, progress).await,
         None => Ok(stream.writer.send(&unknown_job(job)).await?),
     }
 }
 
-async fn tell_progress(
+async fn send_progress(
     stream: &mut Stream,
     mut progress: watch::Receiver<JobProgress>,
-) -> Result<(), Unanswered> {
+) -> Result<(), ClientRequestError> {
     loop {
         let now = progress.borrow_and_update().clone();
         let over = now.state.is_over();
@@ -511,15 +538,18 @@ async fn tell_progress(
 
 /// Waits for the next progress update. The end of the job returns immediately, and other updates are
 /// rate-limited.
-async fn next_progress(progress: &mut watch::Receiver<JobProgress>) -> Result<(), Unanswered> {
-    progress.changed().await.map_err(|_| Unanswered::Stopping)?;
+async fn next_progress(progress: &mut watch::Receiver<JobProgress>) -> Result<(), ClientRequestError> {
+    progress.changed().await.map_err(|_| ClientRequestError::Stopping)?;
     let over = progress.wait_for(|progress| progress.state.is_over());
-    let gone = matches!(tokio::time::timeout(PROGRESS_PAUSE, over).await, Ok(Err(_)));
-    if gone { Err(Unanswered::Stopping) } else { Ok(()) }
+    let gone = matches!(tokio::time::timeout(PROGRESS_INTERVAL, over).await, Ok(Err(_)));
+    if gone { Err(ClientRequestError::Stopping) } else { Ok(()) }
 }
 
 /// Copies the ledger to an anonymous temporary file and sends that file.
-pub(crate) async fn send_ledger(stream: &mut Stream, ledger: &Reader) -> Result<(), Unanswered> {
+pub(crate) async fn send_ledger(
+    stream: &mut Stream,
+    ledger: &LedgerReader,
+) -> Result<(), ClientRequestError> {
     let ledger = ledger.clone();
     let copied = task::spawn_blocking(move || {
         let file = tempfile::tempfile()?;
@@ -527,10 +557,10 @@ pub(crate) async fn send_ledger(stream: &mut Stream, ledger: &Reader) -> Result<
         let length_bytes = file.metadata()?.len();
         Ok::<_, io::Error>((file, length_bytes))
     });
-    match copied.await.map_err(|_| Unanswered::Stopping)? {
+    match copied.await.map_err(|_| ClientRequestError::Stopping)? {
         Ok((mut file, length_bytes)) => {
             stream.writer.send(&Response::Ledger { length_bytes }).await?;
-            file.rewind().map_err(Unanswered::Temporary)?;
+            file.rewind().map_err(ClientRequestError::Temporary)?;
             send_file(stream, file).await?;
         }
         Err(error) => {
@@ -542,21 +572,21 @@ pub(crate) async fn send_ledger(stream: &mut Stream, ledger: &Reader) -> Result<
 }
 
 /// Sends a file in chunks, starting at its current offset.
-async fn send_file(stream: &mut Stream, file: std::fs::File) -> Result<(), Unanswered> {
+async fn send_file(stream: &mut Stream, file: std::fs::File) -> Result<(), ClientRequestError> {
     let mut file = tokio::fs::File::from_std(file);
     loop {
-        let mut piece = Vec::with_capacity(PIECE_BYTES);
-        let read = (&mut file).take(PIECE_BYTES as u64).read_to_end(&mut piece).await;
-        if read.map_err(Unanswered::Temporary)? == 0 {
+        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+        let read = (&mut file).take(CHUNK_BYTES as u64).read_to_end(&mut chunk).await;
+        if read.map_err(ClientRequestError::Temporary)? == 0 {
             return Ok(());
         }
-        stream.writer.send_bytes(Bytes::from(piece)).await?;
+        stream.writer.send_bytes(Bytes::from(chunk)).await?;
     }
 }
 
 /// Returns whether a follower may serve `request`. Only clients that accept stale reads connect to a
 /// follower.
-fn only_reads(request: &Request) -> bool {
+fn is_read_only(request: &Request) -> bool {
     match request {
         Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,
         Request::Status

@@ -2,17 +2,17 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use record::setting::{ON, Setting};
+use record::setting::{ClusterSetting, ON};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 use transport::task;
-use wire::status::{JobProgress, ResultsRoom};
+use wire::status::{JobProgress, ResultsUsage};
 
 use super::{
-    Behaviour, ServeError, Shared,
-    colleagues::Colleagues,
-    core::{Asked, Event},
-    disk::{Disk, Home},
+    ServeError, ServerContext, ServerOptions,
+    core::{CoreEvent, CoreRequest},
+    local_ledger::{LocalLedger, StateLocation},
+    peer_group::PeerGroup,
     queries,
 };
 use crate::ledger::{Applied, LedgerError, unix_now_ms};
@@ -22,21 +22,21 @@ use crate::ledger::{Applied, LedgerError, unix_now_ms};
 /// # Errors
 /// If the state directory cannot be used.
 pub fn start(
-    home: Home<'_>,
-    behaviour: Behaviour,
-    disk: &Disk,
-    colleagues: Arc<dyn Colleagues>,
+    location: StateLocation<'_>,
+    options: ServerOptions,
+    disk: &LocalLedger,
+    peers: Arc<dyn PeerGroup>,
     stop: &CancellationToken,
-) -> Result<Arc<Shared>, ServeError> {
-    let (shared, mut events) = Shared::new(home, behaviour, disk, Some(colleagues), stop)?;
-    let shared = Arc::new(Shared { only_reads: true, ..shared });
+) -> Result<Arc<ServerContext>, ServeError> {
+    let (shared, mut events) = ServerContext::new(location, options, disk, Some(peers), stop)?;
+    let shared = Arc::new(ServerContext { read_only: true, ..shared });
     // The queue closes when the last strong reference is dropped.
     let weak = Arc::downgrade(&shared);
     task::spawn(async move {
         while let Some(event) = events.recv().await {
-            if let (Event::Asked(asked), Some(shared)) = (event, weak.upgrade())
+            if let (CoreEvent::Request(request), Some(shared)) = (event, weak.upgrade())
                 && let Ok(Err(error)) =
-                    task::spawn_blocking(move || answer(asked, &shared, behaviour.keep_bytes)).await
+                    task::spawn_blocking(move || handle_request(request, &shared, options.keep_bytes)).await
             {
                 warn!(%error, "a request cannot be answered");
             }
@@ -46,7 +46,7 @@ pub fn start(
 }
 
 /// Brings the enrolled and revoked keys up to date before a client is admitted.
-pub(super) async fn update_admission(shared: &Shared) -> Result<(), String> {
+pub(super) async fn update_admission(shared: &ServerContext) -> Result<(), String> {
     let ledger = shared.ledger.clone();
     let members =
         task::spawn_blocking(move || ledger.with_applied(|applied| Arc::clone(applied.state.members())));
@@ -55,27 +55,26 @@ pub(super) async fn update_admission(shared: &Shared) -> Result<(), String> {
     Ok(())
 }
 
-fn answer(asked: Asked, shared: &Shared, keep_bytes: u64) -> Result<(), LedgerError> {
+fn handle_request(request: CoreRequest, shared: &ServerContext, keep_bytes: u64) -> Result<(), LedgerError> {
     let applied = shared.ledger.applied()?;
     let state = &applied.state;
-    match asked {
-        Asked::Status(reply) => drop(reply.send(queries::jobs(state, unix_now_ms(), |id, job| {
-            let paused = job.end.is_none() && state.setting(&Setting::Paused(id)) == ON;
+    match request {
+        CoreRequest::Status(reply) => drop(reply.send(queries::jobs(state, unix_now_ms(), |id, job| {
+            let paused = job.end.is_none() && state.setting(&ClusterSetting::Paused(id)) == ON;
             Some(JobProgress { paused, ..job.progress(shared.ledger.task_count(state, id)) })
         }))),
-        Asked::Workers(reply) => {
+        CoreRequest::Workers(reply) => {
             drop(
                 reply.send(
                     state.members().workers.keys().filter_map(|id| queries::worker(state, *id)).collect(),
                 ),
             );
         }
-        Asked::Clients(reply) => drop(reply.send(queries::clients(state, &BTreeSet::new()))),
-        Asked::Agreed { key, reply } => drop(reply.send(state.agreed().get(&key).cloned())),
-        Asked::Room(reply) => drop(reply.send(room(&applied, shared, keep_bytes)?)),
-        Asked::Result { job, reply } => {
-            let value =
-                applied.stored_value(job, &shared.ledger.job_rows()?, &shared.outcomes.left_behind())?;
+        CoreRequest::Clients(reply) => drop(reply.send(queries::clients(state, &BTreeSet::new()))),
+        CoreRequest::Agreed { key, reply } => drop(reply.send(state.agreed().get(&key).cloned())),
+        CoreRequest::StorageUsage(reply) => drop(reply.send(storage_usage(&applied, shared, keep_bytes)?)),
+        CoreRequest::Result { job, reply } => {
+            let value = applied.stored_value(job, &shared.ledger.job_rows()?, &shared.outcomes.on_disk())?;
             let past = state.end_of(job).and_then(|end| queries::result(state, job, end, value.is_none()));
             drop(reply.send(past.map(Box::new).ok_or_else(|| queries::no_result(state, job))));
         }
@@ -85,15 +84,19 @@ fn answer(asked: Asked, shared: &Shared, keep_bytes: u64) -> Result<(), LedgerEr
     Ok(())
 }
 
-fn room(applied: &Applied, shared: &Shared, keep_bytes: u64) -> Result<ResultsRoom, LedgerError> {
+fn storage_usage(
+    applied: &Applied,
+    shared: &ServerContext,
+    keep_bytes: u64,
+) -> Result<ResultsUsage, LedgerError> {
     let files = shared
         .outcomes
-        .left_behind()
+        .on_disk()
         .into_iter()
         .filter_map(|digest| shared.outcomes.long().path(&digest)?.metadata().ok());
     let (mut held_bytes, rows) = (files.map(|file| file.len()).sum::<u64>(), shared.ledger.job_rows()?);
-    for (_, id) in queries::kept_results(&applied.state) {
+    for (_, id) in queries::stored_results(&applied.state) {
         held_bytes += rows.short_outcomes_bytes(id)?;
     }
-    Ok(queries::room(&applied.state, held_bytes, keep_bytes))
+    Ok(queries::storage_usage(&applied.state, held_bytes, keep_bytes))
 }

@@ -5,13 +5,16 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{Behaviour, ServeError, Shared, admission, colleagues::Colleagues, core::Core, disk::Home};
+use super::{
+    ServeError, ServerContext, ServerOptions, admission, core::Core, local_ledger::StateLocation,
+    peer_group::PeerGroup,
+};
 use crate::ledger::{Committer, LedgerError};
 
 /// A coordinator during one term as leader.
 pub struct Leader {
     core: Core,
-    pub shared: Arc<Shared>,
+    pub shared: Arc<ServerContext>,
 }
 
 impl Leader {
@@ -20,19 +23,19 @@ impl Leader {
     /// # Errors
     /// Fails if the state cannot be read or restored, or if the OS supplies no random seed.
     pub fn begin(
-        home: Home<'_>,
-        behaviour: Behaviour,
-        colleagues: Option<&Arc<dyn Colleagues>>,
+        location: StateLocation<'_>,
+        options: ServerOptions,
+        peers: Option<&Arc<dyn PeerGroup>>,
         stop: &CancellationToken,
         log: Box<dyn Committer>,
     ) -> Result<Self, ServeError> {
-        let revoked = admission::revoked_by_earlier_versions(home.state_dir)
-            .map_err(ServeError::state(home.state_dir))?;
+        let revoked = admission::read_legacy_revoked(location.state_dir)
+            .map_err(ServeError::state(location.state_dir))?;
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(|error| ServeError::Random(error.to_string()))?;
-        let (shared, events) = Shared::new(home, behaviour, log.as_ref(), colleagues.cloned(), stop)?;
-        let mut core = Core::take_over(behaviour, seed, log, &shared, events)?;
-        core.take_over_revoked(revoked);
+        let (shared, events) = ServerContext::new(location, options, log.as_ref(), peers.cloned(), stop)?;
+        let mut core = Core::take_over(options, seed, log, &shared, events)?;
+        core.import_revoked(revoked);
         Ok(Self { core, shared: Arc::new(shared) })
     }
 
@@ -40,7 +43,7 @@ impl Leader {
     ///
     /// # Errors
     /// Fails if the ledger stops accepting entries.
-    pub async fn live(self) -> Result<(), Arc<LedgerError>> {
+    pub async fn run(self) -> Result<(), Arc<LedgerError>> {
         self.core.run(self.shared.stop.clone()).await
     }
 }

@@ -11,7 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use transport::blob::BlobStore;
-use wire::names::{JobId, TaskId};
+use wire::ids::{JobId, TaskId};
 
 #[derive(Debug)]
 pub struct LongTasks {
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_task_that_jobs_share_stays_until_the_last_of_them_has_it_decided_or_is_over() {
+    fn a_shared_task_is_retained_until_the_last_job_releases_it() {
         let tasks = LongTasks::default();
         let [first, second] = [JobId([1; 16]), JobId([2; 16])];
         let id = TaskId::of_bytes(&[7]);

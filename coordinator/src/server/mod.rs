@@ -1,16 +1,16 @@
 //! The coordinator's server: accepts connections from workers, clients and peers, and runs the vote that
 //! serves them.
 
+pub mod acceptor;
 pub mod admission;
 pub(crate) mod client_link;
-pub mod colleagues;
 pub mod core;
-pub mod disk;
-pub mod doors;
 pub mod follower;
 pub mod leader;
+pub mod local_ledger;
 pub mod long_tasks;
 pub mod outcomes;
+pub mod peer_group;
 mod proofs;
 mod queries;
 pub mod state;
@@ -28,30 +28,30 @@ use record::verdict::Certificate;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, info, warn};
-use transport::{ListenError, Listener, blob::Blob, claim::InUse, task};
+use transport::{ListenError, Listener, blob::Blob, state_lock::InUse, task};
 use vote::Config;
 use wire::{
     digest::Digest,
     identity::SecretKey,
+    ids::JobId,
     limits::{INPUT_QUEUE_MAX, PROTOCOL_VERSION},
-    names::JobId,
 };
 
 use self::{
+    acceptor::{Acceptor, CoordinatorRole},
     admission::Admission,
-    colleagues::Colleagues,
-    core::{Event, RestoreError},
-    disk::{Disk, Home},
-    doors::{Doors, Duty},
+    core::{CoreEvent, RestoreError},
     leader::Leader,
+    local_ledger::{LocalLedger, StateLocation},
     long_tasks::LongTasks,
     outcomes::AcceptedOutcomes,
+    peer_group::PeerGroup,
     proofs::Proofs,
     witnesses::Witnesses,
 };
 use crate::{
     exit::CommandError,
-    ledger::{Committer, Durability, LedgerError, Progress, Reader},
+    ledger::{CommitProgress, Committer, Durability, LedgerError, LedgerReader},
 };
 
 /// Why a coordinator failed to start.
@@ -60,10 +60,7 @@ pub enum ServeError {
     #[error(transparent)]
     Listen(#[from] ListenError),
     #[error("cannot use the state directory {path}: {source}; name another one with --state-dir")]
-    State {
-        path: String,
-        source: io::Error,
-    },
+    State { path: String, source: io::Error },
     /// Another process has locked the state directory.
     #[error(transparent)]
     InUse(#[from] InUse),
@@ -92,24 +89,24 @@ impl From<ServeError> for CommandError {
 
 /// The state that all connection tasks share.
 #[derive(Clone)]
-pub struct Shared {
+pub struct ServerContext {
     pub admission: Arc<Admission>,
     /// The input queue of the core, the task that owns the vote's state machine.
-    pub events: mpsc::Sender<Event>,
+    pub events: mpsc::Sender<CoreEvent>,
     pub outcomes: Arc<AcceptedOutcomes>,
     /// The witnesses that provers uploaded for audits.
     pub witnesses: Arc<Witnesses>,
     /// The tasks that are too large to send inside a lease.
     pub long_tasks: Arc<LongTasks>,
-    pub ledger: Reader,
+    pub ledger: LedgerReader,
     /// The write progress of the ledger.
-    pub progress: watch::Receiver<Progress>,
+    pub progress: watch::Receiver<CommitProgress>,
     /// Notifies subscribers when an agreed value changes.
     pub agreed: watch::Sender<()>,
     /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
-    pub colleagues: Option<Arc<dyn Colleagues>>,
+    pub peers: Option<Arc<dyn PeerGroup>>,
     /// Set on a follower, which serves only read requests.
-    pub only_reads: bool,
+    pub read_only: bool,
     /// Limits how many long expression files are received at once.
     pub long_files: Arc<Semaphore>,
     /// The interval at which workers must send heartbeats.
@@ -122,17 +119,17 @@ pub struct Shared {
     pub stop: CancellationToken,
 }
 
-impl Shared {
+impl ServerContext {
     /// Creates the context for a leader, and the receiving end of its event queue.
     fn new(
-        home: Home<'_>,
-        behaviour: Behaviour,
+        home: StateLocation<'_>,
+        options: ServerOptions,
         ledger: &dyn Committer,
-        colleagues: Option<Arc<dyn Colleagues>>,
+        peers: Option<Arc<dyn PeerGroup>>,
         stop: &CancellationToken,
-    ) -> Result<(Self, mpsc::Receiver<Event>), ServeError> {
+    ) -> Result<(Self, mpsc::Receiver<CoreEvent>), ServeError> {
         let outcomes = AcceptedOutcomes::open(home.state_dir, ledger.reader().clone(), home.durability);
-        let outcomes = outcomes.map_err(ServeError::state(home.state_dir))?.shared_with(colleagues.clone());
+        let outcomes = outcomes.map_err(ServeError::state(home.state_dir))?.with_peers(peers.clone());
         let (events, queue) = mpsc::channel(INPUT_QUEUE_MAX);
         let shared = Self {
             admission: Arc::new(Admission::new(home.key.clone())),
@@ -143,10 +140,10 @@ impl Shared {
             ledger: ledger.reader().clone(),
             progress: ledger.progress(),
             agreed: watch::Sender::new(()),
-            colleagues,
-            only_reads: false,
+            peers,
+            read_only: false,
             long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),
-            heartbeat_ms: behaviour.vote.liveness.unwrap_or_default().heartbeat_ms(),
+            heartbeat_ms: options.vote.liveness.unwrap_or_default().heartbeat_ms(),
             sessions: Arc::default(),
             proofs: Arc::default(),
             stop: stop.clone(),
@@ -162,7 +159,7 @@ impl Shared {
     /// Reads the certificate of a task from the ledger.
     async fn certificate(&self, job: JobId, index: u64) -> io::Result<Option<Certificate>> {
         let (ledger, proofs) = (self.ledger.clone(), Arc::clone(&self.proofs));
-        let found = task::spawn_blocking(move || proofs.of(job, index, &ledger)).await;
+        let found = task::spawn_blocking(move || proofs.certificate(job, index, &ledger)).await;
         found.map_err(io::Error::other)?.map_err(io::Error::other)
     }
 
@@ -189,7 +186,7 @@ pub struct Server {
 
 /// The tunable settings of a coordinator.
 #[derive(Debug, Clone, Copy)]
-pub struct Behaviour {
+pub struct ServerOptions {
     pub vote: Config,
     /// The disk budget for results. Above it, the oldest results are evicted.
     pub keep_bytes: u64,
@@ -204,25 +201,28 @@ pub fn start(
     listener: Listener,
     state_dir: &Path,
     durability: Durability,
-    behaviour: Behaviour,
+    options: ServerOptions,
     stop: &CancellationToken,
 ) -> Result<Server, ServeError> {
     let address = listener.local_address();
-    let home = Home { key, state_dir, durability };
-    let disk = Disk::open(home)?;
-    let life = Leader::begin(home, behaviour, None, stop, Box::new(disk))?;
+    let home = StateLocation { key, state_dir, durability };
+    let disk = LocalLedger::open(home)?;
+    let leader = Leader::begin(home, options, None, stop, Box::new(disk))?;
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
-    let (_, duty) = watch::channel(Duty { serves: Some(Arc::clone(&life.shared)), ..Duty::default() });
-    tasks.spawn(task::boxed(end(life.live(), failure, stop.clone())));
-    let doors = Doors { duty, colleagues: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
-    tasks.spawn(task::boxed(doors.open(listener)));
+    let (_, role) = watch::channel(CoordinatorRole {
+        context: Some(Arc::clone(&leader.shared)),
+        ..CoordinatorRole::default()
+    });
+    tasks.spawn(task::boxed(stop_on_failure(leader.run(), failure, stop.clone())));
+    let acceptor = Acceptor { role, peers: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
+    tasks.spawn(task::boxed(acceptor.accept_connections(listener)));
     tasks.close();
     Ok(Server { address, tasks, failed })
 }
 
 /// Runs `work`. If it fails, sends the error to `failure` and stops the server.
-pub(crate) async fn end(
+pub(crate) async fn stop_on_failure(
     work: impl Future<Output = Result<(), Arc<LedgerError>>>,
     failure: oneshot::Sender<Arc<LedgerError>>,
     stop: CancellationToken,

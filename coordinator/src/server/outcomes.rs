@@ -24,13 +24,13 @@ use transport::{
 };
 use wire::{
     digest::Digest,
+    ids::JobId,
     limits::{INLINE_OUTCOME_BYTES_MAX, OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     message::BlobName,
-    names::JobId,
 };
 
-use super::colleagues::Colleagues;
-use crate::ledger::{Durability, Reader, ShortOutcome};
+use super::peer_group::PeerGroup;
+use crate::ledger::{Durability, LedgerReader, ShortOutcome};
 
 /// The memory budget for long outcomes if the ledger is not durable.
 const HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
@@ -38,21 +38,21 @@ const HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
 pub struct AcceptedOutcomes {
     long: BlobStore,
     /// The peers to which long outcomes are replicated.
-    colleagues: Option<Arc<dyn Colleagues>>,
-    ledger: Reader,
+    peers: Option<Arc<dyn PeerGroup>>,
+    ledger: LedgerReader,
     /// The short and medium outcomes, which are or will be rows of the ledger.
-    kept: RwLock<HashMap<Digest, Kept>>,
+    tracked: RwLock<HashMap<Digest, OutcomeRef>>,
 }
 
 #[derive(Debug)]
-struct Kept {
+struct OutcomeRef {
     /// The reference count.
     holders: u64,
-    place: Place,
+    storage: OutcomeStorage,
 }
 
 #[derive(Debug)]
-enum Place {
+enum OutcomeStorage {
     /// A short outcome.
     Memory(Bytes),
     /// A medium outcome.
@@ -64,10 +64,10 @@ enum Place {
     },
 }
 
-impl Kept {
+impl OutcomeRef {
     /// Frees the bytes of a medium outcome once every holder has a row in the ledger.
-    fn let_go(&mut self) {
-        if let Place::Row { rows, bytes } = &mut self.place
+    fn evict_if_written(&mut self) {
+        if let OutcomeStorage::Row { rows, bytes } = &mut self.storage
             && rows.len() as u64 >= self.holders
         {
             *bytes = None;
@@ -81,32 +81,32 @@ impl AcceptedOutcomes {
     ///
     /// # Errors
     /// Fails if the directory cannot be created.
-    pub fn open(state_dir: &Path, ledger: Reader, durability: Durability) -> io::Result<Self> {
-        let folder = state_dir.join("outcomes");
-        fs::create_dir_all(&folder)?;
+    pub fn open(state_dir: &Path, ledger: LedgerReader, durability: Durability) -> io::Result<Self> {
+        let dir = state_dir.join("outcomes");
+        fs::create_dir_all(&dir)?;
         let long = match durability {
-            Durability::Synced => BlobStore::durable(folder),
-            Durability::Memory => BlobStore::spilling(folder, HELD_BYTES_MAX),
+            Durability::Synced => BlobStore::durable(dir),
+            Durability::Memory => BlobStore::spilling(dir, HELD_BYTES_MAX),
         };
-        Ok(Self { long, colleagues: None, ledger, kept: RwLock::default() })
+        Ok(Self { long, peers: None, ledger, tracked: RwLock::default() })
     }
 
     /// Sets the peers to which long outcomes are replicated.
     #[must_use]
-    pub fn shared_with(self, colleagues: Option<Arc<dyn Colleagues>>) -> Self {
-        Self { colleagues, ..self }
+    pub fn with_peers(self, peers: Option<Arc<dyn PeerGroup>>) -> Self {
+        Self { peers, ..self }
     }
 
     /// Waits until a majority of the group has a local long outcome or expression file, so that entries that
     /// refer to it survive the loss of this coordinator. Returns immediately on a standalone coordinator.
-    pub async fn copied(&self, file: BlobName) {
-        if let Some(colleagues) = &self.colleagues {
-            colleagues.copy(file).await;
+    pub async fn replicate(&self, file: BlobName) {
+        if let Some(peers) = &self.peers {
+            peers.replicate_file(file).await;
         }
     }
 
     /// Stores an outcome and adds a reference to it. The caller must have verified `digest`, and must write
-    /// to the ledger whatever [`AcceptedOutcomes::for_the_ledger`] returns for it. Blocks on the disk for a
+    /// to the ledger whatever [`AcceptedOutcomes::ledger_bytes`] returns for it. Blocks on the disk for a
     /// long outcome.
     ///
     /// # Errors
@@ -115,46 +115,49 @@ impl AcceptedOutcomes {
         if bytes.len() > ROW_OUTCOME_BYTES_MAX {
             return self.long.put(digest, vec![bytes]);
         }
-        let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = kept.get_mut(&digest) {
+        let mut tracked = self.tracked.write().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = tracked.get_mut(&digest) {
             known.holders += 1;
-            if let Place::Row { bytes: unwritten, .. } = &mut known.place {
+            if let OutcomeStorage::Row { bytes: unwritten, .. } = &mut known.storage {
                 *unwritten = Some(bytes);
             }
             return Ok(());
         }
-        let place = if bytes.len() <= INLINE_OUTCOME_BYTES_MAX {
-            Place::Memory(bytes)
+        let storage = if bytes.len() <= INLINE_OUTCOME_BYTES_MAX {
+            OutcomeStorage::Memory(bytes)
         } else {
-            Place::Row { rows: Vec::new(), bytes: Some(bytes) }
+            OutcomeStorage::Row { rows: Vec::new(), bytes: Some(bytes) }
         };
-        kept.insert(digest, Kept { holders: 1, place });
+        tracked.insert(digest, OutcomeRef { holders: 1, storage });
         Ok(())
     }
 
     /// Records that the ledger has written this outcome as a row of `job`.
-    pub fn written(&self, job: JobId, digest: &Digest) {
-        let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
-        let Some(known) = kept.get_mut(digest) else { return };
-        if let Place::Row { rows, .. } = &mut known.place
+    pub fn mark_written(&self, job: JobId, digest: &Digest) {
+        let mut tracked = self.tracked.write().unwrap_or_else(PoisonError::into_inner);
+        let Some(known) = tracked.get_mut(digest) else { return };
+        if let OutcomeStorage::Row { rows, .. } = &mut known.storage
             && !rows.contains(&job)
         {
             rows.push(job);
-            known.let_go();
+            known.evict_if_written();
         }
     }
 
     /// Adds a reference to an outcome that was read from the ledger.
     pub fn restore(&self, outcome: ShortOutcome) {
         let ShortOutcome { job, digest, bytes } = outcome;
-        let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
+        let mut tracked = self.tracked.write().unwrap_or_else(PoisonError::into_inner);
         let is_short = bytes.len() <= INLINE_OUTCOME_BYTES_MAX;
-        let known = kept.entry(digest).or_insert_with(|| {
-            let row = Place::Row { rows: Vec::new(), bytes: None };
-            Kept { holders: 0, place: if is_short { Place::Memory(bytes.into()) } else { row } }
+        let known = tracked.entry(digest).or_insert_with(|| {
+            let row = OutcomeStorage::Row { rows: Vec::new(), bytes: None };
+            OutcomeRef {
+                holders: 0,
+                storage: if is_short { OutcomeStorage::Memory(bytes.into()) } else { row },
+            }
         });
         known.holders += 1;
-        if let Place::Row { rows, .. } = &mut known.place {
+        if let OutcomeStorage::Row { rows, .. } = &mut known.storage {
             rows.push(job);
         }
     }
@@ -191,7 +194,7 @@ impl AcceptedOutcomes {
     }
 
     /// Lists the long outcomes on disk, including those of earlier runs.
-    pub fn left_behind(&self) -> BTreeSet<Digest> {
+    pub fn on_disk(&self) -> BTreeSet<Digest> {
         self.long.on_disk()
     }
 
@@ -207,7 +210,7 @@ impl AcceptedOutcomes {
 
     /// Releases the short and medium outcomes of a finished job, which remain readable from the ledger.
     /// Returns the digests of the long outcomes, which the job still holds.
-    pub fn keep_long_of(&self, job: JobId, digests: BTreeSet<Digest>) -> Vec<Digest> {
+    pub fn retain_only_long(&self, job: JobId, digests: BTreeSet<Digest>) -> Vec<Digest> {
         let (long, short): (Vec<Digest>, Vec<Digest>) =
             digests.into_iter().partition(|digest| self.is_long(digest));
         for digest in &short {
@@ -217,7 +220,7 @@ impl AcceptedOutcomes {
     }
 
     /// Deletes the files of earlier runs that no job has adopted.
-    pub fn remove_strays(&self) {
+    pub fn remove_orphans(&self) {
         self.long.remove_unheld();
     }
 
@@ -229,18 +232,18 @@ impl AcceptedOutcomes {
     /// Returns an accepted outcome of `job`. Blocks on the disk unless the outcome is in memory.
     pub fn get(&self, job: JobId, digest: &Digest) -> Option<Bytes> {
         match self.find_of(job, digest) {
-            Found::Memory(bytes) => Some(bytes),
-            Found::Row(jobs) => row(&self.ledger, &jobs, digest),
-            Found::Long => self.read_long(digest),
+            OutcomeLookup::Memory(bytes) => Some(bytes),
+            OutcomeLookup::Row(jobs) => row(&self.ledger, &jobs, digest),
+            OutcomeLookup::Long => self.read_long(digest),
         }
     }
 
     /// Returns the bytes that the ledger should store for an outcome. Returns `None` if the outcome is long
     /// or is already written.
-    pub fn for_the_ledger(&self, digest: &Digest) -> Option<Bytes> {
+    pub fn ledger_bytes(&self, digest: &Digest) -> Option<Bytes> {
         match self.find(digest)? {
-            Found::Memory(bytes) => Some(bytes),
-            Found::Row(_) | Found::Long => None,
+            OutcomeLookup::Memory(bytes) => Some(bytes),
+            OutcomeLookup::Row(_) | OutcomeLookup::Long => None,
         }
     }
 
@@ -264,44 +267,48 @@ impl AcceptedOutcomes {
         self.open_found(self.find_of(job, digest), digest).await
     }
 
-    async fn open_found(&self, found: Found, digest: &Digest) -> io::Result<Option<Blob>> {
+    async fn open_found(&self, found: OutcomeLookup, digest: &Digest) -> io::Result<Option<Blob>> {
         match found {
-            Found::Memory(bytes) => Ok(Some(Blob::Memory(bytes))),
-            Found::Row(jobs) => {
+            OutcomeLookup::Memory(bytes) => Ok(Some(Blob::Memory(bytes))),
+            OutcomeLookup::Row(jobs) => {
                 let (ledger, digest) = (self.ledger.clone(), *digest);
                 let read = task::spawn_blocking(move || row(&ledger, &jobs, &digest)).await;
                 Ok(read.map_err(io::Error::other)?.map(Blob::Memory))
             }
-            Found::Long => self.long.open(digest).await,
+            OutcomeLookup::Long => self.long.open(digest).await,
         }
     }
 
     /// Locates an outcome, falling back to the rows of `job` if it is not tracked here.
-    fn find_of(&self, job: JobId, digest: &Digest) -> Found {
-        self.find(digest).unwrap_or_else(|| Found::Row(vec![job]))
+    fn find_of(&self, job: JobId, digest: &Digest) -> OutcomeLookup {
+        self.find(digest).unwrap_or_else(|| OutcomeLookup::Row(vec![job]))
     }
 
-    fn find(&self, digest: &Digest) -> Option<Found> {
-        let kept = self.kept.read().unwrap_or_else(PoisonError::into_inner);
-        let Some(known) = kept.get(digest) else { return self.is_file(digest).then_some(Found::Long) };
-        Some(match &known.place {
-            Place::Memory(bytes) | Place::Row { bytes: Some(bytes), .. } => Found::Memory(bytes.clone()),
-            Place::Row { rows, bytes: None } => Found::Row(rows.clone()),
+    fn find(&self, digest: &Digest) -> Option<OutcomeLookup> {
+        let tracked = self.tracked.read().unwrap_or_else(PoisonError::into_inner);
+        let Some(known) = tracked.get(digest) else {
+            return self.is_file(digest).then_some(OutcomeLookup::Long);
+        };
+        Some(match &known.storage {
+            OutcomeStorage::Memory(bytes) | OutcomeStorage::Row { bytes: Some(bytes), .. } => {
+                OutcomeLookup::Memory(bytes.clone())
+            }
+            OutcomeStorage::Row { rows, bytes: None } => OutcomeLookup::Row(rows.clone()),
         })
     }
 
     /// Drops one reference to an outcome, and deletes the outcome with the last reference. Pass the holder as
     /// `job` if the ledger has or will have a row for it.
     pub fn remove(&self, digest: &Digest, job: Option<JobId>) {
-        let mut kept = self.kept.write().unwrap_or_else(PoisonError::into_inner);
-        let Some(known) = kept.get_mut(digest) else { return self.long.release(digest) };
+        let mut tracked = self.tracked.write().unwrap_or_else(PoisonError::into_inner);
+        let Some(known) = tracked.get_mut(digest) else { return self.long.release(digest) };
         known.holders -= 1;
-        if let Place::Row { rows, .. } = &mut known.place {
+        if let OutcomeStorage::Row { rows, .. } = &mut known.storage {
             rows.retain(|row| Some(*row) != job);
         }
-        known.let_go();
+        known.evict_if_written();
         if known.holders == 0 {
-            kept.remove(digest);
+            tracked.remove(digest);
         }
     }
 
@@ -312,7 +319,7 @@ impl AcceptedOutcomes {
 }
 
 /// Reads an outcome from the rows of any of `jobs`. Blocks on the disk.
-fn row(ledger: &Reader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
+fn row(ledger: &LedgerReader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
     match ledger.short_outcome(jobs, *digest) {
         Ok(bytes) => bytes.map(Bytes::from),
         Err(error) => {
@@ -323,7 +330,7 @@ fn row(ledger: &Reader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
 }
 
 /// The result of a lookup: the bytes, or where to read them.
-enum Found {
+enum OutcomeLookup {
     Memory(Bytes),
     Row(Vec<JobId>),
     Long,
@@ -334,9 +341,9 @@ mod tests {
     use wire::identity::SecretKey;
 
     use super::*;
-    use crate::ledger::{Batch, Durability, Ledger};
+    use crate::ledger::{Durability, Ledger, LedgerBatch};
 
-    const MIDDLE: usize = INLINE_OUTCOME_BYTES_MAX + 1;
+    const MEDIUM: usize = INLINE_OUTCOME_BYTES_MAX + 1;
     const JOB: JobId = JobId([1; 16]);
 
     fn open(state_dir: &Path) -> (AcceptedOutcomes, Ledger) {
@@ -353,14 +360,14 @@ mod tests {
 
     fn write(ledger: &mut Ledger, job: JobId, (digest, bytes): (Digest, Vec<u8>)) {
         let outcomes = vec![ShortOutcome { job, digest, bytes }];
-        ledger.append(&Batch { outcomes, ..Batch::default() }).expect("the write succeeds");
+        ledger.append(&LedgerBatch { outcomes, ..LedgerBatch::default() }).expect("the write succeeds");
     }
 
     #[test]
-    fn an_outcome_that_jobs_share_stays_until_the_last_has_forgotten_it() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let (outcomes, _ledger) = open(folder.path());
-        for length in [10, MIDDLE, ROW_OUTCOME_BYTES_MAX + 1] {
+    fn a_shared_outcome_is_retained_until_its_last_reference_is_dropped() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (outcomes, _ledger) = open(dir.path());
+        for length in [10, MEDIUM, ROW_OUTCOME_BYTES_MAX + 1] {
             let (digest, bytes) = outcome(length);
             outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
             outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
@@ -370,72 +377,74 @@ mod tests {
             assert_eq!(outcomes.get(JOB, &digest), None);
             outcomes.remove(&digest, None);
         }
-        assert_eq!(fs::read_dir(folder.path().join("outcomes")).expect("the directory").count(), 0);
+        assert_eq!(fs::read_dir(dir.path().join("outcomes")).expect("the directory").count(), 0);
     }
 
     #[test]
-    fn an_outcome_of_middle_length_leaves_memory_once_the_ledger_has_it_for_each_of_its_jobs() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let (outcomes, mut ledger) = open(folder.path());
-        let (digest, bytes) = outcome(MIDDLE);
+    fn a_medium_outcome_leaves_memory_once_every_job_has_its_row() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (outcomes, mut ledger) = open(dir.path());
+        let (digest, bytes) = outcome(MEDIUM);
         let [first, second] = [JobId([1; 16]), JobId([2; 16])];
         for job in [first, second] {
             outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
-            assert!(outcomes.for_the_ledger(&digest).is_some(), "the row of {job} is not written");
+            assert!(outcomes.ledger_bytes(&digest).is_some(), "the row of {job} is not written");
             write(&mut ledger, job, (digest, bytes.clone()));
-            outcomes.written(job, &digest);
-            assert!(outcomes.for_the_ledger(&digest).is_none());
+            outcomes.mark_written(job, &digest);
+            assert!(outcomes.ledger_bytes(&digest).is_none());
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.clone().into()));
         }
         outcomes.remove(&digest, Some(first));
-        ledger.append(&Batch { forget: vec![first], ..Batch::default() }).expect("the write succeeds");
+        ledger
+            .append(&LedgerBatch { forget: vec![first], ..LedgerBatch::default() })
+            .expect("the write succeeds");
         assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
         outcomes.remove(&digest, Some(second));
         assert_eq!(outcomes.get(JOB, &digest), None);
     }
 
     #[test]
-    fn an_outcome_that_came_twice_for_one_job_leaves_memory_all_the_same() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let (outcomes, mut ledger) = open(folder.path());
-        let (digest, bytes) = outcome(MIDDLE);
+    fn an_outcome_stored_twice_for_one_job_still_leaves_memory() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (outcomes, mut ledger) = open(dir.path());
+        let (digest, bytes) = outcome(MEDIUM);
         let job = JobId([1; 16]);
         outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
         write(&mut ledger, job, (digest, bytes.clone()));
         outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
-        outcomes.written(job, &digest);
+        outcomes.mark_written(job, &digest);
         outcomes.remove(&digest, None);
-        assert!(outcomes.for_the_ledger(&digest).is_none());
+        assert!(outcomes.ledger_bytes(&digest).is_none());
         assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
     }
 
     #[test]
-    fn what_the_ledger_has_is_found_after_a_restart() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let (_, mut ledger) = open(folder.path());
+    fn outcomes_in_the_ledger_are_found_after_a_restart() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (_, mut ledger) = open(dir.path());
         let job = JobId([1; 16]);
-        for length in [10, MIDDLE] {
+        for length in [10, MEDIUM] {
             write(&mut ledger, job, outcome(length));
         }
         drop(ledger);
-        let (outcomes, ledger) = open(folder.path());
+        let (outcomes, ledger) = open(dir.path());
         for row in ledger.reader().short_outcomes(job).expect("the rows") {
             outcomes.restore(row.expect("a row"));
         }
-        for length in [10, MIDDLE] {
+        for length in [10, MEDIUM] {
             let (digest, bytes) = outcome(length);
-            assert_eq!(outcomes.for_the_ledger(&digest).is_some(), length == 10);
+            assert_eq!(outcomes.ledger_bytes(&digest).is_some(), length == 10);
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
         }
     }
 
     #[test]
-    fn long_outcomes_stay_in_memory_as_far_as_there_is_room_where_the_ledger_ends_with_the_program() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let (_, ledger) = open(folder.path());
-        let outcomes = AcceptedOutcomes::open(folder.path(), ledger.reader().clone(), Durability::Memory);
+    fn without_durability_long_outcomes_stay_in_memory_up_to_the_budget() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (_, ledger) = open(dir.path());
+        let outcomes = AcceptedOutcomes::open(dir.path(), ledger.reader().clone(), Durability::Memory);
         let outcomes = outcomes.expect("a directory");
-        let files = || fs::read_dir(folder.path().join("outcomes")).expect("the directory").count();
+        let files = || fs::read_dir(dir.path().join("outcomes")).expect("the directory").count();
         let [held, on_disk, after] =
             [HELD_BYTES_MAX - 1, ROW_OUTCOME_BYTES_MAX + 1, ROW_OUTCOME_BYTES_MAX + 2].map(outcome);
         for (digest, bytes) in [&held, &on_disk] {
@@ -443,8 +452,8 @@ mod tests {
         }
         assert_eq!(files(), 1);
         assert_eq!(outcomes.get(JOB, &held.0).map(|bytes| bytes.len()), Some(held.1.len()));
-        assert_eq!(outcomes.left_behind(), [on_disk.0].into());
-        assert!(outcomes.for_the_ledger(&held.0).is_none(), "the ledger stores only the digest");
+        assert_eq!(outcomes.on_disk(), [on_disk.0].into());
+        assert!(outcomes.ledger_bytes(&held.0).is_none(), "the ledger stores only the digest");
         outcomes.remove(&held.0, None);
         assert!(outcomes.get(JOB, &held.0).is_none());
         outcomes.put(after.0, after.1.clone().into()).expect("the write succeeds");

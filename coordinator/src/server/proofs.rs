@@ -7,16 +7,16 @@ use std::{
 };
 
 use record::{ledger::Record, verdict::Certificate};
-use wire::names::JobId;
+use wire::ids::JobId;
 
-use crate::ledger::{LedgerError, Reader};
+use crate::ledger::{LedgerError, LedgerReader};
 
 /// Caches the ledger positions of the verdicts of the most recently requested job.
 #[derive(Debug, Default)]
-pub(crate) struct Proofs(Mutex<Option<Known>>);
+pub(crate) struct Proofs(Mutex<Option<VerdictIndex>>);
 
 #[derive(Debug)]
-struct Known {
+struct VerdictIndex {
     job: JobId,
     /// The number of the job's entries that have been scanned.
     read: u64,
@@ -29,27 +29,27 @@ impl Proofs {
     ///
     /// # Errors
     /// Fails if the ledger cannot be read.
-    pub(super) fn of(
+    pub(super) fn certificate(
         &self,
         job: JobId,
         index: u64,
-        ledger: &Reader,
+        ledger: &LedgerReader,
     ) -> Result<Option<Certificate>, LedgerError> {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = match &mut *known {
-            Some(known) if known.job == job => known,
-            other => other.insert(Known { job, read: 0, decided: BTreeMap::new() }),
+        let mut cached = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let cached = match &mut *cached {
+            Some(cached) if cached.job == job => cached,
+            other => other.insert(VerdictIndex { job, read: 0, decided: BTreeMap::new() }),
         };
-        if !known.decided.contains_key(&index) {
-            for found in ledger.job_entries(job)?.behind(known.read) {
+        if !cached.decided.contains_key(&index) {
+            for found in ledger.job_entries(job)?.after(cached.read) {
                 let (position, entry) = found?;
-                known.read += 1;
+                cached.read += 1;
                 if let Record::Decided(decided) = &entry.record {
-                    known.decided.insert(decided.index, position);
+                    cached.decided.insert(decided.index, position);
                 }
             }
         }
-        let Some(position) = known.decided.get(&index) else { return Ok(None) };
+        let Some(position) = cached.decided.get(&index) else { return Ok(None) };
         Ok(match ledger.entry(*position)?.map(|entry| entry.record) {
             Some(Record::Decided(decided)) => decided.certificate(),
             _ => None,

@@ -5,20 +5,20 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use record::{
     report::{OutcomeFindings, ReportContext},
-    setting::{ON, Setting, account_name},
+    setting::{ClusterSetting, ON, account_name},
     state::{JobFacts, Removal, State, standings::EngineRecord},
 };
 use wire::{
     domain::Engine,
     identity::NodeId,
-    names::JobId,
+    ids::JobId,
     status::{
         ClientStatus, EngineStanding, JobProgress, JobState, JobStatus, Liveness, QuarantineStatus,
-        ResultsRoom, WorkerStatus,
+        ResultsUsage, WorkerStatus,
     },
 };
 
-use crate::{ledger::time, room::Room};
+use crate::{byte_size::ByteSize, ledger::time};
 
 /// `status` lists at most this many old finished jobs, in addition to the open and recent ones.
 const OLD_JOBS_MAX: usize = 10_000;
@@ -60,7 +60,7 @@ pub(super) fn worker(state: &State, id: NodeId) -> Option<WorkerStatus> {
         memory_bytes: None,
         connected: false,
         liveness: Liveness::Standby,
-        draining: state.setting(&Setting::Drained(id)) == ON,
+        draining: state.setting(&ClusterSetting::Drained(id)) == ON,
         leases: 0,
         ballots: standing.ballots,
         dissents: standing.dissents,
@@ -69,7 +69,10 @@ pub(super) fn worker(state: &State, id: NodeId) -> Option<WorkerStatus> {
         bundles: 0,
         sent_bytes: 0,
         received_bytes: 0,
-        standing: engines.into_iter().map(|engine| engine_standing(engine, standing.with(engine))).collect(),
+        standing: engines
+            .into_iter()
+            .map(|engine| engine_standing(engine, standing.engine(engine)))
+            .collect(),
     })
 }
 
@@ -82,7 +85,7 @@ fn engine_standing(engine: Engine, record: &EngineRecord) -> EngineStanding {
         equivocations: record.equivocations,
         broken_seals: 0,
         error_ppm: record.total.mean_ppm(),
-        error_ppm_max: record.total.above_ppm(),
+        error_ppm_max: record.total.upper_bound_ppm(),
         quarantine: record.quarantine.map(|quarantine| QuarantineStatus {
             reason: quarantine.reason.to_string(),
             right_in_a_row: 0,
@@ -107,18 +110,18 @@ pub(super) fn clients(state: &State, connected: &BTreeSet<NodeId>) -> Vec<Client
 }
 
 pub(super) fn share(state: &State, operator: &str) -> u32 {
-    state.setting(&Setting::Share(account_name(operator))).parse().unwrap_or(1)
+    state.setting(&ClusterSetting::Share(account_name(operator))).parse().unwrap_or(1)
 }
 
 /// Returns the disk usage of results and its limit. `keep_bytes` applies unless the cluster agreed on another
 /// limit.
-pub(super) fn room(state: &State, held_bytes: u64, keep_bytes: u64) -> ResultsRoom {
-    let keep_bytes = state.setting(&Setting::Keep).parse().map_or(keep_bytes, |Room(bytes)| bytes);
-    ResultsRoom { held_bytes, keep_bytes, removed: state.removed_for_room() }
+pub(super) fn storage_usage(state: &State, held_bytes: u64, keep_bytes: u64) -> ResultsUsage {
+    let keep_bytes = state.setting(&ClusterSetting::Keep).parse().map_or(keep_bytes, |ByteSize(bytes)| bytes);
+    ResultsUsage { held_bytes, keep_bytes, removed: state.evicted_values() }
 }
 
 /// Lists the finished jobs whose values are still stored, each with the ledger position of its end.
-pub(super) fn kept_results(state: &State) -> impl Iterator<Item = (u64, JobId)> {
+pub(super) fn stored_results(state: &State) -> impl Iterator<Item = (u64, JobId)> {
     let kept = state.jobs().filter(|(_, job)| !job.is_question && job.removal.is_none());
     kept.filter_map(|(id, job)| Some((job.end?.position, id)))
 }
@@ -136,11 +139,11 @@ pub(super) fn result(state: &State, id: JobId, status: JobState, is_missing: boo
         outcomes: OutcomeFindings::default(),
         members: Arc::clone(state.members()),
         notes: job.notes.clone(),
-        removed: why_removed(job, is_missing),
+        removed: removal_reason(job, is_missing),
     })
 }
 
-pub(super) fn why_removed(job: &JobFacts, is_missing: bool) -> Option<String> {
+pub(super) fn removal_reason(job: &JobFacts, is_missing: bool) -> Option<String> {
     let Some(Removal { at_ms, by }) = job.removal else {
         let reason = "the value was removed by an earlier version of the coordinator, which kept only the last results";
         return is_missing.then(|| reason.to_owned());

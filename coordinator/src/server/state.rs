@@ -19,7 +19,7 @@ const GRANTS_FILE: &str = "tokens";
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn note_grant(state_dir: &Path, grant: &Grant) -> io::Result<()> {
+pub fn record_grant(state_dir: &Path, grant: &Grant) -> io::Result<()> {
     let line = format!("{}\n", serde_json::json!(grant));
     // Append in a single write, because several processes may issue tokens concurrently.
     let mut file = fs::OpenOptions::new().create(true).append(true).open(state_dir.join(GRANTS_FILE))?;

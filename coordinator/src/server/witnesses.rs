@@ -55,11 +55,11 @@ mod tests {
 
     #[tokio::test]
     async fn witnesses_are_served_from_memory_or_a_file_until_they_are_removed() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let witnesses = Witnesses::open(folder.path());
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let witnesses = Witnesses::open(dir.path());
         let prover = SecretKey::from_seed(&[1; 32]).node_id();
         let [long, short, last] = [1, 2, 3].map(|number| Digest([number; 32]));
-        let files = || fs::read_dir(folder.path().join("witnesses")).expect("the directory").count();
+        let files = || fs::read_dir(dir.path().join("witnesses")).expect("the directory").count();
         witnesses.put(long, prover, vec![7; MEMORY_BYTES_MAX - 1].into()).expect("fits in memory");
         witnesses.put(short, prover, vec![8; 2].into()).expect("spills to disk");
         assert_eq!(files(), 1);

@@ -13,22 +13,22 @@ use transport::{
 };
 use wire::{
     ballot::AuthenticBallot,
-    bundle::{BallotBundle, Said},
+    bundle::{BallotBundle, BundleItem},
     digest::Digest,
     identity::NodeId,
+    ids::TaskId,
     limits::{FRAME_BYTES_MAX, INLINE_OUTCOME_BYTES_MAX, PEER_QUEUE_MAX, TEXT_BYTES_MAX},
     message::{BlobName, BlobReply, BlobRequest, CoordinatorMessage, WorkerIntroduction, WorkerMessage},
-    names::TaskId,
 };
 
 use super::{
-    Shared,
-    admission::fits_on_a_line,
-    core::{Asked, Event, Word, WorkerIn},
+    ServerContext,
+    admission::is_printable_name,
+    core::{AdmittedWorker, CoreEvent, CoreRequest, ValidatedMessage},
 };
 
 /// How long a connected worker may take to answer a probe when a second worker connects with the same key.
-const SIGN_OF_LIFE_MAX: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The connection of an admitted worker.
 pub(crate) struct WorkerLink {
@@ -37,7 +37,7 @@ pub(crate) struct WorkerLink {
     pub(crate) stream: Stream,
     /// Identifies this connection among all connections to the coordinator.
     pub(crate) session: u64,
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<ServerContext>,
 }
 
 impl WorkerLink {
@@ -54,29 +54,39 @@ impl WorkerLink {
         let Self { connection, stream, session, shared } = self;
         let worker = connection.peer();
         let (outbox, mut messages) = mpsc::channel(PEER_QUEUE_MAX);
-        let worker_in =
-            WorkerIn { worker, operator, introduction, outbox, connection: connection.clone(), session };
-        shared.events.send(Event::WorkerIn(worker_in)).await.ok()?;
+        let worker_in = AdmittedWorker {
+            worker,
+            operator,
+            introduction,
+            outbox,
+            connection: connection.clone(),
+            session,
+        };
+        shared.events.send(CoreEvent::WorkerConnected(worker_in)).await.ok()?;
         let Stream { mut writer, mut reader, .. } = stream;
         Some(async move {
             let end = tokio::select! {
                 end = read(&mut reader, worker, &shared) => end,
                 end = write(&mut writer, &mut messages) => end,
                 end = serve_blobs(&connection, &shared) => end,
-                () = shared.stop.cancelled() => End::Stopped,
+                () = shared.stop.cancelled() => DisconnectReason::Stopped,
             };
             match end {
-                End::Gone(reason) => debug!(worker = %worker.short(), %reason, "a worker's connection ended"),
-                End::BadInput(reason) => {
+                DisconnectReason::Gone(reason) => {
+                    debug!(worker = %worker.short(), %reason, "a worker's connection ended")
+                }
+                DisconnectReason::BadInput(reason) => {
                     warn!(worker = %worker.short(), %reason, "a worker sent an invalid message; its connection is closed");
                     connection.close(CloseCode::BadInput, &reason);
                 }
-                End::Stopped => {
-                    return connection.close_and_tell(CloseCode::ShuttingDown, "the coordinator stops").await;
+                DisconnectReason::Stopped => {
+                    return connection
+                        .close_and_flush(CloseCode::ShuttingDown, "the coordinator stops")
+                        .await;
                 }
             }
             // The send fails only if the coordinator is stopping.
-            let _ = shared.events.send(Event::WorkerOut { worker, session }).await;
+            let _ = shared.events.send(CoreEvent::WorkerDisconnected { worker, session }).await;
         })
     }
 }
@@ -84,23 +94,23 @@ impl WorkerLink {
 /// Returns the address of a connected, responsive worker with the same key, which means that two machines
 /// share the key. An unresponsive worker is ignored, because the new connection is probably the same worker
 /// after a crash.
-pub(crate) async fn holder_of_the_same_key(worker: NodeId, shared: &Shared) -> Option<SocketAddr> {
+pub(crate) async fn find_duplicate_worker(worker: NodeId, shared: &ServerContext) -> Option<SocketAddr> {
     let (reply, connection) = oneshot::channel();
-    shared.events.send(Event::Asked(Asked::Connection { worker, reply })).await.ok()?;
+    shared.events.send(CoreEvent::Request(CoreRequest::Connection { worker, reply })).await.ok()?;
     let connection = connection.await.ok().flatten()?;
     // A blob request serves as a ping, because workers answer it even if the blob does not exist.
-    let nothing = BlobRequest { blob: BlobName::Outcome(Digest([0; 32])), offset: 0 };
+    let probe = BlobRequest { blob: BlobName::Outcome(Digest([0; 32])), offset: 0 };
     let answer = async {
-        let mut stream = connection.open_stream(&Opening::Blob(nothing)).await.ok()?;
+        let mut stream = connection.open_stream(&Opening::Blob(probe)).await.ok()?;
         stream.writer.finish().await.ok()?;
         stream.reader.require::<BlobReply>().await.ok()
     };
-    tokio::time::timeout(SIGN_OF_LIFE_MAX, answer).await.ok().flatten()?;
+    tokio::time::timeout(PROBE_TIMEOUT, answer).await.ok().flatten()?;
     Some(connection.remote_address())
 }
 
 /// Returns the rejection message for the second worker with a key.
-pub(crate) fn two_with_one_key(other: SocketAddr) -> String {
+pub(crate) fn duplicate_key_message(other: SocketAddr) -> String {
     format!(
         "a worker with the same key is connected from {other}; if this machine has a copy of its state directory, delete \
          {} in the copy and join with a token, and it becomes a worker of its own",
@@ -108,63 +118,64 @@ pub(crate) fn two_with_one_key(other: SocketAddr) -> String {
     )
 }
 
-enum End {
+enum DisconnectReason {
     Gone(String),
     BadInput(String),
     Stopped,
 }
 
-async fn read(reader: &mut FrameReader, worker: NodeId, shared: &Shared) -> End {
+async fn read(reader: &mut FrameReader, worker: NodeId, shared: &ServerContext) -> DisconnectReason {
     loop {
         let message = match reader.next::<WorkerMessage>().await {
             Ok(Some(message)) => message,
-            Ok(None) => return End::Gone("the worker closed the control stream".to_owned()),
-            Err(error) if error.is_bad_input() => return End::BadInput(error.to_string()),
-            Err(error) => return End::Gone(error.to_string()),
+            Ok(None) => return DisconnectReason::Gone("the worker closed the control stream".to_owned()),
+            Err(error) if error.is_bad_input() => return DisconnectReason::BadInput(error.to_string()),
+            Err(error) => return DisconnectReason::Gone(error.to_string()),
         };
         // Reserve the slot first. Holding the validated message across the wait would store it twice in this
         // future.
-        let Ok(place) = shared.events.reserve().await else {
-            return End::Gone("the coordinator stops".to_owned());
+        let Ok(permit) = shared.events.reserve().await else {
+            return DisconnectReason::Gone("the coordinator stops".to_owned());
         };
-        match checked(worker, message) {
-            Ok(Some(word)) => place.send(Event::Heard { worker, word }),
-            Ok(None) => return End::Gone("the worker said goodbye".to_owned()),
-            Err(reason) => return End::BadInput(reason),
+        match validate(worker, message) {
+            Ok(Some(report)) => permit.send(CoreEvent::FromWorker { worker, report }),
+            Ok(None) => return DisconnectReason::Gone("the worker said goodbye".to_owned()),
+            Err(reason) => return DisconnectReason::BadInput(reason),
         }
     }
 }
 
 /// Validates the signatures, digests and lengths in a message. Returns `None` for a goodbye.
-fn checked(worker: NodeId, message: WorkerMessage) -> Result<Option<Word>, String> {
+fn validate(worker: NodeId, message: WorkerMessage) -> Result<Option<ValidatedMessage>, String> {
     Ok(Some(match message {
-        WorkerMessage::Cast(bundle) => Word::Cast(checked_ballots(worker, bundle)?),
+        WorkerMessage::Cast(bundle) => ValidatedMessage::Cast(validate_bundle(worker, bundle)?),
         WorkerMessage::Failed { replica, mut reason } => {
             reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
             // The reason is printed in logs and reports.
             let reason = reason.replace(char::is_control, " ");
-            Word::Failed { replica, reason }
+            ValidatedMessage::Failed { replica, reason }
         }
-        WorkerMessage::Heartbeat { under_way, draining, mut stderr } => {
+        WorkerMessage::Heartbeat { under_way: in_progress, draining, mut stderr } => {
             for run in &mut stderr {
                 let text = &run.text[..run.text.floor_char_boundary(TEXT_BYTES_MAX)];
                 // The text is printed on terminals.
                 run.text = text.replace(|character: char| character.is_control() && character != '\n', " ");
             }
-            Word::Heartbeat { under_way, draining, stderr }
+            ValidatedMessage::Heartbeat { in_progress, draining, stderr }
         }
-        WorkerMessage::Corrected { replica, digest } => Word::Corrected { replica, digest },
+        WorkerMessage::Corrected { replica, digest } => ValidatedMessage::Corrected { replica, digest },
         WorkerMessage::Goodbye => return Ok(None),
     }))
 }
 
 /// Verifies the signature of a bundle, and validates its ballots and their inline outcomes.
-fn checked_ballots(worker: NodeId, bundle: BallotBundle) -> Result<Vec<Said<AuthenticBallot>>, String> {
-    let said = bundle.open(worker).map_err(|error| error.to_string())?;
-    for Said { ballot, outcome, .. } in &said {
+fn validate_bundle(worker: NodeId, bundle: BallotBundle) -> Result<Vec<BundleItem<AuthenticBallot>>, String> {
+    let ballots = bundle.open(worker).map_err(|error| error.to_string())?;
+    for BundleItem { ballot, outcome, .. } in &ballots {
         let ballot = ballot.ballot();
         let domain = &ballot.domain;
-        if ![&domain.operator, &domain.device, &domain.build].into_iter().all(|name| fits_on_a_line(name)) {
+        if ![&domain.operator, &domain.device, &domain.build].into_iter().all(|name| is_printable_name(name))
+        {
             return Err("a name in its ballot is too long or has a control character".to_owned());
         }
         let Some(bytes) = outcome else { continue };
@@ -176,10 +187,13 @@ fn checked_ballots(worker: NodeId, bundle: BallotBundle) -> Result<Vec<Said<Auth
             return Err("an outcome does not have the digest of its ballot".to_owned());
         }
     }
-    Ok(said)
+    Ok(ballots)
 }
 
-async fn write(writer: &mut FrameWriter, messages: &mut mpsc::Receiver<Box<CoordinatorMessage>>) -> End {
+async fn write(
+    writer: &mut FrameWriter,
+    messages: &mut mpsc::Receiver<Box<CoordinatorMessage>>,
+) -> DisconnectReason {
     while let Some(message) = messages.recv().await {
         let mut result = writer.feed(&message).await;
         while result.is_ok()
@@ -192,19 +206,19 @@ async fn write(writer: &mut FrameWriter, messages: &mut mpsc::Receiver<Box<Coord
             Err(error) => Err(error),
         };
         if let Err(error) = result {
-            return End::Gone(error.to_string());
+            return DisconnectReason::Gone(error.to_string());
         }
     }
-    End::Gone("another connection of the same worker took over".to_owned())
+    DisconnectReason::Gone("another connection of the same worker took over".to_owned())
 }
 
-async fn serve_blobs(connection: &Connection, shared: &Arc<Shared>) -> End {
+async fn serve_blobs(connection: &Connection, shared: &Arc<ServerContext>) -> DisconnectReason {
     loop {
         let mut stream = match connection.accept_stream().await {
             Ok(stream) => stream,
-            Err(lost) => return End::Gone(lost.to_string()),
+            Err(lost) => return DisconnectReason::Gone(lost.to_string()),
         };
-        let source = ForWorkers(Arc::clone(shared));
+        let source = WorkerBlobs(Arc::clone(shared));
         let worker = connection.peer();
         task::spawn(async move {
             let served = match stream.opening().await {
@@ -223,9 +237,9 @@ async fn serve_blobs(connection: &Connection, shared: &Arc<Shared>) -> End {
 
 /// The blobs that a worker may fetch: long tasks, expression files, accepted or audited outcomes, witnesses,
 /// certificates and the head.
-struct ForWorkers(Arc<Shared>);
+struct WorkerBlobs(Arc<ServerContext>);
 
-impl BlobSource for ForWorkers {
+impl BlobSource for WorkerBlobs {
     async fn open(&self, name: BlobName) -> std::io::Result<Option<Blob>> {
         match name {
             BlobName::Task(digest) => Ok(self.0.long_tasks.get(&TaskId(digest)).map(Blob::Memory)),
@@ -235,8 +249,8 @@ impl BlobSource for ForWorkers {
             BlobName::Witness(outcome, prover) => self.0.witnesses.open_blob(outcome, prover).await,
             BlobName::Certificate(job, index) => {
                 let (reply, certificate) = oneshot::channel();
-                let asked = Asked::Certificate { job, index, reply };
-                if self.0.events.send(Event::Asked(asked)).await.is_err() {
+                let asked = CoreRequest::Certificate { job, index, reply };
+                if self.0.events.send(CoreEvent::Request(asked)).await.is_err() {
                     return Ok(None);
                 }
                 let certificate = match certificate.await.ok().flatten() {

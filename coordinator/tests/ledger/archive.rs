@@ -4,13 +4,13 @@
 use std::{fs, path::Path};
 
 use coordinator::ledger::{
-    ARCHIVE_FOLDER, Batch, DATABASE_FILE, Durability, Ledger, LedgerError, Reader, restore_head, shrink,
-    verify,
+    ARCHIVE_FOLDER, DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader, restore_head,
+    shrink, verify,
 };
 use record::ledger::{Entry, Record, Submitted};
-use wire::{message::JobMatch, names::JobId, status::JobState};
+use wire::{ids::JobId, message::JobMatch, status::JobState};
 
-use crate::log::{decided, entry, everybody, key, proven, submitted, whole_job};
+use crate::fixtures::{decided, enrolments, entry, key, proven, submitted, whole_job};
 
 fn open(state_dir: &Path) -> Ledger {
     Ledger::open(state_dir, &key(), Durability::Synced).expect("a sound ledger")
@@ -18,7 +18,9 @@ fn open(state_dir: &Path) -> Ledger {
 
 fn append(ledger: &mut Ledger, entries: &[Entry]) {
     for entries in entries.chunks(100) {
-        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("writable");
+        ledger
+            .append(&LedgerBatch { entries: entries.to_vec(), ..LedgerBatch::default() })
+            .expect("writable");
     }
 }
 
@@ -31,7 +33,7 @@ fn question(number: u32) -> Submitted {
 /// time.
 fn history(state_dir: &Path) -> (Ledger, u64) {
     let mut ledger = open(state_dir);
-    let (start_ms, mut entries) = (ledger.head().head.at_ms, [everybody(), whole_job(1, 200)].concat());
+    let (start_ms, mut entries) = (ledger.head().head.at_ms, [enrolments(), whole_job(1, 200)].concat());
     for number in 0..600 {
         let job = question(number).job;
         let records = [
@@ -45,12 +47,12 @@ fn history(state_dir: &Path) -> (Ledger, u64) {
     (ledger, start_ms)
 }
 
-fn entries(reader: &Reader) -> Vec<(u64, Entry)> {
+fn entries(reader: &LedgerReader) -> Vec<(u64, Entry)> {
     reader.entries(..).expect("readable").collect::<Result<_, _>>().expect("sound")
 }
 
 fn faults(state_dir: &Path) -> String {
-    let (reader, head) = Reader::open(state_dir).expect("a ledger");
+    let (reader, head) = LedgerReader::open(state_dir).expect("a ledger");
     verify(&reader, head.as_ref(), |_, _| {})
         .expect("readable")
         .faults

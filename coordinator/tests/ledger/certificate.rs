@@ -1,7 +1,7 @@
 //! Tests that a certificate built from a ledger verifies, including its expression file and outcomes.
 
 use coordinator::ledger::{
-    Batch, Durability, Ledger,
+    Durability, Ledger, LedgerBatch,
     certificate::{self, CertificateError, Draft, Extent},
 };
 use job::{
@@ -20,11 +20,11 @@ use wire::{
     digest::{Digest, Domain},
     domain::{Engine, FailureDomain},
     formula::Formula,
-    names::JobId,
+    ids::JobId,
     status::JobState,
 };
 
-use crate::log::{key, submitted, worker};
+use crate::fixtures::{key, submitted, worker};
 
 const TEXT: &str =
     "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n";
@@ -45,7 +45,7 @@ fn job() -> (JobId, Vec<Record>, Vec<u8>) {
         policy: spec.policy,
         text: TEXT.to_owned(),
         file: Some(file),
-        answers: plan.answers(),
+        answers: plan.answer_version(),
     })];
     for index in 0..plan.tasks() {
         let task = plan.task(index).expect("a task").id();
@@ -83,7 +83,7 @@ fn job() -> (JobId, Vec<Record>, Vec<u8>) {
 }
 
 #[test]
-fn a_certificate_from_the_ledger_holds_and_one_of_an_unknown_job_is_refused() {
+fn a_certificate_from_the_ledger_verifies_and_an_unknown_job_is_refused() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Memory).expect("a fresh ledger");
     let (job, records, outcome) = job();
@@ -95,18 +95,18 @@ fn a_certificate_from_the_ledger_holds_and_one_of_an_unknown_job_is_refused() {
     let at_ms = ledger.head().head.at_ms;
     let mixed = records.into_iter().zip(others).flat_map(|(mine, other)| [mine, other]);
     let entries = mixed.map(|record| Entry { at_ms, record }).collect();
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
     let digest = Outcome::digest_of_bytes(&outcome);
-    let kept = |wanted: &Digest| (*wanted == digest).then(|| outcome.clone().into());
-    let bytes = certificate::write(ledger.reader(), &key(), (job, Extent::Whole), kept, Vec::new())
+    let stored = |wanted: &Digest| (*wanted == digest).then(|| outcome.clone().into());
+    let bytes = certificate::write(ledger.reader(), &key(), (job, Extent::Whole), stored, Vec::new())
         .expect("it is written");
     let found = verify(&bytes[..], &[]).expect("it holds");
     assert_eq!((found.tasks, found.accepted, found.outcomes), (3, 3, 3));
     assert_eq!(found.coordinator, key().node_id());
     let (file, length) =
-        Draft::of(job).write_to_file(ledger.reader(), &key(), Extent::Whole, kept).expect("it is written");
+        Draft::of(job).write_to_file(ledger.reader(), &key(), Extent::Whole, stored).expect("it is written");
     assert_eq!(length, bytes.len() as u64);
-    let abridged = certificate::write(ledger.reader(), &key(), (job, Extent::Abridged), kept, Vec::new())
+    let abridged = certificate::write(ledger.reader(), &key(), (job, Extent::Abridged), stored, Vec::new())
         .expect("it is written");
     assert_eq!(abridged.len(), bytes.len() - FILE.len() - 3 * (4 + task_outcome.len()));
     assert!(verify(file, &[]).is_ok());
@@ -114,6 +114,6 @@ fn a_certificate_from_the_ledger_holds_and_one_of_an_unknown_job_is_refused() {
         .expect("it is written");
     assert_eq!(verify(&lost[..], &[]).expect("it holds").outcomes_elsewhere, 3);
     let unknown =
-        certificate::write(ledger.reader(), &key(), (JobId([0; 16]), Extent::Whole), kept, Vec::new());
+        certificate::write(ledger.reader(), &key(), (JobId([0; 16]), Extent::Whole), stored, Vec::new());
     assert!(matches!(unknown, Err(CertificateError::UnknownJob(_))));
 }

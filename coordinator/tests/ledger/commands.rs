@@ -5,9 +5,9 @@ use std::{
     process::{Command, Output},
 };
 
-use coordinator::ledger::{Batch, DATABASE_FILE, Durability, Ledger};
+use coordinator::ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch};
 use record::{
-    certificate::{Builder, Heading},
+    certificate::{CertificateBuilder, CertificateHead},
     ledger::Entry,
 };
 use wire::{
@@ -16,7 +16,7 @@ use wire::{
     merkle::MerkleTree,
 };
 
-use crate::log::{everybody, key, submitted, whole_job, worker};
+use crate::fixtures::{enrolments, key, submitted, whole_job, worker};
 
 fn run(folder: &Path, arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_coordinator"))
@@ -31,7 +31,7 @@ fn run(folder: &Path, arguments: &[&str]) -> Output {
 }
 
 /// Returns the combined output and the exit code.
-fn said(folder: &Path, arguments: &[&str]) -> (String, i32) {
+fn run_text(folder: &Path, arguments: &[&str]) -> (String, i32) {
     let output = run(folder, arguments);
     let text = [output.stdout, output.stderr].concat();
     (String::from_utf8(text).expect("text"), output.status.code().expect("an exit code"))
@@ -39,24 +39,27 @@ fn said(folder: &Path, arguments: &[&str]) -> (String, i32) {
 
 fn append(folder: &Path, number: u8) -> SignedHead {
     let mut ledger = Ledger::open(folder, &key(), Durability::Synced).expect("a ledger");
-    ledger.append(&Batch { entries: whole_job(number, 3), ..Batch::default() }).expect("writable").head
+    ledger
+        .append(&LedgerBatch { entries: whole_job(number, 3), ..LedgerBatch::default() })
+        .expect("writable")
+        .head
 }
 
 #[test]
 fn a_sound_ledger_verifies_with_code_0_and_a_damaged_one_with_code_1() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
-    ledger.append(&Batch { entries: everybody(), ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries: enrolments(), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     append(folder.path(), 1);
-    let (text, code) = said(folder.path(), &["verify"]);
+    let (text, code) = run_text(folder.path(), &["verify"]);
     assert_eq!(code, 0, "{text}");
     assert!(
         text.contains("read: 15 entries") && text.contains("ballots: 8 checked by 8 signatures"),
         "{text}"
     );
     assert!(text.ends_with("sound: everything is as it was written and signed\n"), "{text}");
-    let (json, _) = said(folder.path(), &["verify", "--json"]);
+    let (json, _) = run_text(folder.path(), &["verify", "--json"]);
     let found: serde_json::Value = serde_json::from_str(&json).expect("JSON");
     assert_eq!((found["sound"].as_bool(), found["found"]["entries"].as_u64()), (Some(true), Some(15)));
 
@@ -66,7 +69,7 @@ fn a_sound_ledger_verifies_with_code_0_and_a_damaged_one_with_code_1() {
     let at = bytes.windows(text.len()).position(|part| part == text.as_bytes()).expect("the job's text");
     bytes[at] ^= 1;
     std::fs::write(&database, bytes).expect("a file");
-    let (text, code) = said(folder.path(), &["verify"]);
+    let (text, code) = run_text(folder.path(), &["verify"]);
     assert_eq!(code, 1, "{text}");
     assert!(
         text.contains("fault: entry 8: it does not have its digest") && text.contains("not sound"),
@@ -80,7 +83,7 @@ fn entries_are_shown_by_position_by_job_and_from_the_end() {
     append(folder.path(), 1);
     append(folder.path(), 2);
     let lines = |arguments: &[&str]| {
-        let (text, code) = said(folder.path(), arguments);
+        let (text, code) = run_text(folder.path(), arguments);
         assert_eq!(code, 0, "{text}");
         text.lines().map(str::to_owned).collect::<Vec<_>>()
     };
@@ -96,16 +99,16 @@ fn entries_are_shown_by_position_by_job_and_from_the_end() {
     let json = lines(&["show", "--last", "1", "--json"]);
     let entry: serde_json::Value = serde_json::from_str(&json[0]).expect("JSON");
     assert_eq!(entry["position"], 14);
-    let (text, code) = said(folder.path(), &["show", "--job", "zz"]);
+    let (text, code) = run_text(folder.path(), &["show", "--job", "zz"]);
     assert!(code == 2 && text.contains("no job is named `zz`, and no job's id starts with it"), "{text}");
 }
 
 #[test]
-fn an_export_makes_up_the_root_again() {
+fn the_root_can_be_recomputed_from_an_export() {
     let folder = tempfile::tempdir().expect("a folder");
     append(folder.path(), 1);
     let head = append(folder.path(), 2);
-    let (text, code) = said(folder.path(), &["export", "out.jsonl"]);
+    let (text, code) = run_text(folder.path(), &["export", "out.jsonl"]);
     assert!(code == 0 && text.starts_with("written: 15 entries and 3 signed heads"), "{text}");
     let text = std::fs::read_to_string(folder.path().join("out.jsonl")).expect("a file");
     let lines: Vec<serde_json::Value> =
@@ -123,34 +126,34 @@ fn an_export_makes_up_the_root_again() {
 #[test]
 fn a_later_head_is_shown_to_continue_an_earlier_one_and_a_foreign_one_is_not() {
     let folder = tempfile::tempdir().expect("a folder");
-    let keep = |name: &str| {
+    let save_head = |name: &str| {
         let output = run(folder.path(), &["head"]);
         assert!(output.status.success());
         std::fs::write(folder.path().join(name), output.stdout).expect("a file");
     };
     append(folder.path(), 1);
-    keep("old");
+    save_head("old");
     append(folder.path(), 2);
-    keep("new");
-    let (text, code) = said(folder.path(), &["consistency", "old", "new"]);
+    save_head("new");
+    let (text, code) = run_text(folder.path(), &["consistency", "old", "new"]);
     assert!(code == 0 && text.starts_with("yes: the first 8 of 15 entries"), "{text}");
-    assert_eq!(said(folder.path(), &["consistency", "3", "new"]).1, 0);
-    let (text, code) = said(folder.path(), &["consistency", "new", "old"]);
+    assert_eq!(run_text(folder.path(), &["consistency", "3", "new"]).1, 0);
+    let (text, code) = run_text(folder.path(), &["consistency", "new", "old"]);
     assert!(code == 1 && text.contains("no: the later head has 8 entries"), "{text}");
 
     let other = tempfile::tempdir().expect("a folder");
     append(other.path(), 3);
     let forked = run(other.path(), &["head"]).stdout;
     std::fs::write(folder.path().join("forked"), forked).expect("a file");
-    let (text, code) = said(folder.path(), &["consistency", "forked", "new"]);
+    let (text, code) = run_text(folder.path(), &["consistency", "forked", "new"]);
     assert!(code == 1 && text.contains("vouches for 8 entries with another root"), "{text}");
     std::fs::write(folder.path().join("nonsense"), "nonsense").expect("a file");
-    let (text, code) = said(folder.path(), &["consistency", "nonsense", "new"]);
+    let (text, code) = run_text(folder.path(), &["consistency", "nonsense", "new"]);
     assert!(code == 2 && text.contains("is neither a head"), "{text}");
     let changed = std::fs::read_to_string(folder.path().join("old")).expect("a file");
     std::fs::write(folder.path().join("forged"), changed.replace("\"size\":8", "\"size\":7"))
         .expect("a file");
-    let (text, code) = said(folder.path(), &["consistency", "forged", "new"]);
+    let (text, code) = run_text(folder.path(), &["consistency", "forged", "new"]);
     assert!(code == 1 && text.contains("is not signed by the coordinator"), "{text}");
 }
 
@@ -162,7 +165,7 @@ fn cosigned(head: SignedHead, signers: &[u8]) -> Vec<u8> {
     let cosigned =
         Some(Cosigned { signatures: signers.iter().map(sign).collect(), members: members.clone() });
     let mut bytes = Vec::new();
-    Builder::begin(&mut bytes, Heading { head, cosigned }, 1, None).expect("writable");
+    CertificateBuilder::begin(&mut bytes, CertificateHead { head, cosigned }, 1, None).expect("writable");
     bytes
 }
 
@@ -178,16 +181,16 @@ fn coordinators_that_signed_two_histories_are_named() {
         let certificate = cosigned(append(ledger.path(), job), &signers);
         std::fs::write(folder.path().join(name), certificate).expect("a file");
     }
-    let (text, code) = said(folder.path(), &["consistency", "old", "new"]);
+    let (text, code) = run_text(folder.path(), &["consistency", "old", "new"]);
     assert!(code == 0 && text.starts_with("yes: the first 8 of 15 entries"), "{text}");
     let liar = worker(51).node_id().to_string();
     for (one, two) in [("forked", "new"), ("old", "forked"), ("new", "forked-later")] {
-        let (text, code) = said(folder.path(), &["consistency", one, two]);
+        let (text, code) = run_text(folder.path(), &["consistency", one, two]);
         let named = format!("have signed two histories: {liar}\n");
         assert!(code == 1 && text.ends_with(&named), "{one}, {two}: {text}");
     }
     // The earlier head may be a prefix of both histories, so no signer is accused.
-    let (text, code) = said(folder.path(), &["consistency", "old", "forked-later"]);
+    let (text, code) = run_text(folder.path(), &["consistency", "old", "forked-later"]);
     assert!(code == 1 && !text.contains("two histories"), "{text}");
 }
 
@@ -196,19 +199,19 @@ fn while_a_coordinator_runs_only_the_head_is_read() {
     let folder = tempfile::tempdir().expect("a folder");
     let ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
     for command in [&["verify"][..], &["show"], &["export", "out"], &["consistency", "1", "1"]] {
-        let (text, code) = said(folder.path(), command);
+        let (text, code) = run_text(folder.path(), command);
         assert!(code == 6 && text.contains("is open in another program"), "{command:?}: {text}");
     }
-    let (text, code) = said(folder.path(), &["head"]);
+    let (text, code) = run_text(folder.path(), &["head"]);
     let head: SignedHead = serde_json::from_str(&text).expect("a head");
     assert_eq!((head, code), (ledger.head(), 0));
 }
 
 #[test]
-fn where_there_is_no_ledger_every_command_says_so() {
+fn every_command_reports_a_missing_ledger() {
     let folder = tempfile::tempdir().expect("a folder");
     for command in [&["verify"][..], &["show"], &["export", "out"], &["head"], &["consistency", "1", "1"]] {
-        let (text, code) = said(folder.path(), command);
+        let (text, code) = run_text(folder.path(), command);
         assert!(code == 6 && text.contains("there is no ledger"), "{command:?}: {text}");
     }
     assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0);

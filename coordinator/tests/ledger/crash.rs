@@ -2,31 +2,31 @@
 //! corrupt a block that it was writing. In a failure, any single write or sync returns an error. Either way
 //! the ledger must keep every acknowledged entry and contain only whole commits.
 
-use coordinator::ledger::{Batch, LedgerError, ShortOutcome};
+use coordinator::ledger::{LedgerBatch, LedgerError, ShortOutcome};
 use record::ledger::Entry;
 use wire::head::SignedHead;
 
 use crate::{
-    disk::{Choices, Disk, Images, Operation, SharedDisk, images, open, replay},
-    log::{outcome, whole_job},
+    disk::{DiskOperation, FakeDisk, Images, SharedDisk, SplitMix64, images, open, replay},
+    fixtures::{outcome, whole_job},
 };
 
 /// The unit in which a disk writes. A torn write may corrupt the whole block.
 const BLOCK_BYTES: usize = 4096;
 
 /// A sequence of small commits, with every disk operation that they caused.
-struct Run {
+struct RecordedRun {
     /// The files before the first commit.
     start: Images,
-    operations: Vec<Operation>,
+    operations: Vec<DiskOperation>,
     /// Every entry, including the founding entry.
     entries: Vec<Entry>,
     /// The ledger's size after each commit.
     sizes: Vec<u64>,
 }
 
-fn run(commits: u8) -> Run {
-    let disk = Disk::holding(Images::default());
+fn run(commits: u8) -> RecordedRun {
+    let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
     let mut ledger = open(&disk).expect("a sound ledger");
     let start = disk.lock().expect("the disk").durable.clone();
@@ -38,15 +38,15 @@ fn run(commits: u8) -> Run {
         for piece in job.chunks(usize::from(number % 3) + 1) {
             let (digest, bytes) = outcome(u64::from(number));
             let outcomes = piece.iter().filter_map(|entry| entry.record.job()).take(1);
-            let batch = Batch {
+            let batch = LedgerBatch {
                 entries: piece.to_vec(),
                 outcomes: outcomes.map(|job| ShortOutcome { job, digest, bytes: bytes.clone() }).collect(),
-                ..Batch::default()
+                ..LedgerBatch::default()
             };
             let size = ledger.commit(batch).expect("writable").head.head.tree.size;
             // Acknowledge before the mark is updated. The database is updated a few batches later.
-            disk.lock().expect("the disk").operations.push(Operation::Acknowledged(size));
-            ledger.note().expect("writable");
+            disk.lock().expect("the disk").operations.push(DiskOperation::Acknowledged(size));
+            ledger.update_mark().expect("writable");
             sizes.push(size);
             if sizes.len() % 3 == 0 || ledger.is_far_behind() {
                 ledger.catch_up().expect("writable");
@@ -54,42 +54,43 @@ fn run(commits: u8) -> Run {
         }
     }
     ledger.catch_up().expect("writable");
-    let entries = ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
+    let entries =
+        ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
     drop(ledger);
     let operations = std::mem::take(&mut disk.lock().expect("the disk").operations);
-    Run { start, operations, entries, sizes }
+    RecordedRun { start, operations, entries, sizes }
 }
 
 /// Returns the files after a power cut: everything synced, plus a random subset of the pending writes. One
 /// block of the last write may be corrupted.
-fn after_the_power_went(synced: &Images, pending: &[Operation], choices: &mut Choices) -> Images {
+fn after_power_cut(synced: &Images, pending: &[DiskOperation], rng: &mut SplitMix64) -> Images {
     let mut files = synced.clone();
     for operation in pending {
         match operation {
-            Operation::Write { file, offset, bytes } => {
+            DiskOperation::Write { file, offset, bytes } => {
                 let mut at = 0;
                 while at < bytes.len() {
                     let end = (BLOCK_BYTES - (offset + at) % BLOCK_BYTES + at).min(bytes.len());
-                    if choices.below(2) == 0 {
+                    if rng.below(2) == 0 {
                         let (file, offset) = (*file, offset + at);
                         replay(
                             &mut files,
-                            &Operation::Write { file, offset, bytes: bytes[at..end].to_vec() },
+                            &DiskOperation::Write { file, offset, bytes: bytes[at..end].to_vec() },
                         );
                     }
                     at = end;
                 }
             }
-            other if choices.below(2) == 0 => replay(&mut files, other),
+            other if rng.below(2) == 0 => replay(&mut files, other),
             _ => {}
         }
     }
-    let last = pending.iter().rev().find(|operation| matches!(operation, Operation::Write { .. }));
-    if let Some(Operation::Write { file, offset, bytes }) = last.filter(|_| choices.below(2) == 0) {
-        let block = (offset + choices.below(bytes.len())) / BLOCK_BYTES * BLOCK_BYTES;
+    let last = pending.iter().rev().find(|operation| matches!(operation, DiskOperation::Write { .. }));
+    if let Some(DiskOperation::Write { file, offset, bytes }) = last.filter(|_| rng.below(2) == 0) {
+        let block = (offset + rng.below(bytes.len())) / BLOCK_BYTES * BLOCK_BYTES;
         let end = (block + BLOCK_BYTES).min(files[*file].len());
         for byte in files[*file].get_mut(block..end).into_iter().flatten() {
-            *byte = u8::try_from(choices.below(256)).expect("a byte");
+            *byte = u8::try_from(rng.below(256)).expect("a byte");
         }
     }
     files
@@ -97,21 +98,21 @@ fn after_the_power_went(synced: &Images, pending: &[Operation], choices: &mut Ch
 
 /// Crashes at `points` points of a run. Each point is tried twice: with all pending writes on the disk, and
 /// with a random subset.
-fn crash(run: &Run, points: usize, seed: usize) -> usize {
-    let mut choices = Choices(seed as u64);
+fn crash(run: &RecordedRun, points: usize, seed: usize) -> usize {
+    let mut rng = SplitMix64(seed as u64);
     let stride = (run.operations.len() / points).max(1);
     let mut synced = run.start.clone();
-    let mut pending: Vec<Operation> = Vec::new();
+    let mut pending: Vec<DiskOperation> = Vec::new();
     let mut acknowledged = 1;
     let mut crashes = 0;
     for (number, operation) in run.operations.iter().enumerate() {
         match operation {
-            Operation::Sync { file: of } => {
-                let is_of = |operation: &Operation| operation.file() == Some(*of);
+            DiskOperation::Sync { file: of } => {
+                let is_of = |operation: &DiskOperation| operation.file() == Some(*of);
                 pending.iter().filter(|operation| is_of(operation)).for_each(|op| replay(&mut synced, op));
                 pending.retain(|operation| !is_of(operation));
             }
-            Operation::Acknowledged(size) => acknowledged = *size,
+            DiskOperation::Acknowledged(size) => acknowledged = *size,
             other => pending.push(other.clone()),
         }
         if number % stride == seed % stride {
@@ -119,7 +120,7 @@ fn crash(run: &Run, points: usize, seed: usize) -> usize {
             for operation in &pending {
                 replay(&mut whole, operation);
             }
-            for files in [whole, after_the_power_went(&synced, &pending, &mut choices)] {
+            for files in [whole, after_power_cut(&synced, &pending, &mut rng)] {
                 check(run, files, acknowledged, number);
                 crashes += 1;
             }
@@ -129,8 +130,8 @@ fn crash(run: &Run, points: usize, seed: usize) -> usize {
     crashes
 }
 
-fn check(run: &Run, files: Images, acknowledged: u64, number: usize) {
-    let disk = Disk::holding(files);
+fn check(run: &RecordedRun, files: Images, acknowledged: u64, number: usize) {
+    let disk = FakeDisk::with_files(files);
     let ledger = open(&disk).unwrap_or_else(|error| panic!("crash at operation {number}: {error}"));
     let size = ledger.head().head.tree.size;
     assert!(size >= acknowledged, "crash at operation {number}: {size} of {acknowledged} entries");
@@ -162,15 +163,15 @@ fn ten_thousand_crashes_lose_nothing_that_was_acknowledged() {
 }
 
 #[test]
-fn a_ledger_goes_on_after_a_crash() {
+fn a_ledger_accepts_commits_after_a_crash() {
     let run = run(3);
     let mut files = run.start.clone();
     run.operations.iter().take(run.operations.len() / 2).for_each(|operation| replay(&mut files, operation));
-    let disk = Disk::holding(files);
+    let disk = FakeDisk::with_files(files);
     let mut ledger = open(&disk).expect("a state that a crash leaves");
     let size = ledger.head().head.tree.size;
     let entries = whole_job(9, 2);
-    ledger.append(&Batch { entries: entries.clone(), ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries: entries.clone(), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     let ledger = open(&disk).expect("a sound ledger");
     let found = ledger.reader().entries(size..).expect("intact").map(|found| found.expect("intact").1.record);
@@ -178,18 +179,18 @@ fn a_ledger_goes_on_after_a_crash() {
 }
 
 #[test]
-fn what_only_the_journal_has_is_there_after_a_crash_and_its_loss_is_told() {
-    let disk = Disk::holding(Images::default());
+fn journal_only_commits_survive_a_crash_and_their_loss_is_reported() {
+    let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
     let mut ledger = open(&disk).expect("a sound ledger");
     let before = disk.lock().expect("the disk").files[0].clone();
     let (first, second) = (whole_job(1, 2), whole_job(2, 2));
-    ledger.append(&Batch { entries: first.clone(), ..Batch::default() }).expect("writable");
-    ledger.append(&Batch { entries: second.clone(), ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries: first.clone(), ..LedgerBatch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries: second.clone(), ..LedgerBatch::default() }).expect("writable");
     let files = images(&disk);
     assert!(files[0] == before, "the database's file follows later");
 
-    let read = open(&Disk::holding(files.clone())).expect("the journal has it");
+    let read = open(&FakeDisk::with_files(files.clone())).expect("the journal has it");
     let found = read.reader().entries(1..).expect("intact").map(|found| found.expect("intact").1.record);
     assert!(found.eq(first.into_iter().chain(second).map(|entry| entry.record)));
 
@@ -197,7 +198,7 @@ fn what_only_the_journal_has_is_there_after_a_crash_and_its_loss_is_told() {
     for at in [40, last] {
         let mut files = files.clone();
         files[2][at] ^= 1;
-        let error = open(&Disk::holding(files)).expect_err("a part of the journal is unreadable");
+        let error = open(&FakeDisk::with_files(files)).expect_err("a part of the journal is unreadable");
         assert!(matches!(error, LedgerError::Lost { .. } | LedgerError::Damaged { .. }), "{error}");
     }
 }
@@ -206,12 +207,12 @@ fn what_only_the_journal_has_is_there_after_a_crash_and_its_loss_is_told() {
 fn a_full_disk_is_an_error_and_loses_nothing_that_was_acknowledged() {
     let mut failures = 0;
     for kib in [0, 1, 3, 8, 20, 50, 120, 300, 700] {
-        let disk = Disk::holding(Images::default());
+        let disk = FakeDisk::with_files(Images::default());
         drop(open(&disk).expect("a new ledger"));
         let mut ledger = open(&disk).expect("a sound ledger");
-        disk.lock().expect("the disk").room = Some(kib * 1024);
+        disk.lock().expect("the disk").free_bytes = Some(kib * 1024);
         let mut acknowledged = ledger.head();
-        let batch = |number| Batch { entries: whole_job(number, 20), ..Batch::default() };
+        let batch = |number| LedgerBatch { entries: whole_job(number, 20), ..LedgerBatch::default() };
         let error = (0..200).find_map(|number| match ledger.append(&batch(number)) {
             Ok(appended) => {
                 acknowledged = appended.head;
@@ -224,11 +225,14 @@ fn a_full_disk_is_an_error_and_loses_nothing_that_was_acknowledged() {
         assert!(matches!(ledger.append(&batch(201)), Err(LedgerError::Stopped { .. })));
         failures += 1;
         drop(ledger);
-        disk.lock().expect("the disk").room = None;
+        disk.lock().expect("the disk").free_bytes = None;
         let ledger = open(&disk).expect("there is room again");
         let held = ledger.head().head.tree.size;
         assert!(held >= acknowledged.head.tree.size, "{held} entries");
-        assert_eq!(ledger.reader().root(acknowledged.head.tree.size).expect("intact"), acknowledged.head.tree);
+        assert_eq!(
+            ledger.reader().root(acknowledged.head.tree.size).expect("intact"),
+            acknowledged.head.tree
+        );
     }
     assert_eq!(failures, 9);
 }
@@ -238,12 +242,13 @@ fn append_until_refused(disk: &SharedDisk, first: u8) -> Option<SignedHead> {
     let mut ledger = open(disk).ok()?;
     let mut acknowledged = Some(ledger.head());
     for number in first..first + 4 {
-        let batch = Batch { entries: whole_job(number, 2), ..Batch::default() };
+        let batch = LedgerBatch { entries: whole_job(number, 2), ..LedgerBatch::default() };
         let Ok(appended) = ledger.commit(batch) else { break };
         acknowledged = Some(appended.head);
         // Alternate between updating the database and checkpointing it.
-        let followed =
-            ledger.note().and_then(|()| if number % 2 == 0 { ledger.catch_up() } else { ledger.settle() });
+        let followed = ledger
+            .update_mark()
+            .and_then(|()| if number % 2 == 0 { ledger.catch_up() } else { ledger.checkpoint() });
         if followed.is_err() {
             break;
         }
@@ -252,10 +257,10 @@ fn append_until_refused(disk: &SharedDisk, first: u8) -> Option<SignedHead> {
 }
 
 #[test]
-fn no_single_failure_of_the_disk_loses_what_was_acknowledged_even_if_the_power_goes_later() {
+fn no_single_disk_failure_loses_acknowledged_entries_even_after_a_later_power_cut() {
     let (mut failures, mut operations) = (0, 0);
     loop {
-        let disk = Disk::holding(Images::default());
+        let disk = FakeDisk::with_files(Images::default());
         drop(open(&disk).expect("a new ledger"));
         disk.lock().expect("the disk").fails_after = Some(operations);
         let first = append_until_refused(&disk, 0);
@@ -268,8 +273,8 @@ fn no_single_failure_of_the_disk_loses_what_was_acknowledged_even_if_the_power_g
         let size = second.head.tree.size;
         assert!(first.is_none_or(|first| first.head.tree.size < size), "failure of operation {operations}");
         let durable = disk.lock().expect("the disk").durable.clone();
-        let ledger =
-            open(&Disk::holding(durable)).unwrap_or_else(|error| panic!("operation {operations}: {error}"));
+        let ledger = open(&FakeDisk::with_files(durable))
+            .unwrap_or_else(|error| panic!("operation {operations}: {error}"));
         let root =
             ledger.reader().root(size).unwrap_or_else(|error| panic!("operation {operations}: {error}"));
         assert_eq!(root, second.head.tree, "failure of operation {operations}");
@@ -281,35 +286,38 @@ fn no_single_failure_of_the_disk_loses_what_was_acknowledged_even_if_the_power_g
 }
 
 #[test]
-fn what_would_come_again_may_be_lost_and_nothing_else() {
-    let disk = Disk::holding(Images::default());
+fn only_replayable_batches_may_be_lost_in_a_crash() {
+    let disk = FakeDisk::with_files(Images::default());
     let mut ledger = open(&disk).expect("a new ledger");
-    let batch = |number| Batch { entries: whole_job(number, 2), ..Batch::default() };
-    let again = |number| Batch { comes_again: true, ..batch(number) };
+    let batch = |number| LedgerBatch { entries: whole_job(number, 2), ..LedgerBatch::default() };
+    let replayed = |number| LedgerBatch { is_replay: true, ..batch(number) };
     let crash = || {
-        let disk = Disk::holding(disk.lock().expect("the disk").durable.clone());
+        let disk = FakeDisk::with_files(disk.lock().expect("the disk").durable.clone());
         open(&disk).expect("nothing is missed").head()
     };
-    let kept = ledger.commit(batch(0)).expect("writable");
+    let durable = ledger.commit(batch(0)).expect("writable");
     for number in [1, 2] {
-        ledger.commit(again(number)).expect("writable");
+        ledger.commit(replayed(number)).expect("writable");
         ledger.catch_up().expect("writable");
-        assert_eq!(crash(), kept.head);
+        assert_eq!(crash(), durable.head);
     }
     // A batch that is not a replay also makes the earlier batches durable.
     let last = ledger.commit(batch(3)).expect("writable");
     assert_eq!(crash(), last.head);
-    assert_eq!(ledger.commit(again(4)).expect("writable").first, last.head.head.tree.size);
-    ledger.settle().expect("writable");
+    assert_eq!(ledger.commit(replayed(4)).expect("writable").first, last.head.head.tree.size);
+    ledger.checkpoint().expect("writable");
     assert_eq!(crash(), ledger.head());
 }
 
 #[test]
 fn the_journal_that_layout_2_left_in_a_crash_is_replayed_once() {
-    let disk = Disk::holding(Images::default());
+    let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
     let (mut files, mut ledger) = (images(&disk), open(&disk).expect("a sound ledger"));
-    let head = ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("writable").head;
+    let head = ledger
+        .append(&LedgerBatch { entries: whole_job(1, 2), ..LedgerBatch::default() })
+        .expect("writable")
+        .head;
     let entries = ledger
         .reader()
         .entries(1..)
@@ -319,7 +327,7 @@ fn the_journal_that_layout_2_left_in_a_crash_is_replayed_once() {
     let covered = [&u32::try_from(body.len()).expect("short").to_le_bytes()[..], &body].concat();
     files[2] = [&wire::merkle::leaf_digest(&covered).0[..], &covered].concat();
     for _ in 0..2 {
-        let disk = Disk::holding(files);
+        let disk = FakeDisk::with_files(files);
         let ledger = open(&disk).expect("the journal is read");
         assert_eq!(ledger.head(), head);
         files = disk.lock().expect("the disk").durable.clone();

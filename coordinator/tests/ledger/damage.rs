@@ -4,33 +4,36 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use coordinator::ledger::{Batch, DATABASE_FILE, Durability, HEAD_FILE, Ledger, LedgerError};
+use coordinator::ledger::{DATABASE_FILE, Durability, HEAD_FILE, Ledger, LedgerBatch, LedgerError};
 use record::ledger::Entry;
 use wire::head::SignedHead;
 
 use crate::{
-    disk::{Choices, Disk, Images, images, open},
-    log::{key, proven, submitted, whole_job},
+    disk::{FakeDisk, Images, SplitMix64, images, open},
+    fixtures::{key, proven, submitted, whole_job},
 };
 
 /// The files and the content of a small, undamaged ledger.
-struct Sound {
+struct IntactLedger {
     files: Images,
     entries: Vec<Entry>,
     head: SignedHead,
 }
 
-fn sound(closed: bool) -> Sound {
-    let disk = Disk::holding(Images::default());
+fn intact_ledger(closed: bool) -> IntactLedger {
+    let disk = FakeDisk::with_files(Images::default());
     let mut ledger = open(&disk).expect("a new ledger");
     for number in 0..3 {
-        ledger.append(&Batch { entries: whole_job(number, 3), ..Batch::default() }).expect("writable");
+        ledger
+            .append(&LedgerBatch { entries: whole_job(number, 3), ..LedgerBatch::default() })
+            .expect("writable");
     }
-    let entries = ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
+    let entries =
+        ledger.reader().entries(..).expect("intact").map(|found| found.expect("intact").1).collect();
     let head = ledger.head();
     let crashed = images(&disk);
     drop(ledger);
-    Sound { files: if closed { images(&disk) } else { crashed }, entries, head }
+    IntactLedger { files: if closed { images(&disk) } else { crashed }, entries, head }
 }
 
 /// The result of opening and reading a damaged ledger.
@@ -39,46 +42,46 @@ enum Fate {
     /// Opening failed.
     Refused,
     /// Opening succeeded, and some reads returned errors.
-    Told,
+    Reported,
     /// Every read returned the original data.
     Unharmed,
 }
 
 /// Opens a damaged ledger and reads everything. Panics if any data differs from the original without an
 /// error.
-fn fate(sound: &Sound, files: Images, place: &str) -> Fate {
-    let disk = Disk::holding(files);
+fn fate(intact: &IntactLedger, files: Images, case: &str) -> Fate {
+    let disk = FakeDisk::with_files(files);
     let ledger = match open(&disk) {
         Ok(ledger) => ledger,
         Err(error) => {
-            let told = error.to_string();
+            let reported = error.to_string();
             let names = ["ledger.redb", "ledger.head", "ledger.journal"];
-            assert!(names.into_iter().any(|name| told.contains(name)), "{place}: {told}");
+            assert!(names.into_iter().any(|name| reported.contains(name)), "{case}: {reported}");
             return Fate::Refused;
         }
     };
-    assert_eq!(ledger.head(), sound.head, "{place}");
+    assert_eq!(ledger.head(), intact.head, "{case}");
     let reader = ledger.reader();
-    let mut told = 0;
-    for position in 0..sound.head.head.tree.size {
+    let mut reported = 0;
+    for position in 0..intact.head.head.tree.size {
         let index = usize::try_from(position).expect("a small ledger");
         match reader.entry(position) {
-            Ok(entry) => assert_eq!(entry.as_ref(), Some(&sound.entries[index]), "{place}: entry {position}"),
-            Err(_) => told += 1,
+            Ok(entry) => assert_eq!(entry.as_ref(), Some(&intact.entries[index]), "{case}: entry {position}"),
+            Err(_) => reported += 1,
         }
-        match reader.audit_path(position, sound.head.head.tree.size) {
-            Ok(path) => sound
+        match reader.audit_path(position, intact.head.head.tree.size) {
+            Ok(path) => intact
                 .head
                 .head
                 .tree
-                .check_inclusion(&sound.entries[index].to_bytes(), &path)
-                .unwrap_or_else(|error| panic!("{place}: the path of entry {position}: {error}")),
-            Err(_) => told += 1,
+                .check_inclusion(&intact.entries[index].to_bytes(), &path)
+                .unwrap_or_else(|error| panic!("{case}: the path of entry {position}: {error}")),
+            Err(_) => reported += 1,
         }
     }
     for number in 0..3 {
         let job = submitted(number).job;
-        let expected = (0..).zip(&sound.entries).filter(|(_, entry)| entry.record.job() == Some(job));
+        let expected = (0..).zip(&intact.entries).filter(|(_, entry)| entry.record.job() == Some(job));
         // The reader returns as many entries as the index counts. If one is not the job's next entry, no
         // later entry can compensate, so an error occurs before the end.
         match proven(reader, job) {
@@ -86,35 +89,35 @@ fn fate(sound: &Sound, files: Images, place: &str) -> Fate {
                 let mut expected = expected.clone();
                 for found in proven {
                     let what = expected.next().map(|(position, entry)| (position, entry.to_bytes()));
-                    assert_eq!(what, Some(found), "{place}: job {number}");
+                    assert_eq!(what, Some(found), "{case}: job {number}");
                 }
             }
-            Err(_) => told += 1,
+            Err(_) => reported += 1,
         }
         match reader.positions_of(job) {
             // A job that the index cannot find must also be missing from the list of jobs.
             Ok(positions) if positions.is_empty() => {
                 assert!(
                     reader.jobs().is_err() || !reader.jobs().is_ok_and(|jobs| jobs.contains(&job)),
-                    "{place}"
+                    "{case}"
                 );
-                told += 1;
+                reported += 1;
             }
             Ok(positions) => {
                 assert!(
                     positions.into_iter().eq(expected.map(|(position, _)| position)),
-                    "{place}: job {number}"
+                    "{case}: job {number}"
                 );
             }
-            Err(_) => told += 1,
+            Err(_) => reported += 1,
         }
     }
-    told += reader.unfinished_jobs().map_or_else(|_| 1, |jobs| jobs.len());
-    if told > 0 { Fate::Told } else { Fate::Unharmed }
+    reported += reader.unfinished_jobs().map_or_else(|_| 1, |jobs| jobs.len());
+    if reported > 0 { Fate::Reported } else { Fate::Unharmed }
 }
 
 /// Returns the offsets to damage: one in `stride`, and at most one in 4099 within all-zero regions.
-fn places(file: &[u8], stride: usize) -> impl Iterator<Item = usize> + '_ {
+fn offsets(file: &[u8], stride: usize) -> impl Iterator<Item = usize> + '_ {
     let is_blank =
         |at: usize| file.chunks(512).nth(at / 512).is_none_or(|block| block.iter().all(|byte| *byte == 0));
     let blank: Vec<bool> = (0..file.len()).step_by(512).map(is_blank).collect();
@@ -122,14 +125,14 @@ fn places(file: &[u8], stride: usize) -> impl Iterator<Item = usize> + '_ {
 }
 
 /// Flips one bit in one of every `stride` bytes, in all files.
-fn flip(sound: &Sound, stride: usize) -> BTreeMap<Fate, usize> {
+fn flip(intact: &IntactLedger, stride: usize) -> BTreeMap<Fate, usize> {
     let mut fates = BTreeMap::new();
-    let mut choices = Choices(7);
+    let mut rng = SplitMix64(7);
     for file in 0..3 {
-        for at in places(&sound.files[file], stride) {
-            let mut files = sound.files.clone();
-            files[file][at] ^= 1 << choices.below(8);
-            *fates.entry(fate(sound, files, &format!("byte {at} of file {file}"))).or_default() += 1;
+        for at in offsets(&intact.files[file], stride) {
+            let mut files = intact.files.clone();
+            files[file][at] ^= 1 << rng.below(8);
+            *fates.entry(fate(intact, files, &format!("byte {at} of file {file}"))).or_default() += 1;
         }
     }
     println!("{fates:?}");
@@ -137,65 +140,65 @@ fn flip(sound: &Sound, stride: usize) -> BTreeMap<Fate, usize> {
 }
 
 /// Truncates each file at one of every `stride` lengths.
-fn cut(sound: &Sound, stride: usize) {
+fn cut(intact: &IntactLedger, stride: usize) {
     for file in 0..3 {
-        for length in places(&sound.files[file], stride) {
-            let mut files = sound.files.clone();
+        for length in offsets(&intact.files[file], stride) {
+            let mut files = intact.files.clone();
             files[file].truncate(length);
-            let place = format!("file {file} cut off at {length}");
-            let fate = fate(sound, files, &place);
+            let case = format!("file {file} cut off at {length}");
+            let fate = fate(intact, files, &case);
             // The mark needs only one of its two slots, and the journal only its used part.
-            assert!(fate == Fate::Refused || file > 0, "{place}: {fate:?}");
+            assert!(fate == Fate::Refused || file > 0, "{case}: {fate:?}");
         }
     }
 }
 
 #[test]
-fn a_flipped_bit_is_told_or_harmless_in_a_ledger_that_was_closed() {
-    let fates = flip(&sound(true), 211);
+fn a_flipped_bit_is_reported_or_harmless_in_a_ledger_that_was_closed() {
+    let fates = flip(&intact_ledger(true), 211);
     assert!(fates.contains_key(&Fate::Unharmed));
     // Every flip inside an entry is detected.
-    let sound = sound(true);
-    let leaf = sound.entries[1].to_bytes();
+    let intact = intact_ledger(true);
+    let leaf = intact.entries[1].to_bytes();
     let at =
-        sound.files[0].windows(leaf.len()).position(|bytes| bytes == leaf).expect("entry 1 is in the file");
+        intact.files[0].windows(leaf.len()).position(|bytes| bytes == leaf).expect("entry 1 is in the file");
     for at in at..at + leaf.len() {
-        let mut files = sound.files.clone();
+        let mut files = intact.files.clone();
         files[0][at] ^= 4;
-        assert_eq!(fate(&sound, files, &format!("byte {at}")), Fate::Told);
+        assert_eq!(fate(&intact, files, &format!("byte {at}")), Fate::Reported);
     }
 }
 
 #[test]
-fn a_flipped_bit_is_told_or_harmless_in_a_ledger_that_crashed() {
-    flip(&sound(false), 223);
+fn a_flipped_bit_is_reported_or_harmless_in_a_ledger_that_crashed() {
+    flip(&intact_ledger(false), 223);
 }
 
 #[test]
-fn a_flipped_bit_in_each_byte_of_the_header_is_told_or_harmless() {
+fn a_flipped_bit_in_each_byte_of_the_header_is_reported_or_harmless() {
     for (closed, shift) in [(true, 0), (false, 3)] {
-        let sound = sound(closed);
+        let intact = intact_ledger(closed);
         for at in 0..320 {
             let bit = (at + shift) % 8;
-            let mut files = sound.files.clone();
+            let mut files = intact.files.clone();
             files[0][at] ^= 1 << bit;
-            fate(&sound, files, &format!("bit {bit} of byte {at}, closed: {closed}"));
+            fate(&intact, files, &format!("bit {bit} of byte {at}, closed: {closed}"));
         }
     }
 }
 
 #[test]
 fn a_ledger_that_ends_early_is_refused() {
-    cut(&sound(true), 997);
-    cut(&sound(false), 997);
+    cut(&intact_ledger(true), 997);
+    cut(&intact_ledger(false), 997);
 }
 
 #[test]
 #[ignore = "long: a flip and a cut at every byte; `cargo test -p quorate-coordinator --test ledger -- --ignored`"]
-fn a_flip_and_a_cut_at_every_byte_are_told_or_harmless() {
+fn a_flip_and_a_cut_at_every_byte_are_reported_or_harmless() {
     for closed in [true, false] {
-        flip(&sound(closed), 1);
-        cut(&sound(closed), 1);
+        flip(&intact_ledger(closed), 1);
+        cut(&intact_ledger(closed), 1);
     }
 }
 
@@ -208,11 +211,11 @@ fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
     let folder = tempfile::tempdir().expect("a folder");
     let (database, head) = (folder.path().join(DATABASE_FILE), folder.path().join(HEAD_FILE));
     let mut ledger = on_disk(folder.path()).expect("a new ledger");
-    ledger.append(&Batch { entries: whole_job(1, 2), ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries: whole_job(1, 2), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     let (old, old_head) = (fs::read(&database).expect("a file"), fs::read(&head).expect("a file"));
     let mut ledger = on_disk(folder.path()).expect("a sound ledger");
-    ledger.append(&Batch { entries: whole_job(2, 2), ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries: whole_job(2, 2), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     let new = fs::read(&database).expect("a file");
 
@@ -230,7 +233,7 @@ fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
 }
 
 #[test]
-fn a_database_that_is_gone_is_not_founded_anew() {
+fn a_deleted_database_is_not_recreated() {
     let folder = tempfile::tempdir().expect("a folder");
     drop(on_disk(folder.path()).expect("a new ledger"));
     fs::remove_file(folder.path().join(DATABASE_FILE)).expect("a file");

@@ -7,17 +7,17 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use coordinator::ledger::{Files, Ledger, LedgerError, Storage};
+use coordinator::ledger::{ExpressionFiles, Ledger, LedgerError, LedgerStorage};
 use redb::StorageBackend;
 
-use crate::log::key;
+use crate::fixtures::key;
 
 /// The contents of the database, the mark and the journal.
 pub(crate) type Images = [Vec<u8>; 3];
 
 /// An operation on one of the files, or an acknowledgement.
 #[derive(Debug, Clone)]
-pub(crate) enum Operation {
+pub(crate) enum DiskOperation {
     Write {
         file: usize,
         offset: usize,
@@ -34,7 +34,7 @@ pub(crate) enum Operation {
     Acknowledged(u64),
 }
 
-impl Operation {
+impl DiskOperation {
     pub(crate) fn file(&self) -> Option<usize> {
         match self {
             Self::Write { file, .. } | Self::SetLength { file, .. } | Self::Sync { file } => Some(*file),
@@ -44,22 +44,22 @@ impl Operation {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Disk {
+pub(crate) struct FakeDisk {
     /// The files as the page cache shows them.
     pub(crate) files: Images,
     /// The files without any unsynced writes.
     pub(crate) durable: Images,
-    unsynced: Vec<Operation>,
+    unsynced: Vec<DiskOperation>,
     /// The number of operations that succeed before one fails.
     pub(crate) fails_after: Option<usize>,
-    pub(crate) operations: Vec<Operation>,
+    pub(crate) operations: Vec<DiskOperation>,
     /// Whether to append operations to `operations`.
     pub(crate) recording: bool,
     /// The number of bytes that may still be written.
-    pub(crate) room: Option<usize>,
+    pub(crate) free_bytes: Option<usize>,
 }
 
-pub(crate) type SharedDisk = Arc<Mutex<Disk>>;
+pub(crate) type SharedDisk = Arc<Mutex<FakeDisk>>;
 
 #[derive(Debug)]
 struct DiskFile {
@@ -68,7 +68,7 @@ struct DiskFile {
 }
 
 impl DiskFile {
-    fn with<T>(&self, work: impl FnOnce(&mut Disk) -> io::Result<T>) -> io::Result<T> {
+    fn with<T>(&self, work: impl FnOnce(&mut FakeDisk) -> io::Result<T>) -> io::Result<T> {
         work(&mut self.disk.lock().expect("no test panics while it holds the disk"))
     }
 }
@@ -89,38 +89,38 @@ impl StorageBackend for DiskFile {
 
     fn set_len(&self, length: u64) -> io::Result<()> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
-        self.with(|disk| disk.apply(Operation::SetLength { file: self.file, length }))
+        self.with(|disk| disk.apply(DiskOperation::SetLength { file: self.file, length }))
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.with(|disk| disk.apply(Operation::Sync { file: self.file }))
+        self.with(|disk| disk.apply(DiskOperation::Sync { file: self.file }))
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let offset = usize::try_from(offset).map_err(io::Error::other)?;
-        self.with(|disk| disk.apply(Operation::Write { file: self.file, offset, bytes: bytes.to_vec() }))
+        self.with(|disk| disk.apply(DiskOperation::Write { file: self.file, offset, bytes: bytes.to_vec() }))
     }
 }
 
-impl Disk {
-    pub(crate) fn holding(files: Images) -> SharedDisk {
+impl FakeDisk {
+    pub(crate) fn with_files(files: Images) -> SharedDisk {
         Arc::new(Mutex::new(Self { durable: files.clone(), files, ..Self::default() }))
     }
 
-    fn apply(&mut self, operation: Operation) -> io::Result<()> {
+    fn apply(&mut self, operation: DiskOperation) -> io::Result<()> {
         let needed = match &operation {
-            Operation::Write { bytes, .. } => bytes.len(),
-            Operation::SetLength { file, length } => length.saturating_sub(self.files[*file].len()),
-            Operation::Sync { .. } | Operation::Acknowledged(_) => 0,
+            DiskOperation::Write { bytes, .. } => bytes.len(),
+            DiskOperation::SetLength { file, length } => length.saturating_sub(self.files[*file].len()),
+            DiskOperation::Sync { .. } | DiskOperation::Acknowledged(_) => 0,
         };
-        if let Some(room) = &mut self.room {
-            *room = room.checked_sub(needed).ok_or(io::ErrorKind::StorageFull)?;
+        if let Some(free_bytes) = &mut self.free_bytes {
+            *free_bytes = free_bytes.checked_sub(needed).ok_or(io::ErrorKind::StorageFull)?;
         }
         let fails = self.fails_after == Some(0);
         self.fails_after = self.fails_after.and_then(|count| count.checked_sub(1));
         // A request this large means that the database trusted a damaged length.
         assert!(needed < 1 << 30, "{needed} bytes for a small ledger");
-        if let Operation::Sync { file } = operation {
+        if let DiskOperation::Sync { file } = operation {
             // As on Linux, a failed sync marks the pages clean. They stay readable, but reach the disk only
             // if they are written again.
             let synced = self.unsynced.extract_if(.., |operation| operation.file() == Some(file));
@@ -130,7 +130,7 @@ impl Disk {
             return Err(io::Error::other("the disk has failed"));
         }
         replay(&mut self.files, &operation);
-        if operation.file().is_some() && !matches!(operation, Operation::Sync { .. }) {
+        if operation.file().is_some() && !matches!(operation, DiskOperation::Sync { .. }) {
             self.unsynced.push(operation.clone());
         }
         if self.recording {
@@ -141,24 +141,24 @@ impl Disk {
 }
 
 /// Applies a recorded operation to `files`.
-pub(crate) fn replay(files: &mut Images, operation: &Operation) {
+pub(crate) fn replay(files: &mut Images, operation: &DiskOperation) {
     match operation {
-        Operation::Write { file, offset, bytes } => {
+        DiskOperation::Write { file, offset, bytes } => {
             let end = offset + bytes.len();
             if files[*file].len() < end {
                 files[*file].resize(end, 0);
             }
             files[*file][*offset..end].copy_from_slice(bytes);
         }
-        Operation::SetLength { file, length } => files[*file].resize(*length, 0),
-        Operation::Sync { .. } | Operation::Acknowledged(_) => {}
+        DiskOperation::SetLength { file, length } => files[*file].resize(*length, 0),
+        DiskOperation::Sync { .. } | DiskOperation::Acknowledged(_) => {}
     }
 }
 
 pub(crate) fn open(disk: &SharedDisk) -> Result<Ledger, LedgerError> {
     let file = |file| DiskFile { disk: Arc::clone(disk), file };
-    let storage = Storage { database: file(0), mark: file(1), journal: file(2) };
-    Ledger::open_on(storage, Path::new("ledger.redb"), Files::in_memory(), &key())
+    let storage = LedgerStorage { database: file(0), mark: file(1), journal: file(2) };
+    Ledger::open_on(storage, Path::new("ledger.redb"), ExpressionFiles::in_memory(), &key())
 }
 
 /// Returns the current contents of the files.
@@ -167,9 +167,9 @@ pub(crate) fn images(disk: &SharedDisk) -> Images {
 }
 
 /// A small random number generator: Sebastiano Vigna's splitmix64 (2015).
-pub(crate) struct Choices(pub(crate) u64);
+pub(crate) struct SplitMix64(pub(crate) u64);
 
-impl Choices {
+impl SplitMix64 {
     /// Returns a number below `bound`.
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);

@@ -7,20 +7,20 @@ use std::{
 
 use coordinator::{
     ledger::{
-        Batch, DATABASE_FILE, Durability, Ledger, Reader, acknowledged_head,
+        DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerReader, acknowledged_head,
         certificate::{self, Extent},
         verify,
     },
-    server::{self, Behaviour},
+    server::{self, ServerOptions},
 };
 use job::JobSpec;
 use record::ledger::{Entry, Record, Submitted};
 use tokio_util::sync::CancellationToken;
 use transport::{Listener, ListenerConfig};
 use vote::Config;
-use wire::{digest::Digest, names::JobId, status::JobState};
+use wire::{digest::Digest, ids::JobId, status::JobState};
 
-use crate::log::{decided, entry, everybody, key, submitted};
+use crate::fixtures::{decided, enrolments, entry, key, submitted};
 
 /// Returns a job that can be planned, so that its certificate can be written.
 fn planned() -> Submitted {
@@ -42,12 +42,14 @@ fn figures_of_commits_reading_opening_and_verification() {
     for group in [1, 10, 100, 1000] {
         let folder = tempfile::tempdir().expect("a folder");
         let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a new ledger");
-        let first = [everybody(), vec![entry(Record::Submitted(planned()))]].concat();
-        ledger.append(&Batch { entries: first, ..Batch::default() }).expect("writable");
+        let first = [enrolments(), vec![entry(Record::Submitted(planned()))]].concat();
+        ledger.append(&LedgerBatch { entries: first, ..LedgerBatch::default() }).expect("writable");
         let count = (group * 500).min(verdicts.len());
         let start = Instant::now();
         for entries in verdicts[..count].chunks(group) {
-            ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("writable");
+            ledger
+                .append(&LedgerBatch { entries: entries.to_vec(), ..LedgerBatch::default() })
+                .expect("writable");
         }
         let commits = count / group;
         let took = start.elapsed().as_secs_f64();
@@ -89,7 +91,7 @@ fn figures_of_commits_reading_opening_and_verification() {
         );
         drop(ledger);
         let (reader, acknowledged) =
-            (Reader::open(folder.path()).expect("a ledger").0, acknowledged_head(folder.path()));
+            (LedgerReader::open(folder.path()).expect("a ledger").0, acknowledged_head(folder.path()));
         let start = Instant::now();
         let found = verify(&reader, acknowledged.expect("readable").as_ref(), |_, _| {}).expect("readable");
         println!(
@@ -109,21 +111,21 @@ async fn figures_of_a_start_after_many_verdicts() {
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a new ledger");
     let submitted = Submitted { file: Some(Digest([1; 32])), ..planned() };
     let job = submitted.job;
-    let mut entries = [everybody(), vec![entry(Record::Submitted(submitted))]].concat();
+    let mut entries = [enrolments(), vec![entry(Record::Submitted(submitted))]].concat();
     for index in 0..TASKS {
         entries.push(entry(Record::Decided(decided(job, index, &[1, 2, 3], &[]))));
         if entries.len() >= 10_000 {
             ledger
-                .append(&Batch { entries: std::mem::take(&mut entries), ..Batch::default() })
+                .append(&LedgerBatch { entries: std::mem::take(&mut entries), ..LedgerBatch::default() })
                 .expect("writable");
         }
     }
     entries.push(entry(Record::Over { job, state: JobState::Reconciled }));
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     for what in ["the first time", "again", "once more"] {
         let stop = CancellationToken::new();
-        let behaviour = Behaviour { vote: Config::default(), keep_bytes: u64::MAX };
+        let behaviour = ServerOptions { vote: Config::default(), keep_bytes: u64::MAX };
         let listen = (Ipv4Addr::LOCALHOST, 0).into();
         let listener = Listener::bind(&key(), listen, ListenerConfig::default()).expect("a free port");
         let start = Instant::now();

@@ -3,12 +3,12 @@
 use std::fs::{self, File};
 
 use client::{
-    Client, Wanted,
+    Client, ResultTiming,
     results_folder::{
-        BALLOTS_FILE, Moment, REPORT_FILE, VALUE_FILE, certificate::CertificateFile, collect, renew,
+        BALLOTS_FILE, JobPhase, REPORT_FILE, VALUE_FILE, certificate::CertificateFile, collect, finalise,
     },
 };
-use coordinator::embedded::{Composition, EmbeddedCluster};
+use coordinator::embedded::{EmbeddedCluster, EmbeddedConfig};
 use job::{JobSpec, plan::Plan};
 use record::{
     certificate::{CERTIFICATE_FILE, verify},
@@ -16,22 +16,23 @@ use record::{
 };
 
 #[tokio::test(flavor = "multi_thread")]
-async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
+async fn results_are_finalised_in_place_unless_another_job_replaced_them() {
     let text =
         "name = \"sums\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\", \"2 + 2\"]\nbatch = 1\n";
     let plan = Plan::new(&JobSpec::parse(text).expect("a job"), None).expect("a plan");
-    let cluster = EmbeddedCluster::start(Composition::of(3)).await.expect("a cluster");
+    let cluster = EmbeddedCluster::start(EmbeddedConfig::of(3)).await.expect("a cluster");
     let client = Client::connect(&cluster.target()).await.expect("a client");
     let root = tempfile::tempdir().expect("a temporary folder");
     let folder = root.path().join("sums");
     let (job, _, stream) = client.run(text, None, |_| {}).await.expect("a result");
-    let place = (&*folder, Moment::Decided);
+    let destination = (&*folder, JobPhase::Decided);
     let certificate = client.certificate(job, true).await;
-    let early = collect((&client, job), (stream, certificate), (&plan, None), place).await.expect("written");
+    let early =
+        collect((&client, job), (stream, certificate), (&plan, None), destination).await.expect("written");
     fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
     let arriving =
-        client.result_and_certificate(job, Some(plan.clone()), Wanted::Now).await.expect("a result");
-    let renewed = renew(early, (&client, job), arriving, (&plan, None)).await.expect("written");
+        client.result_and_certificate(job, Some(plan.clone()), ResultTiming::Now).await.expect("a result");
+    let renewed = finalise(early, (&client, job), arriving, (&plan, None)).await.expect("written");
     let renewed = renewed.expect("the directory holds no other job");
     assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
     let certificate = fs::read(folder.join(CERTIFICATE_FILE)).expect("a certificate");
@@ -39,8 +40,8 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
     assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
     fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}").expect("writable");
     let arriving =
-        client.result_and_certificate(job, Some(plan.clone()), Wanted::Now).await.expect("a result");
-    let renewed = renew(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
+        client.result_and_certificate(job, Some(plan.clone()), ResultTiming::Now).await.expect("a result");
+    let renewed = finalise(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
     assert!(renewed.is_none(), "the other job's results stay as they are");
     let left: Vec<_> = fs::read_dir(root.path()).expect("a folder").collect();
     assert_eq!(left.len(), 1, "nothing half-written is left: {left:?}");
@@ -49,34 +50,36 @@ async fn results_are_made_final_where_they_are_unless_another_jobs_lie_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_written_while_a_job_runs_is_what_is_written_after_its_end() {
+async fn results_written_during_a_job_match_results_written_after_it() {
     // Use more tasks than a report buffers while it waits for late entries.
     let lines = (0..9_000).map(|number| format!("{number} + 1 == {}", number + 1));
     let lines = lines.collect::<Vec<_>>().join("\n");
     let text = "name = \"many\"\nkind = \"expressions\"\n[expressions]\nfile = \"many.txt\"\nbatch = 1\n";
     let plan = Plan::new(&JobSpec::parse(text).expect("a job"), Some(lines.as_str().into())).expect("a plan");
-    let composition = Composition { liar: true, ..Composition::of(3) };
+    let composition = EmbeddedConfig { liar: true, ..EmbeddedConfig::of(3) };
     let cluster = EmbeddedCluster::start(composition).await.expect("a cluster");
     let client = Client::connect(&cluster.target()).await.expect("a client");
     let job = client.submit(text, Some(lines.clone().into()), [1; 16]).await.expect("the job is accepted");
     let root = tempfile::tempdir().expect("a temporary folder");
     let mut reports = Vec::new();
-    for wanted in [Wanted::AtItsEnd, Wanted::Now] {
+    for wanted in [ResultTiming::WhenFinished, ResultTiming::Now] {
         let (stream, certificate) =
             client.result_and_certificate(job, Some(plan.clone()), wanted).await.expect("a result");
         let certificate = certificate.expect("a certificate");
         let folder = root.path().join(format!("{wanted:?}"));
         let arrived = (stream, Ok(certificate));
-        let place = (&*folder, Moment::Decided);
-        let written = collect((&client, job), arrived, (&plan, Some(&lines)), place).await.expect("written");
+        let destination = (&*folder, JobPhase::Decided);
+        let written =
+            collect((&client, job), arrived, (&plan, Some(&lines)), destination).await.expect("written");
         assert_eq!(written.report.accepted, 9_000);
         let certificate = File::open(folder.join(CERTIFICATE_FILE)).expect("a certificate");
         let found = verify(std::io::BufReader::new(certificate), &[]).expect("the certificate verifies");
         assert_eq!((found.accepted, found.outcomes), (9_000, 9_000));
         let report = fs::read(folder.join(REPORT_FILE)).expect("a report");
         let report: JobReport = serde_json::from_slice(&report).expect("a report");
-        let told: Vec<_> = report.verdicts.into_iter().map(|told| (told.index, told.digest)).collect();
-        reports.push((told, fs::read(folder.join(VALUE_FILE)).expect("a value")));
+        let reported: Vec<_> =
+            report.verdicts.into_iter().map(|reported| (reported.index, reported.digest)).collect();
+        reports.push((reported, fs::read(folder.join(VALUE_FILE)).expect("a value")));
         client.watch(job, |_| {}).await.expect("it ends");
     }
     assert_eq!(reports[0], reports[1]);
@@ -105,9 +108,9 @@ const TEXT: &str = "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfil
 const FILE: &str = "1 + 1 == 2\n2 + 2 == 4\n";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_certificate_that_was_completed_wrongly_is_asked_for_as_a_whole() {
+async fn a_wrongly_completed_certificate_is_fetched_again_in_full() {
     let plan = Plan::new(&JobSpec::parse(TEXT).expect("a job"), Some(FILE.into())).expect("a plan");
-    let cluster = EmbeddedCluster::start(Composition::of(3)).await.expect("a cluster");
+    let cluster = EmbeddedCluster::start(EmbeddedConfig::of(3)).await.expect("a cluster");
     let client = Client::connect(&cluster.target()).await.expect("a client");
     let (job, _, mut result) = client.run(TEXT, Some(FILE.into()), |_| {}).await.expect("a result");
     let mut outcomes = Vec::new();

@@ -11,12 +11,12 @@ use wire::{
     digest::Digest,
     domain::Engine,
     identity::NodeId,
-    names::JobId,
-    v1::{BrokenSeal, FaultClass, LocatedFault, Parting, Salt, Stretch, Tested, TracePlace},
+    ids::JobId,
+    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, Tested, TracePlace},
 };
 
 use crate::{
-    log::{ballot, decided, entry, key, outcome, submitted, task, worker},
+    fixtures::{ballot, decided, entry, key, outcome, submitted, task, worker},
     verify::{faults_of, only_fault},
 };
 
@@ -39,17 +39,17 @@ fn broken_seal(job: JobId) -> BrokenSeal {
 fn old_ledger() -> Vec<Record> {
     let submitted = submitted(1);
     let job = submitted.job;
-    let said = ballot(job, 0, 3, outcome(0).0);
-    let stretch = Stretch { formula: said.domain.formula, place: PLACE, trees: 1 };
+    let dissent = ballot(job, 0, 3, outcome(0).0);
+    let stretch = FaultyTerms { formula: dissent.domain.formula, place: PLACE, trees: 1 };
     let fault = LocatedFault {
         worker: id(3),
-        domain: said.domain,
+        domain: dissent.domain,
         job,
         index: 0,
         task: task(0),
         accepted: outcome(0).0,
         winner: id(1),
-        parting: Parting::Node { place: PLACE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
+        parting: FaultLocation::Node { place: PLACE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
         class: Some(FaultClass::Deterministic),
         rounds: 9,
         bytes: 2_000,
@@ -76,7 +76,7 @@ fn entries(records: Vec<Record>) -> Vec<Entry> {
 }
 
 #[test]
-fn records_of_what_is_retired_are_sound_and_their_ballots_are_checked() {
+fn retired_records_verify_and_their_ballots_are_checked() {
     assert_eq!(faults_of(&entries(old_ledger())), Vec::<String>::new());
     let mut forged = old_ledger();
     let mut broken = broken_seal(submitted(1).job);
@@ -86,10 +86,10 @@ fn records_of_what_is_retired_are_sound_and_their_ballots_are_checked() {
 }
 
 #[test]
-fn an_engine_is_put_in_quarantine_and_let_back_in_turn() {
-    let twice = |place: usize| {
+fn quarantine_and_readmission_must_alternate() {
+    let twice = |index: usize| {
         let mut records = old_ledger();
-        records.insert(place, records[place].clone());
+        records.insert(index, records[index].clone());
         entries(records)
     };
     only_fault(twice(4), "is put in quarantine, but was already in quarantine");
@@ -113,7 +113,7 @@ fn with_verdicts(votes: &[(&[u8], &[u8])]) -> Vec<Entry> {
 }
 
 #[test]
-fn a_dispute_is_led_by_as_much_as_its_old_job_asks_for() {
+fn a_dispute_needs_the_lead_that_its_old_policy_requires() {
     let sound = with_verdicts(&[(&[1, 2], &[]), (&[1], &[]), (&[1, 2, 4], &[3])]);
     assert_eq!(faults_of(&sound), Vec::<String>::new());
     only_fault(

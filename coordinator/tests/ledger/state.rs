@@ -6,7 +6,7 @@ use record::{
 };
 use wire::ballot::CountedBallot;
 
-use crate::log::{ballot, decided, entry, outcome, submitted, worker};
+use crate::fixtures::{ballot, decided, entry, outcome, submitted, worker};
 
 #[test]
 fn an_old_task_leaves_the_state_unless_a_dissenter_is_uncorrected() {

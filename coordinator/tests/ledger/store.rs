@@ -4,23 +4,23 @@ use std::path::Path;
 
 use bytes::Bytes;
 use coordinator::{
-    ledger::Reader,
-    ledger::{Batch, DATABASE_FILE, Durability, Ledger, LedgerError, ShortOutcome, verify},
+    ledger::LedgerReader,
+    ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, ShortOutcome, verify},
 };
 use record::ledger::{Entry, LEDGER_VERSION, Record};
 use redb::{Database, TableDefinition};
 use wire::{
     digest::{Digest, Domain},
     identity::SecretKey,
+    ids::JobId,
     limits::{LEDGER_ENTRY_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     message::JobMatch,
-    names::JobId,
 };
 
-use crate::log::{entry, key, led_to_the_head, outcome, submitted, whole_job};
+use crate::fixtures::{check_inclusion, entry, key, outcome, submitted, whole_job};
 
-fn batch(entries: Vec<Entry>) -> Batch {
-    Batch { entries, ..Batch::default() }
+fn batch(entries: Vec<Entry>) -> LedgerBatch {
+    LedgerBatch { entries, ..LedgerBatch::default() }
 }
 
 fn open(folder: &Path) -> Ledger {
@@ -46,7 +46,7 @@ fn a_new_ledger_begins_with_its_founding_and_a_signed_head() {
 }
 
 #[test]
-fn what_was_appended_is_there_after_it_is_opened_again() {
+fn appended_entries_survive_reopening() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
     for number in 0..5 {
@@ -97,7 +97,9 @@ fn the_clock_of_the_log_goes_back_only_where_it_was_wrong_by_a_day_or_more() {
     let mut ledger = open(folder.path());
     let founded_ms = ledger.head().head.at_ms;
     let at = |at_ms| Entry { at_ms, record: Record::Revoked { node: key().node_id() } };
-    ledger.append(&batch(vec![at(founded_ms - 50), at(founded_ms + 50), at(founded_ms + 20)])).expect("writable");
+    ledger
+        .append(&batch(vec![at(founded_ms - 50), at(founded_ms + 50), at(founded_ms + 20)]))
+        .expect("writable");
     ledger.append(&batch(vec![at(founded_ms + 10)])).expect("writable");
     let times: Vec<u64> = entries(&ledger).iter().map(|entry| entry.at_ms - founded_ms).collect();
     assert_eq!(times, [0, 0, 50, 50, 50]);
@@ -148,18 +150,18 @@ fn the_entries_of_a_job_come_with_the_tree_below_one_head_while_the_ledger_grows
     let leaves: Vec<Vec<u8>> = entries(&ledger).iter().map(Entry::to_bytes).collect();
     ledger.append(&batch(whole_job(3, 2))).expect("writable");
     assert_eq!(*proven.head(), head);
-    assert_eq!(proven.count_left(), positions.len() as u64);
-    let found = led_to_the_head(proven, submitted(2).job).expect("intact");
+    assert_eq!(proven.remaining(), positions.len() as u64);
+    let found = check_inclusion(proven, submitted(2).job).expect("intact");
     for (position, bytes) in found {
         assert_eq!(Some(position), positions.next());
         assert_eq!(bytes, leaves[usize::try_from(position).unwrap()]);
     }
     assert_eq!(positions.next(), None);
-    assert_eq!(ledger.reader().proven_entries(submitted(9).job).expect("intact").count_left(), 0);
+    assert_eq!(ledger.reader().proven_entries(submitted(9).job).expect("intact").remaining(), 0);
 }
 
 #[test]
-fn heads_of_long_ago_thin_out_and_the_last_ones_stay() {
+fn old_heads_are_thinned_out_and_recent_ones_stay() {
     let mut ledger = Ledger::open(Path::new("."), &key(), Durability::Memory).expect("memory");
     let one = || entry(Record::Revoked { node: key().node_id() });
     let mut signed = vec![ledger.head()];
@@ -183,7 +185,7 @@ fn short_outcomes_stay_until_their_job_forgets_them() {
     };
     let outcomes = vec![short(job, 1), short(job, 2), short(other, 1)];
     let head = ledger.head();
-    let appended = ledger.append(&Batch { outcomes, ..Batch::default() }).expect("writable");
+    let appended = ledger.append(&LedgerBatch { outcomes, ..LedgerBatch::default() }).expect("writable");
     assert_eq!(appended.head, head, "outcomes are beside the log");
     drop(ledger);
     let mut ledger = open(folder.path());
@@ -194,13 +196,13 @@ fn short_outcomes_stay_until_their_job_forgets_them() {
         numbers
     };
     assert_eq!(kept_of(&ledger, job), [outcome(1).1, outcome(2).1]);
-    ledger.append(&Batch { forget: vec![job], ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { forget: vec![job], ..LedgerBatch::default() }).expect("writable");
     assert!(kept_of(&ledger, job).is_empty());
     assert_eq!(kept_of(&ledger, other), [outcome(1).1]);
 }
 
 #[test]
-fn what_may_not_be_written_is_refused_and_the_ledger_goes_on() {
+fn invalid_batches_are_refused_and_the_ledger_stays_usable() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
     let head = ledger.head();
@@ -208,17 +210,19 @@ fn what_may_not_be_written_is_refused_and_the_ledger_goes_on() {
     let mut long = submitted(1);
     long.text = "#".repeat(LEDGER_ENTRY_BYTES_MAX);
     let founded = Record::Founded { coordinator: key().node_id(), version: LEDGER_VERSION };
-    let outcome =
-        |digest, bytes| Batch { outcomes: vec![ShortOutcome { job, digest, bytes }], ..Batch::default() };
+    let outcome = |digest, bytes| LedgerBatch {
+        outcomes: vec![ShortOutcome { job, digest, bytes }],
+        ..LedgerBatch::default()
+    };
     let (digest, _) = outcome_of(&vec![0; ROW_OUTCOME_BYTES_MAX + 1]);
-    for (refused, says) in [
+    for (refused, message) in [
         (batch(vec![entry(Record::Submitted(long))]), "an entry of 8388"),
         (batch(vec![entry(founded)]), "founded once"),
         (outcome(digest, vec![0; ROW_OUTCOME_BYTES_MAX + 1]), "a short outcome of 262145 bytes"),
         (outcome(digest, b"something else".to_vec()), "the outcome does not match its digest"),
     ] {
         let error = ledger.append(&refused).expect_err("refused").to_string();
-        assert!(error.contains(says), "{error}");
+        assert!(error.contains(message), "{error}");
     }
     assert_eq!(ledger.head(), head);
     ledger.append(&batch(whole_job(1, 1))).expect("writable");
@@ -234,7 +238,7 @@ fn bytes_of(ledger: &Ledger, jobs: &[JobId]) -> Vec<u64> {
 }
 
 #[test]
-fn it_is_known_how_many_bytes_the_short_outcomes_of_a_job_have() {
+fn the_size_of_a_jobs_short_outcomes_is_tracked() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
     let [first, second] = [submitted(1).job, submitted(2).job];
@@ -243,7 +247,7 @@ fn it_is_known_how_many_bytes_the_short_outcomes_of_a_job_have() {
         ShortOutcome { job, digest, bytes }
     };
     let mut write = |outcomes, forget| {
-        ledger.append(&Batch { outcomes, forget, ..Batch::default() }).expect("writable");
+        ledger.append(&LedgerBatch { outcomes, forget, ..LedgerBatch::default() }).expect("writable");
         bytes_of(&ledger, &[first, second])
     };
     assert_eq!(write(vec![row(first, 10), row(first, 20), row(second, 10)], vec![]), [30, 10]);
@@ -260,7 +264,7 @@ fn it_is_known_how_many_bytes_the_short_outcomes_of_a_job_have() {
     let mut ledger = open(folder.path());
     assert_eq!(bytes_of(&ledger, &[second]), [10]);
     let outcomes = vec![row(second, 20)];
-    ledger.append(&Batch { outcomes, ..Batch::default() }).expect("writable");
+    ledger.append(&LedgerBatch { outcomes, ..LedgerBatch::default() }).expect("writable");
     assert_eq!(bytes_of(&ledger, &[second]), [30]);
 }
 
@@ -304,7 +308,7 @@ fn jobs_are_found_by_name_also_after_an_older_version_has_appended() {
         open(folder.path()).append(&batch(vec![entry(Record::Submitted(job))])).expect("writable");
     };
     let find = |text: &str| {
-        Reader::open_checked(folder.path()).and_then(|reader| reader.find_job(text)).expect("intact")
+        LedgerReader::open_checked(folder.path()).and_then(|reader| reader.find_job(text)).expect("intact")
     };
     let named = |count: u8| JobMatch::Name { count: count.into(), newest: submitted(count).job };
     submit(1);

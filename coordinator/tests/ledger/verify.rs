@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use coordinator::ledger::{
-    Batch, DATABASE_FILE, Durability, Ledger, Reader, Verified, acknowledged_head, restore_head, verify,
+    DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerFindings, LedgerReader, acknowledged_head,
+    restore_head, verify,
 };
 use job::{JobSpec, plan::Plan};
 use record::{
@@ -16,33 +17,35 @@ use wire::{
     digest::{Digest, Domain},
     domain::{Axis, Engine},
     identity::NodeId,
-    names::JobId,
+    ids::JobId,
     status::JobState,
 };
 
-use crate::log::{
-    EVERYBODY, ballot, decided, enrolment, entry, everybody, key, outcome, submitted, task, whole_job, worker,
+use crate::fixtures::{
+    WORKERS, ballot, decided, enrolment, enrolments, entry, key, outcome, submitted, task, whole_job, worker,
 };
 
 /// The number of enrolment entries between the founding entry and a test's own entries.
-const ENROLLED: u64 = EVERYBODY as u64;
+const ENROLLED: u64 = WORKERS as u64;
 
-fn written(folder: &Path, entries: &[Entry]) {
+fn write_ledger(folder: &Path, entries: &[Entry]) {
     let mut ledger = Ledger::open(folder, &key(), Durability::Synced).expect("a ledger");
     // Use three commits, so that there are several heads.
     let (first, second) = entries.split_at(entries.len() / 2);
-    for entries in [&everybody(), first, second] {
-        ledger.append(&Batch { entries: entries.to_vec(), ..Batch::default() }).expect("writable");
+    for entries in [&enrolments(), first, second] {
+        ledger
+            .append(&LedgerBatch { entries: entries.to_vec(), ..LedgerBatch::default() })
+            .expect("writable");
     }
 }
 
-fn verified(folder: &Path) -> Verified {
-    let (reader, acknowledged) = Reader::open(folder).expect("a ledger");
+fn verified(folder: &Path) -> LedgerFindings {
+    let (reader, acknowledged) = LedgerReader::open(folder).expect("a ledger");
     verify(&reader, acknowledged.as_ref(), |_, _| {}).expect("readable")
 }
 
 /// Formats the faults, with positions that do not count the enrolment entries.
-fn faults(found: &Verified) -> Vec<String> {
+fn faults(found: &LedgerFindings) -> Vec<String> {
     let place = |position: Option<u64>| {
         position.map_or_else(String::new, |position| format!("{}: ", position.saturating_sub(ENROLLED)))
     };
@@ -52,14 +55,14 @@ fn faults(found: &Verified) -> Vec<String> {
 /// Writes these entries to a new ledger and returns the faults that verification finds.
 pub(crate) fn faults_of(entries: &[Entry]) -> Vec<String> {
     let folder = tempfile::tempdir().expect("a folder");
-    written(folder.path(), entries);
+    write_ledger(folder.path(), entries);
     faults(&verified(folder.path()))
 }
 
-/// Asserts that these entries have exactly one fault, and that its message contains `says`.
-pub(crate) fn only_fault(entries: impl AsRef<[Entry]>, says: &str) {
+/// Asserts that these entries have exactly one fault, and that its message contains `expected`.
+pub(crate) fn only_fault(entries: impl AsRef<[Entry]>, expected: &str) {
     let found = faults_of(entries.as_ref());
-    assert!(found.len() == 1 && found[0].contains(says), "`{says}` is not all of {found:?}");
+    assert!(found.len() == 1 && found[0].contains(expected), "`{expected}` is not all of {found:?}");
 }
 
 /// Returns a submission and the verdict of its one task, modified by `change`.
@@ -71,10 +74,10 @@ fn with_verdict(change: impl FnOnce(&mut Decided)) -> Vec<Entry> {
 }
 
 #[test]
-fn a_sound_ledger_is_sound_and_everything_in_it_is_counted() {
+fn a_valid_ledger_passes_and_everything_in_it_is_counted() {
     let folder = tempfile::tempdir().expect("a folder");
     let entries: Vec<Entry> = (0..4).flat_map(|number| whole_job(number, 3)).collect();
-    written(folder.path(), &entries);
+    write_ledger(folder.path(), &entries);
     let found = verified(folder.path());
     assert_eq!(faults(&found), Vec::<String>::new());
     assert!(found.is_sound());
@@ -111,7 +114,7 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
         std::iter::once(entry(Record::Submitted(submitted.clone()))).chain(verdicts).collect::<Vec<_>>()
     };
     let folder = tempfile::tempdir().expect("a folder");
-    written(folder.path(), &log(&bundles));
+    write_ledger(folder.path(), &log(&bundles));
     let found = verified(folder.path());
     assert!(found.is_sound(), "{:?}", faults(&found));
     assert_eq!((found.ballots, found.signatures), (40, 2));
@@ -131,7 +134,7 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
 }
 
 #[test]
-fn a_verdict_that_its_ballots_do_not_bear_is_told() {
+fn a_verdict_unsupported_by_its_ballots_is_reported() {
     only_fault(with_verdict(|decided| decided.quorum = 1), "2: the verdict took a quorum of 1");
     only_fault(with_verdict(|decided| decided.quorum = 3), "2: 2 ballots agree, and the quorum is 3");
     only_fault(with_verdict(|decided| decided.disputed = false), "does not call that a dispute");
@@ -160,7 +163,7 @@ fn a_verdict_that_its_ballots_do_not_bear_is_told() {
 }
 
 #[test]
-fn winners_that_do_not_differ_as_the_policy_asks_are_told() {
+fn winners_that_do_not_differ_as_the_policy_requires_are_reported() {
     let mut log = with_verdict(|_| {});
     if let Record::Submitted(submitted) = &mut log[0].record {
         submitted.policy.distinct = vec![Axis::Operator];
@@ -211,7 +214,7 @@ fn an_equivocation_is_two_ballots_of_one_worker_for_one_replica() {
 }
 
 #[test]
-fn what_happens_before_its_time_or_to_the_wrong_one_is_told() {
+fn records_out_of_order_or_for_the_wrong_worker_are_reported() {
     let job = submitted(1).job;
     let plain = with_verdict(|_| {});
     let and = |record| [plain.clone(), vec![entry(record)]].concat();
@@ -246,9 +249,9 @@ fn what_happens_before_its_time_or_to_the_wrong_one_is_told() {
 }
 
 #[test]
-fn a_ballot_of_a_worker_that_was_not_let_in_as_what_it_claims_is_told() {
+fn a_ballot_that_matches_no_enrolment_is_reported() {
     let job = submitted(1).job;
-    let stranger = with_verdict(|verdict| *verdict = decided(job, 0, &[1, 2], &[EVERYBODY + 1]));
+    let stranger = with_verdict(|verdict| *verdict = decided(job, 0, &[1, 2], &[WORKERS + 1]));
     only_fault(stranger, "which was not enrolled");
     let with = |change: fn(&mut Ballot)| {
         with_verdict(|verdict| {
@@ -278,7 +281,7 @@ fn a_ballot_of_a_worker_that_was_not_let_in_as_what_it_claims_is_told() {
 }
 
 #[test]
-fn an_enrolment_that_cannot_be_is_told() {
+fn an_invalid_enrolment_is_reported() {
     let with = |change: fn(&mut Enrolment)| {
         let mut changed = enrolment(1);
         change(&mut changed);
@@ -299,14 +302,14 @@ fn an_enrolment_that_cannot_be_is_told() {
 }
 
 #[test]
-fn a_worker_that_is_taken_off_the_list_was_enrolled() {
+fn only_an_enrolled_worker_can_be_removed() {
     let removed = |number| entry(Record::Removed { worker: worker(number).node_id() });
     assert_eq!(faults_of(&[removed(1)]), Vec::<String>::new());
-    only_fault([removed(EVERYBODY + 1)], "is removed, but was not enrolled");
+    only_fault([removed(WORKERS + 1)], "is removed, but was not enrolled");
 }
 
 #[test]
-fn a_policy_that_is_not_that_of_the_text_is_told() {
+fn a_policy_that_differs_from_the_job_text_is_reported() {
     let text = "name = \"one\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1 == 2\"]\n";
     let spec = JobSpec::parse(text).expect("a job");
     let mut submitted = submitted(1);
@@ -322,7 +325,7 @@ fn a_policy_that_is_not_that_of_the_text_is_told() {
 }
 
 #[test]
-fn a_job_whose_id_or_expression_file_is_not_its_own_is_told() {
+fn a_wrong_job_id_or_missing_expression_file_is_reported() {
     let mut other = submitted(1);
     other.text.push_str("# another\n");
     only_fault(vec![entry(Record::Submitted(other))], "is not that of its text, file and nonce");
@@ -337,12 +340,12 @@ fn a_job_whose_id_or_expression_file_is_not_its_own_is_told() {
     let ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
     ledger.reader().files().put(digest, bytes.into()).expect("writable");
     drop(ledger);
-    written(folder.path(), &log);
+    write_ledger(folder.path(), &log);
     assert!(verified(folder.path()).is_sound());
 }
 
 #[test]
-fn a_value_is_removed_once_of_a_job_that_is_over_and_its_expression_file_may_go_with_it() {
+fn a_finished_job_can_be_forgotten_once_and_may_lose_its_expression_file() {
     let forgotten = |number: u8| entry(Record::Forgotten { job: submitted(number).job, by: None });
     let mut log = whole_job(1, 2);
     log.push(forgotten(1));
@@ -365,7 +368,7 @@ fn a_value_is_removed_once_of_a_job_that_is_over_and_its_expression_file_may_go_
 /// Modifies a ledger's database directly and returns the faults that verification finds.
 fn tampered(change: impl FnOnce(&redb::WriteTransaction)) -> Vec<String> {
     let folder = tempfile::tempdir().expect("a folder");
-    written(folder.path(), &whole_job(1, 6));
+    write_ledger(folder.path(), &whole_job(1, 6));
     let database = Database::open(folder.path().join(DATABASE_FILE)).expect("a database");
     let transaction = database.begin_write().expect("a transaction");
     change(&transaction);
@@ -386,7 +389,7 @@ fn row(transaction: &redb::WriteTransaction, position: u64) -> Vec<u8> {
 }
 
 #[test]
-fn whatever_is_changed_behind_the_ledgers_back_is_told() {
+fn every_direct_change_to_the_database_is_reported() {
     assert_eq!(tampered(|_| {}), Vec::<String>::new());
     let one_bit = tampered(|transaction| {
         let mut bytes = row(transaction, 4 + ENROLLED);
@@ -434,19 +437,19 @@ fn whatever_is_changed_behind_the_ledgers_back_is_told() {
         transaction.open_table(JOBS).expect("a table").remove(&submitted(1).job.0).expect("a row");
     });
     assert_eq!(hidden, ["the index of jobs is not that of the entries"]);
-    let led_astray = tampered(|transaction| {
+    let misdirected = tampered(|transaction| {
         let mut table = transaction.open_table(JOB_ENTRIES).expect("a table");
         table.insert((&submitted(1).job.0, 2), 7).expect("writable");
     });
-    assert!(led_astray[0].starts_with("3: the index of job"), "{led_astray:?}");
+    assert!(misdirected[0].starts_with("3: the index of job"), "{misdirected:?}");
 }
 
 #[test]
-fn looking_at_a_ledger_that_crashed_does_not_change_it() {
+fn reading_a_crashed_ledger_does_not_change_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
-    let entries = [everybody(), whole_job(1, 6)].concat();
-    ledger.append(&Batch { entries, ..Batch::default() }).expect("writable");
+    let entries = [enrolments(), whole_job(1, 6)].concat();
+    ledger.append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
     // Simulate a crash by copying the files while the ledger is open.
     let crashed = tempfile::tempdir().expect("a folder");
     for name in ["ledger.redb", "ledger.head", "ledger.journal"] {
@@ -457,15 +460,17 @@ fn looking_at_a_ledger_that_crashed_does_not_change_it() {
     assert!(found.is_sound() && found.entries == 18, "{:?}", faults(&found));
     assert!(std::fs::read(crashed.path().join(DATABASE_FILE)).expect("a file") == before);
     // Readers do not lock each other out.
-    let both =
-        (Reader::open(crashed.path()).expect("a ledger"), Reader::open(crashed.path()).expect("a ledger"));
+    let both = (
+        LedgerReader::open(crashed.path()).expect("a ledger"),
+        LedgerReader::open(crashed.path()).expect("a ledger"),
+    );
     assert_eq!(both.0.0.head().expect("sound"), both.1.0.head().expect("sound"));
 }
 
 #[test]
-fn a_lost_mark_is_told_and_can_be_restored() {
+fn a_lost_mark_is_reported_and_can_be_restored() {
     let folder = tempfile::tempdir().expect("a folder");
-    written(folder.path(), &whole_job(1, 2));
+    write_ledger(folder.path(), &whole_job(1, 2));
     let head = acknowledged_head(folder.path()).expect("readable");
     std::fs::write(folder.path().join("ledger.head"), [7; 1024]).expect("a file");
     let found = faults(&verified(folder.path()));

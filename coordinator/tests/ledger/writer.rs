@@ -1,19 +1,19 @@
 //! Tests the writer thread: ordering, closing, and the state after a failure.
 
-use coordinator::ledger::{Batch, Durability, Ledger, Refused, Writer};
+use coordinator::ledger::{BatchRefused, Durability, Ledger, LedgerBatch, LedgerWriter};
 use record::ledger::{LEDGER_VERSION, Record};
 
-use crate::log::{entry, key, whole_job};
+use crate::fixtures::{entry, key, whole_job};
 
-fn batch(number: u8) -> Batch {
-    Batch { entries: whole_job(number, 1), ..Batch::default() }
+fn batch(number: u8) -> LedgerBatch {
+    LedgerBatch { entries: whole_job(number, 1), ..LedgerBatch::default() }
 }
 
 #[tokio::test]
-async fn batches_become_durable_in_the_order_in_which_they_were_taken() {
+async fn batches_become_durable_in_submission_order() {
     let folder = tempfile::tempdir().expect("a folder");
     let ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a new ledger");
-    let mut writer = Writer::start(ledger).expect("a thread");
+    let mut writer = LedgerWriter::start(ledger).expect("a thread");
     for number in 0..50 {
         let taken = writer.try_submit(batch(number)).expect("the queue has space");
         assert_eq!(taken, u64::from(number) + 1);
@@ -31,9 +31,9 @@ async fn batches_become_durable_in_the_order_in_which_they_were_taken() {
 }
 
 #[tokio::test]
-async fn closing_writes_what_was_taken() {
+async fn closing_writes_all_accepted_batches() {
     let ledger = Ledger::open(std::path::Path::new("."), &key(), Durability::Memory).expect("memory");
-    let mut writer = Writer::start(ledger).expect("a thread");
+    let mut writer = LedgerWriter::start(ledger).expect("a thread");
     for number in 0..20 {
         writer.try_submit(batch(number)).expect("the queue has space");
     }
@@ -42,18 +42,24 @@ async fn closing_writes_what_was_taken() {
 }
 
 #[tokio::test]
-async fn after_a_failure_nothing_more_is_taken_and_the_watch_says_why() {
+async fn after_a_failure_batches_are_refused_and_the_watch_has_the_error() {
     let ledger = Ledger::open(std::path::Path::new("."), &key(), Durability::Memory).expect("memory");
-    let mut writer = Writer::start(ledger).expect("a thread");
+    let mut writer = LedgerWriter::start(ledger).expect("a thread");
     let founded = Record::Founded { coordinator: key().node_id(), version: LEDGER_VERSION };
     writer.try_submit(batch(1)).expect("the queue has space");
     let mut progress = writer.progress();
     progress.wait_for(|progress| progress.batches == 1).await.expect("the thread runs");
-    writer.try_submit(Batch { entries: vec![entry(founded)], ..Batch::default() }).expect("the queue has space");
-    let failed = progress.wait_for(|progress| progress.failed.is_some()).await.expect("the failure is reported").clone();
+    writer
+        .try_submit(LedgerBatch { entries: vec![entry(founded)], ..LedgerBatch::default() })
+        .expect("the queue has space");
+    let failed = progress
+        .wait_for(|progress| progress.failed.is_some())
+        .await
+        .expect("the failure is reported")
+        .clone();
     assert!(failed.failed.expect("a failure").to_string().contains("founded once"));
     assert_eq!(failed.batches, 1);
-    assert!(matches!(writer.try_submit(batch(2)), Err(Refused::Stopped(_))));
+    assert!(matches!(writer.try_submit(batch(2)), Err(BatchRefused::Stopped(_))));
     // Acknowledged batches that missed the database stay in the journal. Readers must not wait for them.
     let reader = writer.reader().clone();
     let reading = tokio::task::spawn_blocking(move || reader.entries(1..).expect("sound").count());

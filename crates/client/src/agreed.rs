@@ -8,7 +8,7 @@ use std::{
 use record::{
     agreed::{Agreed, check_text},
     ledger::{Entry, Record},
-    setting::Setting,
+    setting::ClusterSetting,
 };
 use transport::Backoff;
 use wire::{
@@ -22,14 +22,14 @@ use super::{Client, accepted, unexpected};
 use crate::exit::CommandError;
 
 /// The backoff is reset after a connection has lasted this long.
-const LASTING: Duration = Duration::from_mins(1);
+const STABLE_CONNECTION: Duration = Duration::from_mins(1);
 
 impl Client {
     /// Changes a setting of the cluster; an empty value restores the default.
     ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn set(&self, setting: &Setting, value: &str) -> Result<(), CommandError> {
+    pub async fn set(&self, setting: &ClusterSetting, value: &str) -> Result<(), CommandError> {
         self.ask(Request::Propose { key: setting.key(), value: value.to_owned(), if_version: None })
             .await
             .map(drop)
@@ -79,17 +79,17 @@ impl Client {
     pub async fn follow_agreed(
         self,
         prefix: &str,
-        mut take: impl FnMut(AgreedValue) -> bool,
+        mut on_value: impl FnMut(AgreedValue) -> bool,
     ) -> Result<(), CommandError> {
-        let (mut client, mut backoff, mut told) = (self, Backoff::new(), BTreeMap::new());
+        let (mut client, mut backoff, mut delivered) = (self, Backoff::new(), BTreeMap::new());
         loop {
             let began = Instant::now();
-            let broken = match client.follow_agreed_once(prefix, &mut told, &mut take).await {
+            let broken = match client.follow_agreed_once(prefix, &mut delivered, &mut on_value).await {
                 Err(error) if error.is_broken() => error,
                 ended => return ended,
             };
             // Keep backing off if connections break soon after they are made.
-            if began.elapsed() > LASTING {
+            if began.elapsed() > STABLE_CONNECTION {
                 backoff.reset();
             }
             eprintln!("the connection to the coordinator broke; reconnecting");
@@ -100,16 +100,17 @@ impl Client {
     async fn follow_agreed_once(
         &self,
         prefix: &str,
-        told: &mut BTreeMap<String, AgreedValue>,
-        take: &mut impl FnMut(AgreedValue) -> bool,
+        delivered: &mut BTreeMap<String, AgreedValue>,
+        on_value: &mut impl FnMut(AgreedValue) -> bool,
     ) -> Result<(), CommandError> {
         let mut stream = self.open(Request::FollowAgreed(prefix.to_owned())).await?;
         loop {
             match accepted(stream.reader.require().await?)? {
                 Response::Agreed { value, .. } => {
                     // A new connection starts with the current values, so skip the ones already delivered.
-                    let is_known = told.insert(value.key.clone(), value.clone()).as_ref() == Some(&value);
-                    if !is_known && !take(value) {
+                    let is_known =
+                        delivered.insert(value.key.clone(), value.clone()).as_ref() == Some(&value);
+                    if !is_known && !on_value(value) {
                         return Ok(());
                     }
                 }
@@ -124,5 +125,5 @@ impl Client {
 fn is_proven(value: &AgreedValue, proof: &ProvenEntry, coordinator: NodeId) -> bool {
     let AgreedValue { key, value, version, by, at_ms, position } = value.clone();
     let agreed = Entry { at_ms, record: Record::Agreed(Agreed { key, value, version, by }) };
-    agreed.to_bytes() == proof.entry && proof.path.position == position && proof.holds(coordinator)
+    agreed.to_bytes() == proof.entry && proof.path.position == position && proof.is_valid(coordinator)
 }

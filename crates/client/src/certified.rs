@@ -19,7 +19,7 @@ use crate::{
     certificate::{CertificateStream, SPOOLED_BYTES},
     exit::CommandError,
     report::{ReportDraft, Reporter},
-    result::{ResultStream, next_piece, temporary},
+    result::{ResultStream, next_piece, temp_file_error},
     unexpected,
 };
 
@@ -39,7 +39,7 @@ pub(super) async fn receive(
     mut stream: Stream,
     (submitted_bytes, file_bytes): (u64, Option<u64>),
     plan: Option<Plan>,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<(ResultStream, CertificateStream), CommandError> {
     let damaged = || CommandError::Broken("the result is damaged".to_owned());
     let submitted: Submitted = value(&mut stream, submitted_bytes).await?;
@@ -49,26 +49,29 @@ pub(super) async fn receive(
         }
         None => None,
     };
-    let plan = match plan.filter(|plan| plan.answers() == submitted.answers || submitted.file.is_some()) {
+    let plan = match plan
+        .filter(|plan| plan.answer_version() == submitted.answers || submitted.file.is_some())
+    {
         Some(plan) => plan,
         None => submitted.plan(file.clone()).map_err(|errors| CommandError::Broken(errors.to_string()))?.1,
     };
     let (mut entries, mut unread, mut writing) = (SpooledTempFile::new(SPOOLED_BYTES), Vec::new(), None);
     let rest = loop {
-        match accepted(stream.reader.require_within(patience).await?)? {
+        match accepted(stream.reader.require_within(timeout).await?)? {
             Response::Context { length_bytes } => {
                 let context = value(&mut stream, length_bytes).await?;
                 let reporter = Reporter { plan: plan.clone(), policy: submitted.policy.clone(), context };
-                let draft =
-                    writing.map_or_else(|| reporter.begin(), |(_, draft)| Ok(draft)).map_err(temporary)?;
+                let draft = writing
+                    .map_or_else(|| reporter.begin(), |(_, draft)| Ok(draft))
+                    .map_err(temp_file_error)?;
                 writing = Some((reporter, draft));
             }
             Response::Entries { mut length_bytes } => {
                 let (reporter, draft) = writing.as_mut().ok_or_else(damaged)?;
                 while let Some(piece) = next_piece(&mut stream, &mut length_bytes).await? {
-                    entries.write_all(&piece).map_err(temporary)?;
+                    entries.write_all(&piece).map_err(temp_file_error)?;
                     unread.extend(piece);
-                    add_entries(reporter, draft, &mut unread).map_err(temporary)?;
+                    add_entries(reporter, draft, &mut unread).map_err(temp_file_error)?;
                 }
             }
             Response::Certificate { length_bytes } => break bytes(&mut stream, length_bytes).await?,
@@ -86,7 +89,7 @@ pub(super) async fn receive(
         })?;
         entries.rewind().map(|()| (written, entries))
     });
-    let (written, entries) = finished.await.map_err(io::Error::other).flatten().map_err(temporary)?;
+    let (written, entries) = finished.await.map_err(io::Error::other).flatten().map_err(temp_file_error)?;
     Ok((
         ResultStream::with_report((connection, stream), (submitted.text, file, plan), written),
         CertificateStream::arrived(entries, rest),

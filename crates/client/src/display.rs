@@ -7,15 +7,15 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
-use wire::status::{JobProgress, JobState, roughly};
+use wire::status::{JobProgress, JobState, format_estimate};
 
 /// The interval between progress lines if standard error is not a terminal.
-const LINE_PAUSE: Duration = Duration::from_secs(5);
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shows progress on standard error.
-pub struct Display(Kind);
+pub struct Display(DisplayMode);
 
-enum Kind {
+enum DisplayMode {
     Quiet,
     /// `None` until the first update.
     Bar(Option<ProgressBar>),
@@ -29,30 +29,30 @@ enum Kind {
 impl Display {
     pub fn new(quiet: bool) -> Self {
         if quiet {
-            return Self(Kind::Quiet);
+            return Self(DisplayMode::Quiet);
         }
         if !std::io::stderr().is_terminal() {
-            return Self(Kind::Lines { last: None, running: None });
+            return Self(DisplayMode::Lines { last: None, running: None });
         }
-        Self(Kind::Bar(None))
+        Self(DisplayMode::Bar(None))
     }
 
     pub fn show(&mut self, progress: &JobProgress) {
         match &mut self.0 {
-            Kind::Quiet => {}
-            Kind::Bar(bar) => {
+            DisplayMode::Quiet => {}
+            DisplayMode::Bar(bar) => {
                 let bar = bar.get_or_insert_with(|| new_bar(progress));
                 bar.set_position(u64::from(progress.permille));
                 bar.set_message(describe(progress));
             }
-            Kind::Lines { last, running } => {
+            DisplayMode::Lines { last, running } => {
                 let now = Instant::now();
                 *running = running.or(Some((now, progress.permille))).filter(|_| progress.waiting.is_none());
                 let due = match last {
                     None => true,
                     Some((at, before)) => {
                         *before != *progress
-                            && (now - *at >= LINE_PAUSE || before.waiting != progress.waiting)
+                            && (now - *at >= LINE_INTERVAL || before.waiting != progress.waiting)
                     }
                 };
                 if due && !progress.state.is_over() {
@@ -65,26 +65,26 @@ impl Display {
     }
 
     /// Prints a line above the bar, on standard error.
-    pub fn say(&self, text: &str) {
+    pub fn print_note(&self, text: &str) {
         match &self.0 {
-            Kind::Quiet => {}
-            Kind::Bar(Some(bar)) => bar.suspend(|| eprintln!("{text}")),
-            Kind::Bar(None) | Kind::Lines { .. } => eprintln!("{text}"),
+            DisplayMode::Quiet => {}
+            DisplayMode::Bar(Some(bar)) => bar.suspend(|| eprintln!("{text}")),
+            DisplayMode::Bar(None) | DisplayMode::Lines { .. } => eprintln!("{text}"),
         }
     }
 
     /// Prints a result above the bar, on standard output.
-    pub fn tell(&self, text: &str) {
+    pub fn print_result(&self, text: &str) {
         match &self.0 {
-            Kind::Quiet => {}
-            Kind::Bar(Some(bar)) => bar.suspend(|| println!("{text}")),
-            Kind::Bar(None) | Kind::Lines { .. } => println!("{text}"),
+            DisplayMode::Quiet => {}
+            DisplayMode::Bar(Some(bar)) => bar.suspend(|| println!("{text}")),
+            DisplayMode::Bar(None) | DisplayMode::Lines { .. } => println!("{text}"),
         }
     }
 
     /// Clears the bar.
     pub fn finish(&self) {
-        if let Kind::Bar(Some(bar)) = &self.0 {
+        if let DisplayMode::Bar(Some(bar)) = &self.0 {
             bar.finish_and_clear();
         }
     }
@@ -97,11 +97,13 @@ impl Drop for Display {
 }
 
 /// Formats the progress and the time left, extrapolated from the rate since `since`.
-fn time_left((since, permille_then): (Instant, u16), permille: u16) -> Option<String> {
-    let (done, rest) =
-        (permille.checked_sub(permille_then)?, 1000_u16.checked_sub(permille).filter(|rest| *rest > 0)?);
-    let left = (since.elapsed() * rest.into()).checked_div(done.into())?;
-    Some(format!("; {} %, {} left", permille / 10, roughly(left.as_millis().try_into().ok()?)))
+fn time_left((since, start_permille): (Instant, u16), permille: u16) -> Option<String> {
+    let (done, remaining) = (
+        permille.checked_sub(start_permille)?,
+        1000_u16.checked_sub(permille).filter(|remaining| *remaining > 0)?,
+    );
+    let left = (since.elapsed() * remaining.into()).checked_div(done.into())?;
+    Some(format!("; {} %, {} left", permille / 10, format_estimate(left.as_millis().try_into().ok()?)))
 }
 
 fn new_bar(progress: &JobProgress) -> ProgressBar {

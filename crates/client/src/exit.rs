@@ -3,7 +3,7 @@
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
 pub use program::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
-use program::{IncompleteCertificates, secret::SecretError};
+use program::{IncompleteTlsArgs, secret::SecretError};
 use transport::{ConnectError, FrameError, StreamError, identity::IdentityError};
 
 /// Why a command failed, in one sentence for its user.
@@ -14,7 +14,7 @@ pub enum CommandError {
     Input(String),
     /// Only some of the TLS certificate files were given.
     #[error(transparent)]
-    Certificates(#[from] IncompleteCertificates),
+    Certificates(#[from] IncompleteTlsArgs),
     /// The coordinator refused the request.
     #[error("{0}")]
     Refused(String),

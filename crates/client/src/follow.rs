@@ -11,22 +11,22 @@ use std::{
 use record::report::JobReport;
 use transport::Backoff;
 use wire::{
-    names::JobId,
+    ids::JobId,
     status::{JobProgress, JobState},
 };
 
 use super::{
-    Client, ProgressStream, ResultStream, Wanted,
+    Client, ProgressStream, ResultStream, ResultTiming,
     display::Display,
     job_file::{self, CheckedJob},
-    results_folder::{self, Asked, Moment, Value, Written},
+    results_folder::{self, JobPhase, PendingCertificate, ValueSummary, WrittenResults},
     summary,
 };
 use crate::exit::{CommandError, DONE, INCOMPLETE};
 
 /// The delay before requesting the results again. A coordinator that has decided every task may still be
 /// fetching an outcome.
-const RESULT_PAUSE: Duration = Duration::from_millis(250);
+const RESULT_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// For a job with more tasks than this, the results are requested while it runs, so that most of them are
 /// written by its end.
@@ -43,7 +43,7 @@ pub struct Follower {
     /// When this command submitted the job.
     started: Option<Instant>,
     /// The results written when every task was decided, and the time until then.
-    written: Option<(Written, Duration)>,
+    written: Option<(WrittenResults, Duration)>,
     /// The results directory, once it has been written.
     folder: Option<PathBuf>,
     /// Whether to try to fetch the results before the job is finished.
@@ -65,12 +65,12 @@ impl Follower {
     }
 
     /// Prints a line above the progress bar.
-    pub fn say(&self, text: &str) {
-        self.display.say(text);
+    pub fn print_note(&self, text: &str) {
+        self.display.print_note(text);
     }
 
     /// Stops showing progress. Returns the results directory, if it has been written.
-    pub fn leave(&self) -> Option<&Path> {
+    pub fn detach(&self) -> Option<&Path> {
         self.display.finish();
         self.folder.as_deref()
     }
@@ -92,10 +92,10 @@ impl Follower {
     /// If no coordinator answers, or the results cannot be written.
     pub async fn finish(&mut self, client: Client) -> Result<ExitCode, CommandError> {
         let (client, (written, after)) =
-            Box::pin(client.surely(async |client| self.write(client).await, || {})).await?;
+            Box::pin(client.with_retry(async |client| self.write(client).await, || {})).await?;
         client.close().await;
         summary::print(&written, after, self.quiet);
-        let is_removed = matches!(written.value, Value::Removed(_));
+        let is_removed = matches!(written.value, ValueSummary::Removed(_));
         let JobReport { accepted, tasks, status, .. } = &written.report;
         // The value is already final while dissenters are being corrected.
         let is_accepted = match status {
@@ -110,10 +110,10 @@ impl Follower {
         self.job.as_ref().map(|job| job.plan.clone())
     }
 
-    async fn write(&mut self, client: &Client) -> Result<(Written, Duration), CommandError> {
-        match self.renew(client).await? {
-            Some(renewed) => Ok(renewed),
-            None => self.collect(client, Moment::Over).await,
+    async fn write(&mut self, client: &Client) -> Result<(WrittenResults, Duration), CommandError> {
+        match self.finalise(client).await? {
+            Some(finalised) => Ok(finalised),
+            None => self.collect(client, JobPhase::Over).await,
         }
     }
 
@@ -125,21 +125,21 @@ impl Follower {
                 Err(error) if error.is_broken() => error,
                 Err(error) => return Err(error),
             };
-            self.say("the connection to the coordinator broke; reconnecting");
+            self.print_note("the connection to the coordinator broke; reconnecting");
             client = client.reconnect(&mut backoff, broken).await?;
             backoff.reset();
         }
     }
 
     async fn watch_once(&mut self, client: &Client) -> Result<(), CommandError> {
-        let mut told = client.progress(self.id).await?;
-        let mut progress = told.next().await?;
+        let mut updates = client.progress(self.id).await?;
+        let mut progress = updates.next().await?;
         while progress.state == JobState::Running && progress.tasks <= FEW_TASKS_MAX {
             self.display.show(&progress);
-            progress = told.next().await?;
+            progress = updates.next().await?;
         }
         if progress.state == JobState::Running {
-            progress = Box::pin(self.await_results(client, (&mut told, progress))).await?;
+            progress = Box::pin(self.await_results(client, (&mut updates, progress))).await?;
         }
         loop {
             self.display.show(&progress);
@@ -148,8 +148,8 @@ impl Follower {
             }
             let is_due = is_decided(&progress) && self.written.is_none() && self.is_early_possible;
             if !is_due || self.collect_early(client).await? {
-                progress = told.next().await?;
-            } else if let Ok(next) = tokio::time::timeout(RESULT_PAUSE, told.next()).await {
+                progress = updates.next().await?;
+            } else if let Ok(next) = tokio::time::timeout(RESULT_RETRY_DELAY, updates.next()).await {
                 progress = next?;
             }
         }
@@ -160,18 +160,19 @@ impl Follower {
     async fn await_results(
         &mut self,
         client: &Client,
-        (told, mut progress): (&mut ProgressStream, JobProgress),
+        (updates, mut progress): (&mut ProgressStream, JobProgress),
     ) -> Result<JobProgress, CommandError> {
-        let mut arriving = pin!(client.result_and_certificate(self.id, self.plan(), Wanted::AtItsEnd));
+        let mut arriving =
+            pin!(client.result_and_certificate(self.id, self.plan(), ResultTiming::WhenFinished));
         let arrived = loop {
             self.display.show(&progress);
             tokio::select! {
                 arrived = &mut arriving => break arrived,
-                next = told.next(), if !progress.state.is_over() => progress = next?,
+                next = updates.next(), if !progress.state.is_over() => progress = next?,
             }
         };
         if let Ok(arrived) = arrived {
-            let moment = if progress.state.is_over() { Moment::Over } else { Moment::Decided };
+            let moment = if progress.state.is_over() { JobPhase::Over } else { JobPhase::Decided };
             self.written = self.collect_arrived(client, arrived, moment).await.ok();
         }
         Ok(progress)
@@ -180,7 +181,7 @@ impl Follower {
     /// Tries to write the results early. Returns `false` if the coordinator is not ready and the caller
     /// should retry.
     async fn collect_early(&mut self, client: &Client) -> Result<bool, CommandError> {
-        match self.collect(client, Moment::Decided).await {
+        match self.collect(client, JobPhase::Decided).await {
             Ok(written) => {
                 self.written = Some(written);
                 Ok(true)
@@ -199,18 +200,18 @@ impl Follower {
     async fn collect(
         &mut self,
         client: &Client,
-        moment: Moment,
-    ) -> Result<(Written, Duration), CommandError> {
-        let arriving = client.result_and_certificate(self.id, self.plan(), Wanted::Now).await?;
+        moment: JobPhase,
+    ) -> Result<(WrittenResults, Duration), CommandError> {
+        let arriving = client.result_and_certificate(self.id, self.plan(), ResultTiming::Now).await?;
         self.collect_arrived(client, arriving, moment).await
     }
 
     async fn collect_arrived(
         &mut self,
         client: &Client,
-        (mut stream, certificate): (ResultStream, Asked),
-        moment: Moment,
-    ) -> Result<(Written, Duration), CommandError> {
+        (mut stream, certificate): (ResultStream, PendingCertificate),
+        moment: JobPhase,
+    ) -> Result<(WrittenResults, Duration), CommandError> {
         let job = match self.job.take() {
             Some(job) => job,
             None => job_file::of_result(&mut stream)?,
@@ -221,7 +222,7 @@ impl Follower {
         let written =
             results_folder::collect((client, self.id), (stream, certificate), planned, (&folder, moment))
                 .await?;
-        self.display.tell(&summary::value_text(&written));
+        self.display.print_result(&summary::value_text(&written));
         self.folder = Some(written.folder.clone());
         // If this command did not submit the job, use the duration from the report.
         let took = Duration::try_from_secs_f64(written.report.elapsed_s).unwrap_or_default();
@@ -229,15 +230,18 @@ impl Follower {
     }
 
     /// Finalises the results that were written early. Returns `None` if they must be written from scratch.
-    async fn renew(&mut self, client: &Client) -> Result<Option<(Written, Duration)>, CommandError> {
+    async fn finalise(
+        &mut self,
+        client: &Client,
+    ) -> Result<Option<(WrittenResults, Duration)>, CommandError> {
         let (Some((written, after)), Some(job)) = (self.written.take(), &self.job) else { return Ok(None) };
         if written.report.status.is_over() {
             return Ok(Some((written, after)));
         }
-        let arriving = client.result_and_certificate(self.id, self.plan(), Wanted::Now).await?;
+        let arriving = client.result_and_certificate(self.id, self.plan(), ResultTiming::Now).await?;
         let planned = (&job.plan, job.file.as_deref());
-        match results_folder::renew(written, (client, self.id), arriving, planned).await {
-            Ok(renewed) => Ok(renewed.map(|written| (written, after))),
+        match results_folder::finalise(written, (client, self.id), arriving, planned).await {
+            Ok(finalised) => Ok(finalised.map(|written| (written, after))),
             // There is no certificate. Writing from scratch reports that.
             Err(CommandError::Refused(_)) => Ok(None),
             Err(error) => Err(error),

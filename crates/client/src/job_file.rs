@@ -5,7 +5,7 @@ use std::{io, path::Path};
 use job::{JobFileErrors, JobSpec, plan::Plan};
 pub use program::job_file::CheckedJob;
 use program::{
-    job_file::{UnusableJob, read_beside, told},
+    job_file::{UnusableJob, read_attachment, with_path},
     text_file,
 };
 use wire::limits::JOB_FILE_BYTES_MAX;
@@ -17,7 +17,7 @@ impl From<UnusableJob> for CommandError {
     fn from(error: UnusableJob) -> Self {
         match error {
             UnusableJob::Unreadable { path, source } => Self::File { action: "read", path, source },
-            UnusableJob::Wrong(reason) => Self::Input(reason),
+            UnusableJob::Invalid(reason) => Self::Input(reason),
         }
     }
 }
@@ -29,11 +29,13 @@ impl From<UnusableJob> for CommandError {
 pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
     if given == Path::new("-") {
         let input = Path::new("standard input");
-        let text = told(input, text_file::read_from(io::stdin().lock(), JOB_FILE_BYTES_MAX as u64))?;
+        let text = with_path(input, text_file::read_from(io::stdin().lock(), JOB_FILE_BYTES_MAX as u64))?;
         if job::expressions::is_list(&text) {
-            return Ok(CheckedJob::of_list(text, "expressions.txt")?);
+            return Ok(CheckedJob::from_list(text, "expressions.txt")?);
         }
-        return Ok(CheckedJob::check(&text, "standard input", |wanted| read_beside(Path::new(""), wanted))?);
+        return Ok(CheckedJob::check(&text, "standard input", |wanted| {
+            read_attachment(Path::new(""), wanted)
+        })?);
     }
     let is_file = given.exists() && !given.is_dir();
     let name = given.to_str().filter(|_| !is_file);

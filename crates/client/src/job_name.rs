@@ -1,13 +1,13 @@
 //! Resolves a job name or id prefix from the command line to a job id, and abbreviates ids for display.
 
-use wire::{message::JobMatch, names::JobId, status::JobStatus};
+use wire::{ids::JobId, message::JobMatch, status::JobStatus};
 
 use super::Client;
 use crate::exit::CommandError;
 
 /// The action on a job, which decides the choice if several jobs have the given name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Purpose {
+pub enum JobAction {
     /// Follow the job. Prefers the newest running job.
     Watch,
     /// Fetch the results. Prefers the newest finished job.
@@ -22,7 +22,7 @@ pub enum Purpose {
 ///
 /// # Errors
 /// If the coordinator does not answer, or `text` does not identify a job.
-pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId, CommandError> {
+pub async fn find(client: &Client, text: &str, action: JobAction) -> Result<JobId, CommandError> {
     if let Some(job) = JobId::from_hex(text) {
         return Ok(job);
     }
@@ -36,25 +36,25 @@ pub async fn find(client: &Client, text: &str, purpose: Purpose) -> Result<JobId
         return choose(text, JobMatch::IdPrefix { count: ids.clone().count() as u64, first: ids.next() });
     }
     named.sort_by_key(|status| status.age_ms);
-    let is_wanted_over = matches!(purpose, Purpose::Result | Purpose::Forget);
-    let is_fit = |status: &&&JobStatus| status.progress.state.is_over() == is_wanted_over;
-    let fit: Vec<&JobStatus> = named.iter().filter(is_fit).copied().collect();
-    match (purpose, &fit[..]) {
-        (Purpose::Abandon, []) => Err(CommandError::Input(format!(
+    let is_wanted_over = matches!(action, JobAction::Result | JobAction::Forget);
+    let is_eligible = |status: &&&JobStatus| status.progress.state.is_over() == is_wanted_over;
+    let eligible: Vec<&JobStatus> = named.iter().filter(is_eligible).copied().collect();
+    match (action, &eligible[..]) {
+        (JobAction::Abandon, []) => Err(CommandError::Input(format!(
             "no job named `{text}` is running; there is nothing to stop or resume"
         ))),
-        (Purpose::Forget, []) => Err(CommandError::Input(format!(
+        (JobAction::Forget, []) => Err(CommandError::Input(format!(
             "the job `{text}` is still running; `coordinator abandon {text}` stops it"
         ))),
         // Never guess the job for an irreversible action.
-        (Purpose::Abandon | Purpose::Forget, [_, _, ..]) => {
-            let ids: Vec<String> = fit.iter().map(|status| short(status.job)).collect();
+        (JobAction::Abandon | JobAction::Forget, [_, _, ..]) => {
+            let ids: Vec<String> = eligible.iter().map(|status| short(status.job)).collect();
             let (count, ids) = (ids.len(), ids.join(", "));
             Err(CommandError::Input(format!("{count} jobs are named `{text}`; say which by its id: {ids}")))
         }
         _ => choose(
             text,
-            JobMatch::Name { count: named.len() as u64, newest: fit.first().unwrap_or(&named[0]).job },
+            JobMatch::Name { count: named.len() as u64, newest: eligible.first().unwrap_or(&named[0]).job },
         ),
     }
 }

@@ -68,7 +68,8 @@ fn job_line([id, name, state, done, left, accepted, disputes, age]: [impl std::f
 #[must_use]
 pub fn left_ms(job: &JobStatus) -> Option<u64> {
     let JobProgress { state, permille, waiting, .. } = &job.progress;
-    wire::status::left_ms(job.age_ms, *permille).filter(|_| *state == JobState::Running && waiting.is_none())
+    wire::status::remaining_ms(job.age_ms, *permille)
+        .filter(|_| *state == JobState::Running && waiting.is_none())
 }
 
 /// Formats a duration in its two largest units.
@@ -88,7 +89,7 @@ pub fn readable(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wire::names::JobId;
+    use wire::ids::JobId;
 
     use super::*;
 
@@ -99,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_running_job_tells_its_share_and_its_time_left_where_that_is_known() {
+    fn a_running_job_shows_its_progress_and_its_time_left_if_known() {
         let mut stuck = job("stuck", JobState::Running, 500, 60);
         stuck.progress.waiting = Some("nobody is here".to_owned());
         let jobs = vec![
@@ -122,9 +123,9 @@ mod tests {
             "nobody is here",
             "fresh running 0% 0/8 0 2 s",
         ];
-        let told = jobs_text(jobs.clone(), false);
-        assert_eq!(words(&told)[..5], rows, "{told}");
-        assert!(told.ends_with("questions of `ask`: 1; --all lists them\n"), "{told}");
+        let table = jobs_text(jobs.clone(), false);
+        assert_eq!(words(&table)[..5], rows, "{table}");
+        assert!(table.ends_with("questions of `ask`: 1; --all lists them\n"), "{table}");
         assert!(jobs_text(jobs, true).contains("ask "));
     }
 }

@@ -16,11 +16,11 @@ pub mod job_name;
 pub mod job_table;
 mod link;
 mod listing;
-mod memory;
 pub mod nonce;
 pub mod question;
 pub mod reach;
 pub mod ready_made;
+mod recorder;
 pub mod report;
 mod result;
 pub mod results_folder;
@@ -34,17 +34,17 @@ use std::{
 };
 
 use bytes::Bytes;
-use program::{Certificates, folders, known::KnownCoordinators, parse_address, secret};
+use program::{TlsArgs, folders, known::KnownCoordinators, parse_address, secret};
 use record::ledger::Entry;
 use tokio::sync::Mutex;
-use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, identity, lookout};
+use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, identity, leader_watch};
 use wire::{
     head::ProvenEntry,
     health::Health,
     identity::{NodeId, SecretKey},
+    ids::JobId,
     message::{Request, Response},
-    names::JobId,
-    status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsRoom, WorkerStatus},
+    status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::{Credential, Role, Token, TokenError},
 };
 
@@ -52,8 +52,8 @@ pub use certificate::CertificateStream;
 pub use result::ResultStream;
 
 use crate::{exit::CommandError, nonce::nonce};
-use link::{LEADER_TIMEOUT, Link, Unwelcome};
-use memory::Memory;
+use link::{CoordinatorLink, LEADER_TIMEOUT, NotAdmitted};
+use recorder::CoordinatorRecorder;
 use result::next_piece;
 
 /// The maximum number of attempts to reconnect before a command gives up.
@@ -68,7 +68,7 @@ const PREPARATION_TIMEOUT: Duration = Duration::from_hours(1);
 const PIECE_BYTES_MAX: u64 = 256 * 1024;
 
 /// The error message for a stream that ends without a response.
-const OLDER: &str =
+const OLDER_VERSION_MESSAGE: &str =
     "the coordinator does not know this request: its version is older; upgrade it to this version";
 
 /// The maximum number of items that the client accepts in a list.
@@ -110,9 +110,9 @@ impl Target {
                 return Err(CommandError::Input(TokenError::Role(token.grant.role.name()).to_string()));
             }
             let credential = Some(Credential::from(&token));
-            return Self::elsewhere(token.address, token.coordinator, credential, client_dir);
+            return Self::remote(token.address, token.coordinator, credential, client_dir);
         }
-        for address in lookout::addresses(text) {
+        for address in leader_watch::addresses(text) {
             parse_address(address).map_err(|error| {
                 CommandError::Input(format!(
                     "this is neither a client token nor the address of a coordinator: {error}"
@@ -142,7 +142,7 @@ impl Target {
     /// Returns the connection settings, including the certificates.
     #[must_use]
     pub fn connection(&self) -> ConnectionConfig {
-        ConnectionConfig::showing(self.certificates.clone())
+        ConnectionConfig::with_certificates(self.certificates.clone())
     }
 
     /// Returns the coordinator that most recently admitted this client. That coordinator knows the client's
@@ -152,18 +152,18 @@ impl Target {
     /// If the client's key cannot be loaded or created.
     pub fn last_used(client_dir: &Path) -> Result<Option<Self>, CommandError> {
         let last = KnownCoordinators::in_folder(client_dir).last();
-        last.map(|last| Self::elsewhere(last.address, last.key, None, client_dir)).transpose()
+        last.map(|last| Self::remote(last.address, last.key, None, client_dir)).transpose()
     }
 
     /// Sets the TLS certificates, if any are configured.
     ///
     /// # Errors
     /// If only some of the certificate files are given.
-    pub fn showing(self, certificates: &Certificates) -> Result<Self, CommandError> {
+    pub fn with_certificates(self, certificates: &TlsArgs) -> Result<Self, CommandError> {
         Ok(Self { certificates: certificates.files()?.map(CertificateFiles::from), ..self })
     }
 
-    fn elsewhere(
+    fn remote(
         address: String,
         coordinator: NodeId,
         credential: Option<Credential>,
@@ -177,19 +177,19 @@ impl Target {
 
 /// When the coordinator should send a result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted {
+pub enum ResultTiming {
     /// Immediately. The request fails if the job is still running.
     Now,
     /// As soon as the job has a result. Requesting it while a long job runs lets most of the response be
     /// prepared in the meantime.
-    AtItsEnd,
+    WhenFinished,
 }
 
-impl Wanted {
-    fn patience(self) -> Duration {
+impl ResultTiming {
+    fn timeout(self) -> Duration {
         match self {
             Self::Now => PREPARATION_TIMEOUT,
-            Self::AtItsEnd => Duration::MAX,
+            Self::WhenFinished => Duration::MAX,
         }
     }
 }
@@ -197,12 +197,12 @@ impl Wanted {
 /// A connection to a coordinator, which follows the leader of a group.
 pub struct Client {
     /// Replaced when the coordinator redirects the client to the leader.
-    link: RwLock<Arc<Link>>,
+    link: RwLock<Arc<CoordinatorLink>>,
     /// Lets only one request at a time look for the new leader.
-    moving: Mutex<()>,
+    failover_lock: Mutex<()>,
     target: RwLock<Target>,
     /// Whether the client only reads, so that a follower may answer if there is no leader.
-    only_asks: bool,
+    is_read_only: bool,
 }
 
 impl Client {
@@ -216,26 +216,26 @@ impl Client {
     }
 
     /// Like [`Client::connect`], for a read-only client that accepts stale data. If a group has no leader, a
-    /// follower answers, and [`Client::told_by`] returns its address.
+    /// follower answers, and [`Client::follower_address`] returns its address.
     ///
     /// # Errors
     /// If no coordinator answers.
-    pub async fn connect_to_ask(target: &Target) -> Result<Self, CommandError> {
+    pub async fn connect_read_only(target: &Target) -> Result<Self, CommandError> {
         Self::connect_for(target, true).await
     }
 
     /// Connects to the first coordinator that answers, leader or not.
     pub async fn connect_to_any(target: &Target) -> Option<Self> {
-        Some(Self::new(Link::open_to_any(target).await?, target, true))
+        Some(Self::new(CoordinatorLink::open_to_any(target).await?, target, true))
     }
 
-    async fn connect_for(target: &Target, only_asks: bool) -> Result<Self, CommandError> {
-        Ok(Self::new(Link::open(target, only_asks).await?, target, only_asks))
+    async fn connect_for(target: &Target, is_read_only: bool) -> Result<Self, CommandError> {
+        Ok(Self::new(CoordinatorLink::open(target, is_read_only).await?, target, is_read_only))
     }
 
-    fn new(link: Link, target: &Target, only_asks: bool) -> Self {
+    fn new(link: CoordinatorLink, target: &Target, is_read_only: bool) -> Self {
         let (link, target) = (RwLock::new(Arc::new(link)), RwLock::new(target.clone()));
-        Self { link, moving: Mutex::new(()), target, only_asks }
+        Self { link, failover_lock: Mutex::new(()), target, is_read_only }
     }
 
     /// Connects as a peer to the group member at one address, whether or not it is the leader. Used to copy
@@ -244,7 +244,7 @@ impl Client {
     /// # Errors
     /// If the member does not answer.
     pub async fn connect_as_member(target: &Target) -> Result<Self, CommandError> {
-        Ok(Self::new(Link::open_as_member(target).await?, target, false))
+        Ok(Self::new(CoordinatorLink::open_as_member(target).await?, target, false))
     }
 
     /// Reconnects after the error `broken`, with backoff, until `backoff` has counted `RECONNECTS_MAX`
@@ -259,7 +259,7 @@ impl Client {
         }
         while backoff.failures() < RECONNECTS_MAX {
             backoff.wait().await;
-            match Self::connect_for(&target, self.only_asks).await {
+            match Self::connect_for(&target, self.is_read_only).await {
                 Err(CommandError::Connect(error)) if error.is_temporary() => {}
                 Err(error) if error.is_broken() => {}
                 connected => return connected,
@@ -273,7 +273,7 @@ impl Client {
         self.link().has_broken()
     }
 
-    fn link(&self) -> Arc<Link> {
+    fn link(&self) -> Arc<CoordinatorLink> {
         Arc::clone(&self.link.read().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -286,7 +286,7 @@ impl Client {
     }
 
     /// Updates the addresses of the group's members.
-    fn note_address(&self, address: String) {
+    fn set_address(&self, address: String) {
         self.target.write().unwrap_or_else(PoisonError::into_inner).address = address;
     }
 
@@ -295,22 +295,22 @@ impl Client {
     async fn send(&self, request: Request, parts: Vec<Bytes>) -> Result<Stream, CommandError> {
         let (began, mut backoff) = (Instant::now(), Backoff::between_ms(25, 100));
         // A link to a follower is already admitted, so use it even after the timeout.
-        while began.elapsed() < LEADER_TIMEOUT || self.link().any().is_some() {
+        while began.elapsed() < LEADER_TIMEOUT || self.link().follower_address().is_some() {
             let link = self.link();
             match link.send(&self.target(), request.clone(), parts.clone()).await {
                 Ok((stream, coordinators)) => {
                     if let Some(coordinators) = coordinators {
-                        self.note_address(coordinators);
+                        self.set_address(coordinators);
                     }
                     return Ok(stream);
                 }
-                Err(Unwelcome::Failed(error)) => return Err(error),
-                Err(Unwelcome::Elsewhere(coordinators)) => {
-                    let _one_at_a_time = self.moving.lock().await;
+                Err(NotAdmitted::Failed(error)) => return Err(error),
+                Err(NotAdmitted::Redirect(coordinators)) => {
+                    let _one_at_a_time = self.failover_lock.lock().await;
                     if Arc::ptr_eq(&link, &self.link()) {
-                        self.note_address(coordinators);
+                        self.set_address(coordinators);
                         backoff.wait().await;
-                        let link = Arc::new(Link::open(&self.target(), self.only_asks).await?);
+                        let link = Arc::new(CoordinatorLink::open(&self.target(), self.is_read_only).await?);
                         *self.link.write().unwrap_or_else(PoisonError::into_inner) = link;
                     }
                 }
@@ -348,7 +348,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::ask`]. Older coordinators do not answer this request.
-    pub async fn room(&self) -> Result<ResultsRoom, CommandError> {
+    pub async fn disk_usage(&self) -> Result<ResultsUsage, CommandError> {
         match self.ask(Request::Room).await? {
             Response::Room(room) => Ok(room),
             other => Err(unexpected(&other)),
@@ -403,7 +403,7 @@ impl Client {
         match self.ask(Request::Entry(position)).await? {
             Response::Entry(proven) => match Entry::from_bytes(&proven.entry) {
                 Ok(entry)
-                    if proven.holds(self.coordinator())
+                    if proven.is_valid(self.coordinator())
                         && position.is_none_or(|it| it == proven.path.position) =>
                 {
                     Ok((entry, *proven))
@@ -445,7 +445,7 @@ impl Client {
             }
         }
         if !is_answered {
-            return Err(CommandError::Refused(OLDER.to_owned()));
+            return Err(CommandError::Refused(OLDER_VERSION_MESSAGE.to_owned()));
         }
         Ok(all)
     }
@@ -479,21 +479,21 @@ impl Client {
         Ok(job)
     }
 
-    /// Runs `ask`, and runs it again on a new connection whenever the connection breaks. Calls `broke` before
+    /// Runs `ask`, and runs it again on a new connection whenever the connection breaks. Calls `on_disconnect` before
     /// each reconnect. Returns the working client and the result.
     ///
     /// # Errors
     /// The error of `ask`, or of [`Client::reconnect`].
-    pub async fn surely<T>(
+    pub async fn with_retry<T>(
         self,
         mut ask: impl AsyncFnMut(&Self) -> Result<T, CommandError>,
-        broke: impl Fn(),
+        on_disconnect: impl Fn(),
     ) -> Result<(Self, T), CommandError> {
         let (mut client, mut backoff) = (self, Backoff::new());
         loop {
             match ask(&client).await {
                 Err(error) if client.has_broken() => {
-                    broke();
+                    on_disconnect();
                     client = client.reconnect(&mut backoff, error).await?;
                 }
                 answered => return Ok((client, answered?)),
@@ -506,9 +506,13 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::ask`] and [`Client::reconnect`].
-    pub async fn submit_surely(self, text: &str, file: Option<Bytes>) -> Result<(Self, JobId), CommandError> {
+    pub async fn submit_with_retry(
+        self,
+        text: &str,
+        file: Option<Bytes>,
+    ) -> Result<(Self, JobId), CommandError> {
         let nonce = nonce().map_err(CommandError::Runtime)?;
-        self.surely(async |client| client.submit(text, file.clone(), nonce).await, || {}).await
+        self.with_retry(async |client| client.submit(text, file.clone(), nonce).await, || {}).await
     }
 
     /// Submits a job, follows it to completion and starts to receive its results, all in one request.
@@ -533,9 +537,13 @@ impl Client {
     ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
         let (job, stream) =
             self.submit_with(user, text, file, nonce().map_err(CommandError::Runtime)?, true).await?;
-        let mut told = ProgressStream { stream };
-        let progress = told.until_over(show).await?;
-        Ok((job, progress, ResultStream::begin(&self.connection(), told.stream, PREPARATION_TIMEOUT).await?))
+        let mut updates = ProgressStream { stream };
+        let progress = updates.until_over(show).await?;
+        Ok((
+            job,
+            progress,
+            ResultStream::begin(&self.connection(), updates.stream, PREPARATION_TIMEOUT).await?,
+        ))
     }
 
     async fn submit_with(
@@ -602,19 +610,19 @@ impl Client {
         &self,
         job: JobId,
         plan: Option<job::plan::Plan>,
-        wanted: Wanted,
+        timing: ResultTiming,
     ) -> Result<(ResultStream, Result<CertificateStream, CommandError>), CommandError> {
-        let (file, awaited) = (plan.is_none(), wanted == Wanted::AtItsEnd);
+        let (file, awaited) = (plan.is_none(), timing == ResultTiming::WhenFinished);
         let mut stream =
             self.open(Request::Result { job, file, brief: true, awaited, certified: true }).await?;
-        let result = match accepted(stream.reader.require_within(wanted.patience()).await?)? {
+        let result = match accepted(stream.reader.require_within(timing.timeout()).await?)? {
             Response::Job { submitted_bytes, file_bytes } => {
                 match certified::receive(
                     self.connection(),
                     stream,
                     (submitted_bytes, file_bytes),
                     plan,
-                    wanted.patience(),
+                    timing.timeout(),
                 )
                 .await
                 {
@@ -625,7 +633,7 @@ impl Client {
                 }
             }
             // An older coordinator writes the report itself.
-            header => ResultStream::after(header, &self.connection(), stream).await?,
+            header => ResultStream::with_header(header, &self.connection(), stream).await?,
         };
         Ok((result, self.certificate(job, true).await))
     }
@@ -638,11 +646,11 @@ impl Client {
         &self,
         job: JobId,
         folder: &Path,
-    ) -> Result<results_folder::Written, CommandError> {
-        let (mut stream, certificate) = self.result_and_certificate(job, None, Wanted::Now).await?;
+    ) -> Result<results_folder::WrittenResults, CommandError> {
+        let (mut stream, certificate) = self.result_and_certificate(job, None, ResultTiming::Now).await?;
         let known = job_file::of_result(&mut stream)?;
         let planned = (&known.plan, known.file.as_deref());
-        let moment = results_folder::Moment::Over;
+        let moment = results_folder::JobPhase::Over;
         results_folder::collect((self, job), (stream, certificate), planned, (folder, moment)).await
     }
 
@@ -662,7 +670,7 @@ impl Client {
     /// As [`Client::ask`], or the callback's error.
     pub async fn ledger(
         &self,
-        mut take: impl FnMut(&[u8]) -> Result<(), CommandError>,
+        mut on_chunk: impl FnMut(&[u8]) -> Result<(), CommandError>,
     ) -> Result<(), CommandError> {
         let mut stream = self.open(Request::Ledger).await?;
         let mut left_bytes = match accepted(stream.reader.require_within(PREPARATION_TIMEOUT).await?)? {
@@ -670,7 +678,7 @@ impl Client {
             other => return Err(unexpected(&other)),
         };
         while let Some(piece) = next_piece(&mut stream, &mut left_bytes).await? {
-            take(&piece)?;
+            on_chunk(&piece)?;
         }
         Ok(())
     }
@@ -683,8 +691,8 @@ impl Client {
 
     /// Returns the coordinator's address if it answered as a follower, whose data may be stale.
     #[must_use]
-    pub fn told_by(&self) -> Option<String> {
-        self.link().any().map(str::to_owned)
+    pub fn follower_address(&self) -> Option<String> {
+        self.link().follower_address().map(str::to_owned)
     }
 
     /// Closes the connection. A client with a token first records the coordinator, which takes a round trip,
@@ -692,11 +700,11 @@ impl Client {
     pub async fn close(self) {
         let (link, Target { known, address, .. }) = (self.link(), self.target());
         if let Some(known) = known
-            && link.was_welcome().await
+            && link.was_admitted().await
         {
-            Memory { known, address }.keep(&link.connection).await;
+            CoordinatorRecorder { known, address }.record(&link.connection).await;
         }
-        link.connection.close_and_tell(transport::CloseCode::Finished, "the client has its answer").await;
+        link.connection.close_and_flush(transport::CloseCode::Finished, "the client has its answer").await;
     }
 }
 

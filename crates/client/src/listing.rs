@@ -4,7 +4,7 @@ use record::ledger::Entry;
 use wire::{
     codec,
     limits::LEDGER_ENTRY_BYTES_MAX,
-    message::{JobMatch, Request, Response, Selection},
+    message::{EntrySelection, JobMatch, Request, Response},
 };
 
 use crate::{ANSWER_TIMEOUT, Client, exit::CommandError, next_in_time, unexpected};
@@ -30,7 +30,7 @@ impl Client {
         before_ms: u64,
     ) -> Result<wire::message::Archived, CommandError> {
         match self.open(Request::Archive { folder, before_ms }).await?.reader.next().await? {
-            None => Err(CommandError::Refused(crate::OLDER.to_owned())),
+            None => Err(CommandError::Refused(crate::OLDER_VERSION_MESSAGE.to_owned())),
             Some(Response::Archived(archived)) => Ok(archived),
             Some(other) => Err(failure(other)),
         }
@@ -55,7 +55,7 @@ impl Client {
     /// As [`Client::find_in_ledger`].
     pub async fn list_ledger(
         &self,
-        selection: Selection,
+        selection: EntrySelection,
         mut take: impl FnMut(&[(u64, Entry)]) -> bool,
     ) -> Result<(), CommandError> {
         let mut stream = self.open(Request::List(selection)).await?;

@@ -52,7 +52,7 @@ impl Answered {
 /// [`CommandError::Input`] if the expression is invalid or ambiguous.
 pub fn read(written: &str) -> Result<(String, Vec<String>), CommandError> {
     let mut respeller = Respeller::default();
-    let expression = respeller.respell(&typed::plain(written)).into_owned();
+    let expression = respeller.respell(&typed::normalize(written)).into_owned();
     check(&expression)?;
     let notes =
         respeller.note().into_iter().chain(typed::notes(&expression).map(|note| note.to_string())).collect();
@@ -62,7 +62,7 @@ pub fn read(written: &str) -> Result<(String, Vec<String>), CommandError> {
 /// Checks that the text is exactly one expression.
 fn check(expression: &str) -> Result<(), CommandError> {
     let mistake = expression::parse(expression).err().filter(|error| error.kind == ErrorKind::Syntax);
-    let Some(error) = typed::question(expression).or(mistake) else { return Ok(()) };
+    let Some(error) = typed::find_ambiguity(expression).or(mistake) else { return Ok(()) };
     // The caller adds its own "error: " prefix.
     let shown = error.render(expression);
     Err(CommandError::Input(shown.trim_start_matches("error: ").trim_end().to_owned()))

@@ -7,23 +7,23 @@ use std::{
 };
 
 use clap::Args;
-use program::{Certificates, folders};
+use program::{TlsArgs, folders};
 
 use crate::{Target, exit::CommandError, state_dir};
 
 /// The heading of these flags in `--help`.
-pub const WHICH: &str = "Which coordinator";
+pub const COORDINATOR_HEADING: &str = "Which coordinator";
 
 /// Where a coordinator keeps its state.
 #[derive(Debug, Clone, Args)]
 pub struct StateDir {
     /// The directory of the coordinator's key and state [default: quorate/coordinator in the user's state
     /// directory]
-    #[arg(long, env = "QUORATE_COORDINATOR_STATE_DIR", value_name = "DIR", help_heading = WHICH)]
+    #[arg(long, env = "QUORATE_COORDINATOR_STATE_DIR", value_name = "DIR", help_heading = COORDINATOR_HEADING)]
     pub state_dir: Option<PathBuf>,
     /// The TLS certificates of the coordinator or client.
     #[command(flatten)]
-    pub certificates: Certificates,
+    pub certificates: TlsArgs,
 }
 
 /// Selects the coordinator that a client connects to.
@@ -31,7 +31,7 @@ pub struct StateDir {
 pub struct Reach {
     /// The coordinator: HOST:PORT if its state directory is on this machine, otherwise a client token. @FILE
     /// reads the value from a file and - from standard input, which keeps a token out of the process list
-    #[arg(long, env = "QUORATE_COORDINATOR", value_name = "HOST:PORT|@FILE|-|TOKEN", hide_env_values = true, help_heading = WHICH)]
+    #[arg(long, env = "QUORATE_COORDINATOR", value_name = "HOST:PORT|@FILE|-|TOKEN", hide_env_values = true, help_heading = COORDINATOR_HEADING)]
     pub coordinator: Option<String>,
     #[command(flatten)]
     pub state: StateDir,
@@ -66,13 +66,13 @@ pub fn read_address(state_dir: &Path) -> Option<String> {
 ///
 /// # Errors
 /// [`CommandError`] if its address, token or key cannot be used.
-pub fn named(reach: &Reach) -> Result<Option<Target>, CommandError> {
+pub fn named_target(reach: &Reach) -> Result<Option<Target>, CommandError> {
     let coordinator_dir = coordinator_dir(reach.state.state_dir.as_deref());
     reach
         .coordinator
         .as_deref()
         .map(|text| Target::resolve(text, &coordinator_dir, &state_dir()))
-        .map(|target| target?.showing(&reach.state.certificates))
+        .map(|target| target?.with_certificates(&reach.state.certificates))
         .transpose()
 }
 
@@ -81,13 +81,13 @@ pub fn named(reach: &Reach) -> Result<Option<Target>, CommandError> {
 ///
 /// # Errors
 /// [`CommandError`] if its address, token or key cannot be used.
-pub fn usual(reach: &Reach) -> Result<Option<Target>, CommandError> {
+pub fn default_target(reach: &Reach) -> Result<Option<Target>, CommandError> {
     let coordinator_dir = coordinator_dir(reach.state.state_dir.as_deref());
     let target = match read_address(&coordinator_dir) {
         Some(address) => Target::resolve(&address, &coordinator_dir, &state_dir()).map(Some),
         None => Target::last_used(&state_dir()),
     };
-    target?.map(|target| target.showing(&reach.state.certificates)).transpose()
+    target?.map(|target| target.with_certificates(&reach.state.certificates)).transpose()
 }
 
 /// Returns the coordinator that the user named, or else the default one.
@@ -95,10 +95,10 @@ pub fn usual(reach: &Reach) -> Result<Option<Target>, CommandError> {
 /// # Errors
 /// [`CommandError`] if its address, token or key cannot be used.
 pub fn target(reach: &Reach) -> Result<Target, CommandError> {
-    if let Some(target) = named(reach)? {
+    if let Some(target) = named_target(reach)? {
         return Ok(target);
     }
-    usual(reach)?.ok_or_else(|| {
+    default_target(reach)?.ok_or_else(|| {
         CommandError::Input(
             "no coordinator is configured: name one with --coordinator or QUORATE_COORDINATOR, or start one with \
              `coordinator serve`"

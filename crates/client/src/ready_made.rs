@@ -1,6 +1,6 @@
 //! Embeds the ready-made jobs in the executable, so that they run from any directory.
 
-use job::{Beside, Contents};
+use job::{Attachment, AttachmentData};
 use program::job_file::{CheckedJob, UnusableJob};
 
 use crate::exit::CommandError;
@@ -34,9 +34,9 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// Parses and plans the ready-made job with this name. Returns `None` if there is no such job.
 pub fn checked(name: &str) -> Option<Result<CheckedJob, CommandError>> {
     let checked = CheckedJob::check(job(name)?, name, |wanted| {
-        let (Beside::Text(needed) | Beside::Bytes(needed) | Beside::Folder(needed)) = wanted;
-        let missing = || UnusableJob::Wrong(format!("{name} needs {needed}, which is not ready-made"));
-        file(needed).map(|text| Contents::Text(text.to_owned())).ok_or_else(missing)
+        let (Attachment::Text(needed) | Attachment::Bytes(needed) | Attachment::Directory(needed)) = wanted;
+        let missing = || UnusableJob::Invalid(format!("{name} needs {needed}, which is not ready-made"));
+        file(needed).map(|text| AttachmentData::Text(text.to_owned())).ok_or_else(missing)
     });
     Some(checked.map_err(CommandError::from))
 }

@@ -19,7 +19,7 @@ use wire::{
 use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, unexpected};
 use crate::{
     exit::CommandError,
-    report::{Part, WrittenReport},
+    report::{ReportPart, WrittenReport},
 };
 
 /// The results of a job, in order of arrival: its text, the report, the signed ballots and the outcomes of
@@ -38,21 +38,21 @@ pub struct ResultStream {
     /// Used to fetch long outcomes as blobs.
     connection: Connection,
     stream: Stream,
-    report: Json,
-    ballots: Json,
+    report: JsonSource,
+    ballots: JsonSource,
     /// The number of upcoming tasks that are known to have no outcome.
     absent: u64,
 }
 
 /// The unread part of the report or of the ballots.
-enum Json {
+enum JsonSource {
     /// The coordinator has this number of bytes still to send.
     Arriving(u64),
     /// This client generated the JSON itself.
-    Local(Vec<Part>),
+    Local(Vec<ReportPart>),
 }
 
-impl Json {
+impl JsonSource {
     async fn next_piece(&mut self, stream: &mut Stream) -> Result<Option<Vec<u8>>, CommandError> {
         let parts = match self {
             Self::Arriving(left_bytes) => return next_piece(stream, left_bytes).await,
@@ -61,9 +61,9 @@ impl Json {
         let mut piece = Vec::new();
         while let Some(part) = parts.first_mut() {
             match part {
-                Part::Bytes(bytes) => piece.append(bytes),
-                Part::File(file, _) => {
-                    file.take(PIECE_BYTES_MAX).read_to_end(&mut piece).map(drop).map_err(temporary)?;
+                ReportPart::Bytes(bytes) => piece.append(bytes),
+                ReportPart::File(file, _) => {
+                    file.take(PIECE_BYTES_MAX).read_to_end(&mut piece).map(drop).map_err(temp_file_error)?;
                 }
             }
             if !piece.is_empty() {
@@ -75,7 +75,7 @@ impl Json {
     }
 }
 
-pub(super) fn temporary(source: io::Error) -> CommandError {
+pub(super) fn temp_file_error(source: io::Error) -> CommandError {
     CommandError::File { action: "write the report in", path: tempfile::env::temp_dir(), source }
 }
 
@@ -86,7 +86,7 @@ impl ResultStream {
         (text, file, plan): (String, Option<Arc<str>>, Plan),
         written: WrittenReport,
     ) -> Self {
-        let (report, ballots) = (Json::Local(written.report), Json::Local(written.ballots));
+        let (report, ballots) = (JsonSource::Local(written.report), JsonSource::Local(written.ballots));
         Self {
             text,
             file,
@@ -101,17 +101,17 @@ impl ResultStream {
         }
     }
 
-    /// Waits up to `patience` for the response header, then reads the job's text.
+    /// Waits up to `timeout` for the response header, then reads the job's text.
     pub(super) async fn begin(
         connection: &Connection,
         mut stream: Stream,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Self, CommandError> {
-        let header = accepted(stream.reader.require_within(patience).await?)?;
-        Self::after(header, connection, stream).await
+        let header = accepted(stream.reader.require_within(timeout).await?)?;
+        Self::with_header(header, connection, stream).await
     }
 
-    pub(super) async fn after(
+    pub(super) async fn with_header(
         header: Response,
         connection: &Connection,
         mut stream: Stream,
@@ -143,8 +143,8 @@ impl ResultStream {
             connection: connection.clone(),
             stream,
             plan: None,
-            report: Json::Arriving(report_bytes),
-            ballots: Json::Arriving(ballots_bytes),
+            report: JsonSource::Arriving(report_bytes),
+            ballots: JsonSource::Arriving(ballots_bytes),
             absent: 0,
         })
     }
@@ -199,7 +199,7 @@ impl ResultStream {
     }
 
     /// Skips the upcoming tasks that are known to have no outcome, and returns their number.
-    pub fn pass_absent(&mut self) -> u64 {
+    pub fn skip_absent(&mut self) -> u64 {
         std::mem::take(&mut self.absent)
     }
 

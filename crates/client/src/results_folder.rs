@@ -18,7 +18,7 @@ use job::{
     plan::{AnswerCounts, Plan, ResultAssembler},
 };
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
-use wire::names::JobId;
+use wire::ids::JobId;
 
 use super::{Client, ResultStream, certificate::CertificateStream};
 use crate::exit::CommandError;
@@ -39,7 +39,7 @@ const FILE_BUFFER_BYTES: usize = 256 * 1024;
 
 /// Describes a results directory that has been written.
 #[derive(Debug)]
-pub struct Written {
+pub struct WrittenResults {
     pub folder: PathBuf,
     /// The new location of an earlier result that was in the way.
     pub moved_aside: Option<PathBuf>,
@@ -51,14 +51,14 @@ pub struct Written {
     pub has_refused_runs: bool,
     /// The first expressions that are false or refused, each with its number and its line in the value.
     pub first_failing: Vec<(u64, String)>,
-    pub value: Value,
+    pub value: ValueSummary,
     /// The offset of the outcomes in the certificate, if there is a certificate.
     outcomes_at: Option<u64>,
 }
 
 /// What the summary can say about a job's value.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Value {
+pub enum ValueSummary {
     /// No task was accepted.
     Nothing,
     /// Tasks were accepted, but their value has been removed for this reason.
@@ -71,7 +71,7 @@ pub enum Value {
 
 /// Whether more ballots may still arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Moment {
+pub enum JobPhase {
     /// Every task is decided, but the job is not finished. A request that is refused now may succeed shortly.
     Decided,
     /// The job is finished.
@@ -104,7 +104,7 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
 }
 
 /// The stream of a job's certificate, or the error from requesting it.
-pub type Asked = Result<CertificateStream, CommandError>;
+pub type PendingCertificate = Result<CertificateStream, CommandError>;
 
 /// Writes a job's results to `folder`, with its certificate if there is one.
 ///
@@ -112,10 +112,10 @@ pub type Asked = Result<CertificateStream, CommandError>;
 /// If the connection breaks or writing fails. `folder` is then unchanged.
 pub async fn collect(
     (client, job): (&Client, JobId),
-    (mut stream, certificate): (ResultStream, Asked),
+    (mut stream, certificate): (ResultStream, PendingCertificate),
     (plan, file): (&Plan, Option<&str>),
-    (folder, moment): (&Path, Moment),
-) -> Result<Written, CommandError> {
+    (folder, phase): (&Path, JobPhase),
+) -> Result<WrittenResults, CommandError> {
     check(folder)?;
     let damaged = |what: &str| CommandError::Broken(format!("the {what} is damaged"));
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
@@ -125,13 +125,13 @@ pub async fn collect(
     let report = write_report(&mut stream, partial.path()).await?;
     let mut certificate = match certificate {
         // The results are useful even without a certificate.
-        Err(CommandError::Refused(reason)) if moment == Moment::Over => {
+        Err(CommandError::Refused(reason)) if phase == JobPhase::Over => {
             eprintln!("no certificate is written: {reason}");
             None
         }
-        asked => {
+        pending => {
             let holds_outcomes = !plan.value_is_outcome();
-            Some(CertificateFile::begin((client, job), asked?, file, holds_outcomes, path).await?)
+            Some(CertificateFile::begin((client, job), pending?, file, holds_outcomes, path).await?)
         }
     };
     let outcomes_at = certificate.as_ref().map(CertificateFile::length_bytes);
@@ -142,7 +142,7 @@ pub async fn collect(
         let index = assembler.next_task();
         let limit_bytes = plan.outcome_bytes_max(index);
         let bytes = stream.next_outcome(limit_bytes).await?;
-        let absent = stream.pass_absent();
+        let absent = stream.skip_absent();
         is_anything_accepted |= bytes.is_some();
         if let Some(certificate) = &mut certificate {
             certificate.outcome(bytes.as_deref())?;
@@ -153,7 +153,7 @@ pub async fn collect(
             // Digits can be as large as everything else together, so write them without a copy.
             Some((_, Some(digits))) => assembler.push_text(digits, &mut value),
             Some((bytes, None)) => {
-                let outcome = Outcome::to_show(bytes, bytes.len());
+                let outcome = Outcome::decode_for_display(bytes, bytes.len());
                 let outcome = outcome.map_err(|error| damaged(&error.to_string()))?;
                 assembler.push(Some(&outcome), &mut value)
             }
@@ -169,12 +169,14 @@ pub async fn collect(
     let path = partial.path().join(VALUE_FILE);
     let first_failing = first_failing(&path, counts.false_count + counts.refused).map_err(failed)?;
     let value = if is_anything_accepted {
-        Value::read(&path).map_err(failed)?
+        ValueSummary::read(&path).map_err(failed)?
     } else {
         // An empty file would look like a value.
         fs::remove_file(path).map_err(failed)?;
         let accepted = report.verdicts.iter().find(|verdict| verdict.verdict == "accepted");
-        accepted.and_then(|verdict| verdict.reason.clone()).map_or(Value::Nothing, Value::Removed)
+        accepted
+            .and_then(|verdict| verdict.reason.clone())
+            .map_or(ValueSummary::Nothing, ValueSummary::Removed)
     };
     fs::write(partial.path().join("job.toml"), stream.text.as_bytes()).map_err(failed)?;
     if let Some(certificate) = certificate {
@@ -182,7 +184,7 @@ pub async fn collect(
     }
     let moved_aside = move_aside(folder).map_err(failed)?;
     fs::rename(partial.keep(), folder).map_err(failed)?;
-    Ok(Written {
+    Ok(WrittenResults {
         folder: folder.to_owned(),
         moved_aside,
         report,
@@ -216,12 +218,12 @@ fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>
 ///
 /// # Errors
 /// As [`collect`]. The directory is then unchanged.
-pub async fn renew(
-    written: Written,
+pub async fn finalise(
+    written: WrittenResults,
     (client, job): (&Client, JobId),
-    (mut stream, certificate): (ResultStream, Asked),
+    (mut stream, certificate): (ResultStream, PendingCertificate),
     (plan, file): (&Plan, Option<&str>),
-) -> Result<Option<Written>, CommandError> {
+) -> Result<Option<WrittenResults>, CommandError> {
     let folder = &written.folder;
     let failed = |source| CommandError::File { action: "write", path: folder.clone(), source };
     let Some(outcomes_at) = written.outcomes_at.filter(|_| is_report_of(folder, &written.report)) else {
@@ -235,8 +237,8 @@ pub async fn renew(
     let holds_outcomes = !plan.value_is_outcome();
     let mut certificate =
         CertificateFile::begin((client, job), certificate?, file, holds_outcomes, path).await?;
-    certificate.outcomes_of(&folder.join(CERTIFICATE_FILE), outcomes_at)?;
-    if report.accepted != written.report.accepted || !certificate.finish_with_these()? {
+    certificate.copy_outcomes(&folder.join(CERTIFICATE_FILE), outcomes_at)?;
+    if report.accepted != written.report.accepted || !certificate.try_finish()? {
         return Ok(None);
     }
     // Each rename is atomic, and both the old and the new files are valid for the value.
@@ -244,7 +246,7 @@ pub async fn renew(
     for name in names.into_iter().filter(|name| partial.path().join(name).exists()) {
         fs::rename(partial.path().join(name), folder.join(name)).map_err(failed)?;
     }
-    Ok(Some(Written { report, ..written }))
+    Ok(Some(WrittenResults { report, ..written }))
 }
 
 /// Returns whether the directory still holds this job's report. Another job may have replaced it.
@@ -255,7 +257,7 @@ fn is_report_of(folder: &Path, report: &JobReport) -> bool {
     read.is_ok() && String::from_utf8_lossy(&head).contains(&report.job_id)
 }
 
-impl Value {
+impl ValueSummary {
     fn read(path: &Path) -> std::io::Result<Self> {
         if fs::metadata(path)?.len() > VALUE_SHOWN_BYTES_MAX {
             return Ok(Self::Long);

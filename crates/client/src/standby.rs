@@ -1,7 +1,7 @@
 //! Streams a coordinator's ledger and fetches its blobs, to keep a standby's copy up to date.
 
 use bytes::Bytes;
-use record::stretch::{STRETCH_BYTES_MAX, Stretch};
+use record::segment::{LedgerSegment, SEGMENT_BYTES_MAX};
 use tracing::warn;
 use transport::{
     Opening, Stream,
@@ -10,12 +10,12 @@ use transport::{
 use wire::{
     codec,
     digest::Digest,
+    ids::JobId,
     merkle::TreeRoot,
     message::{BlobName, BlobReply, BlobRequest, Request, Response},
-    names::JobId,
 };
 
-use super::{ANSWER_TIMEOUT, Client, OLDER, accepted, unexpected};
+use super::{ANSWER_TIMEOUT, Client, OLDER_VERSION_MESSAGE, accepted, unexpected};
 use crate::exit::CommandError;
 
 /// A stream of ledger segments.
@@ -76,20 +76,20 @@ impl LedgerStream {
     ///
     /// # Errors
     /// If the connection breaks, or the coordinator's ledger does not extend the copy.
-    pub async fn next(&mut self) -> Result<Stretch, CommandError> {
+    pub async fn next(&mut self) -> Result<LedgerSegment, CommandError> {
         let Self { stream, is_answered } = self;
         let response = match stream.reader.next().await? {
             Some(response) => response,
             None if *is_answered => return Err(CommandError::Broken("the stream ended".to_owned())),
-            None => return Err(CommandError::Refused(OLDER.to_owned())),
+            None => return Err(CommandError::Refused(OLDER_VERSION_MESSAGE.to_owned())),
         };
         *is_answered = true;
         match accepted(response)? {
             Response::Stretch { length_bytes } => {
                 let bytes =
-                    stream.reader.exact_bytes(length_bytes, STRETCH_BYTES_MAX, ANSWER_TIMEOUT).await?;
-                let stretch = codec::decode("stretch of a ledger", &bytes, bytes.len());
-                stretch.map_err(|error| CommandError::Broken(error.to_string()))
+                    stream.reader.exact_bytes(length_bytes, SEGMENT_BYTES_MAX, ANSWER_TIMEOUT).await?;
+                let segment = codec::decode("stretch of a ledger", &bytes, bytes.len());
+                segment.map_err(|error| CommandError::Broken(error.to_string()))
             }
             other => Err(unexpected(&other)),
         }

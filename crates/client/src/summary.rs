@@ -6,11 +6,11 @@ use std::{fmt::Write as _, time::Duration};
 use job::strict_toml::quoted;
 use record::report::{AuditsReport, DissenterReport};
 use serde_json::json;
-use wire::{names::JobId, v1::RETIRED_RESULT};
+use wire::{ids::JobId, v1::RETIRED_RESULT};
 
 use super::{
     job_name::short,
-    results_folder::{REPORT_FILE, VALUE_FILE, Value, Written},
+    results_folder::{REPORT_FILE, VALUE_FILE, ValueSummary, WrittenResults},
 };
 
 pub fn print_detached(name: &str, id: JobId, as_json: bool) {
@@ -22,7 +22,7 @@ pub fn print_detached(name: &str, id: JobId, as_json: bool) {
     }
 }
 
-pub fn print(written: &Written, elapsed: Duration, as_json: bool) {
+pub fn print(written: &WrittenResults, elapsed: Duration, as_json: bool) {
     if as_json {
         println!("{}", to_json(written, elapsed));
     } else {
@@ -30,7 +30,7 @@ pub fn print(written: &Written, elapsed: Duration, as_json: bool) {
     }
 }
 
-fn to_json(written: &Written, elapsed: Duration) -> serde_json::Value {
+fn to_json(written: &WrittenResults, elapsed: Duration) -> serde_json::Value {
     let report = &written.report;
     let counts = &written.counts;
     json!({
@@ -60,11 +60,11 @@ fn to_json(written: &Written, elapsed: Duration) -> serde_json::Value {
         },
         "output": written.folder,
         "moved_aside": written.moved_aside,
-        "no_value": if let Value::Removed(why) = &written.value { Some(why) } else { None },
+        "no_value": if let ValueSummary::Removed(why) = &written.value { Some(why) } else { None },
     })
 }
 
-fn to_text(written: &Written, elapsed: Duration) -> String {
+fn to_text(written: &WrittenResults, elapsed: Duration) -> String {
     let report = &written.report;
     let mut text = String::new();
     let status = match report.refused_runs {
@@ -119,9 +119,9 @@ fn to_text(written: &Written, elapsed: Duration) -> String {
 }
 
 /// Lists the first expressions that are false or refused, and the first runs that were refused.
-fn write_failures(text: &mut String, written: &Written) {
+fn write_failures(text: &mut String, written: &WrittenResults) {
     const STDERR_LINES: usize = 5;
-    let Written { report, counts, first_failing, .. } = written;
+    let WrittenResults { report, counts, first_failing, .. } = written;
     for (number, line) in first_failing {
         let (answer, expression) = line.split_once('\t').unwrap_or((line, ""));
         let _ = writeln!(text, "  expression {number}, `{}`: {answer}", quoted(expression));
@@ -140,16 +140,18 @@ fn write_failures(text: &mut String, written: &Written) {
 }
 
 /// Formats the value and its location. This is printed as soon as the value is written.
-pub fn value_text(written: &Written) -> String {
+pub fn value_text(written: &WrittenResults) -> String {
     let folder = &written.folder;
     let path = folder.join(VALUE_FILE);
     match &written.value {
-        Value::Nothing => {
+        ValueSummary::Nothing => {
             format!("no value: no task was accepted\nwritten: {}", folder.join(REPORT_FILE).display())
         }
-        Value::Removed(why) => format!("no value: {why}\nwritten: {}", folder.join(REPORT_FILE).display()),
-        Value::Line(line) => format!("value: {line}\nwritten: {}", path.display()),
-        Value::Long => format!("written: {}", path.display()),
+        ValueSummary::Removed(why) => {
+            format!("no value: {why}\nwritten: {}", folder.join(REPORT_FILE).display())
+        }
+        ValueSummary::Line(line) => format!("value: {line}\nwritten: {}", path.display()),
+        ValueSummary::Long => format!("written: {}", path.display()),
     }
 }
 

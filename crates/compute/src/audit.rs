@@ -15,24 +15,26 @@
 //! `kinds/digits/audit/mod.rs` derives the relations that these integers must satisfy, and the probability
 //! that wrong digits pass.
 //!
-//! Every defect in an outcome or a witness is reported as [`Finding::Failed`].
+//! Every defect in an outcome or a witness is reported as [`AuditFinding::Failed`].
 
 use job::task::Task;
 use wire::formula::Formula;
 
 use crate::{
     control::{Cancelled, Control},
-    kinds::{self, Challenge, Stop},
+    kinds::{self, AuditAbort, Challenge},
 };
 
 pub use crate::{
     constants::{Witness, WitnessPart},
-    kinds::{AuditFault, Processor, SeriesSums, Strength},
+    kinds::{AuditFault, CpuSeriesSums, SeriesSums, Strength},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Finding {
-    Passed { strength: Strength },
+pub enum AuditFinding {
+    Passed {
+        strength: Strength,
+    },
     /// The outcome or its witness is wrong.
     Failed(AuditFault),
 }
@@ -63,7 +65,7 @@ pub fn witness_bytes_max(task: &Task, formula: Formula) -> u64 {
 ///
 /// # Errors
 /// [`AuditError`] if the audit is cancelled or cannot run on this machine. A wrong outcome or witness is not
-/// an error, but [`Finding::Failed`].
+/// an error, but [`AuditFinding::Failed`].
 pub fn audit(
     task: &Task,
     formula: Formula,
@@ -71,30 +73,37 @@ pub fn audit(
     witness: Option<&[u8]>,
     seed: &[u8; 32],
     control: &Control,
-) -> Result<Finding, AuditError> {
-    audit_by(&Processor, task, formula, (outcome, witness.as_ref().map(std::slice::from_ref)), seed, control)
+) -> Result<AuditFinding, AuditError> {
+    audit_with(
+        &CpuSeriesSums,
+        task,
+        formula,
+        (outcome, witness.as_ref().map(std::slice::from_ref)),
+        seed,
+        control,
+    )
 }
 
 /// Like [`audit`], but `sums` evaluates the series, and the witness is either one slice or the slices of
-/// [`Witness::pieces`].
+/// [`Witness::slices`].
 ///
 /// # Errors
 /// The same as for [`audit`].
-pub fn audit_by(
+pub fn audit_with(
     sums: &dyn SeriesSums,
     task: &Task,
     formula: Formula,
     (outcome, witness): (&[u8], Option<&[&[u8]]>),
     seed: &[u8; 32],
     control: &Control,
-) -> Result<Finding, AuditError> {
+) -> Result<AuditFinding, AuditError> {
     control.check()?;
     let outcome_bytes_max = usize::try_from(task.outcome_bytes_max()).unwrap_or(usize::MAX);
     let challenge = Challenge { formula, outcome, outcome_bytes_max, witness, seed, sums, control };
     match kinds::of(task).audit(&challenge) {
-        Ok(strength) => Ok(Finding::Passed { strength }),
-        Err(Stop::Fault(fault)) => Ok(Finding::Failed(fault)),
-        Err(Stop::Cancelled(cancelled)) => Err(cancelled.into()),
-        Err(Stop::Impossible(reason)) => Err(AuditError::Impossible(reason)),
+        Ok(strength) => Ok(AuditFinding::Passed { strength }),
+        Err(AuditAbort::Fault(fault)) => Ok(AuditFinding::Failed(fault)),
+        Err(AuditAbort::Cancelled(cancelled)) => Err(cancelled.into()),
+        Err(AuditAbort::Impossible(reason)) => Err(AuditError::Impossible(reason)),
     }
 }

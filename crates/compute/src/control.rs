@@ -11,7 +11,7 @@ use std::{
 
 use rug::Integer;
 
-use crate::{checkpoint::Checkpoints, multiplier::Multiplier, programs::Programs};
+use crate::{checkpoint::Checkpoints, multiplier::Multiplier, programs::ProgramRunner};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the computation was cancelled")]
@@ -74,28 +74,28 @@ pub enum Interrupted {
 
 /// Injects a fault: flips one bit of a result before the result is checked, as faulty hardware would.
 ///
-/// Tests and operators use a drill to confirm that each check in the engine detects a fault. With `noticed`
+/// Tests and operators use a drill to confirm that each check in the engine detects a fault. With `checks_enabled`
 /// set to false the engine's own checks are disabled, so the fault reaches the vote or an audit. A default
 /// [`Control`] has no drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FaultDrill {
     pub site: Site,
     /// The index, from 0, of the result to corrupt among those at `site`.
-    pub number: u64,
+    pub result_index: u64,
     /// The index of the bit to flip, from the least significant bit and modulo the result's bit length.
     pub bit: u64,
     /// Whether the retry is corrupted too.
     pub repeats: bool,
     /// Whether the engine's own checks are enabled.
-    pub noticed: bool,
+    pub checks_enabled: bool,
 }
 
 /// A handle shared by a computation and its caller. Clones refer to the same state.
 #[derive(Debug, Clone, Default)]
-pub struct Control(Arc<State>);
+pub struct Control(Arc<ControlState>);
 
 #[derive(Debug, Default)]
-struct State {
+struct ControlState {
     cancelled: AtomicBool,
     permille: AtomicU16,
     phases: Mutex<Vec<Phase>>,
@@ -106,8 +106,8 @@ struct State {
     checkpoints: OnceLock<Checkpoints>,
     multiplier: OnceLock<Arc<dyn Multiplier>>,
     /// The number of products that `multiplier` computed.
-    multiplied: AtomicU64,
-    programs: OnceLock<Arc<dyn Programs>>,
+    offloaded_products: AtomicU64,
+    programs: OnceLock<Arc<dyn ProgramRunner>>,
 }
 
 /// A named part of a computation.
@@ -120,12 +120,12 @@ pub struct Phase {
 
 impl Control {
     pub fn with_drill(drill: FaultDrill) -> Self {
-        Self(Arc::new(State { drill: Some(drill), ..State::default() }))
+        Self(Arc::new(ControlState { drill: Some(drill), ..ControlState::default() }))
     }
 
     /// Makes computations that support checkpoints write them and resume from them. Only the first call has
     /// an effect.
-    pub fn keep_checkpoints(&self, checkpoints: Checkpoints) {
+    pub fn set_checkpoints(&self, checkpoints: Checkpoints) {
         let _ = self.0.checkpoints.set(checkpoints);
     }
 
@@ -135,7 +135,7 @@ impl Control {
 
     /// Offloads big-integer products to `multiplier` when it is faster than the CPU. Only the first call has
     /// an effect.
-    pub fn multiply_by(&self, multiplier: Arc<dyn Multiplier>) {
+    pub fn set_multiplier(&self, multiplier: Arc<dyn Multiplier>) {
         let _ = self.0.multiplier.set(multiplier);
     }
 
@@ -143,21 +143,21 @@ impl Control {
         self.0.multiplier.get().map(|multiplier| &**multiplier)
     }
 
-    pub(crate) fn note_multiplied(&self) {
-        self.0.multiplied.fetch_add(1, Ordering::Relaxed);
+    pub(crate) fn count_offloaded_product(&self) {
+        self.0.offloaded_products.fetch_add(1, Ordering::Relaxed);
     }
 
     /// The number of products that the [`Multiplier`] has computed.
-    pub fn multiplied(&self) -> u64 {
-        self.0.multiplied.load(Ordering::Relaxed)
+    pub fn offloaded_products(&self) -> u64 {
+        self.0.offloaded_products.load(Ordering::Relaxed)
     }
 
     /// Sets the runner for user programs. Only the first call has an effect.
-    pub fn run_programs_by(&self, programs: Arc<dyn Programs>) {
+    pub fn set_program_runner(&self, programs: Arc<dyn ProgramRunner>) {
         let _ = self.0.programs.set(programs);
     }
 
-    pub(crate) fn programs(&self) -> Option<&dyn Programs> {
+    pub(crate) fn programs(&self) -> Option<&dyn ProgramRunner> {
         self.0.programs.get().map(|programs| &**programs)
     }
 
@@ -209,36 +209,36 @@ impl Control {
         self.0.results.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn note_failed_check(&self) {
+    pub(crate) fn count_failed_check(&self) {
         self.0.failed_checks.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Counts a result at `site`. Returns the bit to flip if the drill targets this result.
-    pub(crate) fn next_result(&self, site: Site) -> Option<u64> {
+    pub(crate) fn next_drill_bit(&self, site: Site) -> Option<u64> {
         let drill = self.0.drill.as_ref().filter(|drill| drill.site == site)?;
         let number = self.0.results.fetch_add(1, Ordering::Relaxed);
-        (number == drill.number).then_some(drill.bit)
+        (number == drill.result_index).then_some(drill.bit)
     }
 
     /// Returns whether the drill disables all checks.
-    pub(crate) fn is_blind(&self) -> bool {
-        self.0.drill.as_ref().is_some_and(|drill| !drill.noticed)
+    pub(crate) fn checks_disabled(&self) -> bool {
+        self.0.drill.as_ref().is_some_and(|drill| !drill.checks_enabled)
     }
 
-    /// Flips a bit of `result` if the drill requires it. `bit` is the value that [`Control::next_result`]
+    /// Flips a bit of `result` if the drill requires it. `bit` is the value that [`Control::next_drill_bit`]
     /// returned for this result.
-    pub(crate) fn spoil(&self, bit: Option<u64>, is_repetition: bool, result: &mut Integer) {
+    pub(crate) fn inject_fault(&self, bit: Option<u64>, is_retry: bool, result: &mut Integer) {
         let (Some(bit), Some(drill)) = (bit, &self.0.drill) else { return };
-        if !is_repetition || drill.repeats {
-            turn_over(bit, result);
+        if !is_retry || drill.repeats {
+            flip_bit(bit, result);
         }
     }
 }
 
 /// Flips the bit with index `bit` modulo the bit length of `number`.
-pub(crate) fn turn_over(bit: u64, number: &mut Integer) {
+pub(crate) fn flip_bit(bit: u64, number: &mut Integer) {
     let length = u64::from(number.significant_bits()).max(1);
-    let place = u32::try_from(bit % length).unwrap_or(0);
-    let is_set = number.get_bit(place);
-    number.set_bit(place, !is_set);
+    let bit_index = u32::try_from(bit % length).unwrap_or(0);
+    let is_set = number.get_bit(bit_index);
+    number.set_bit(bit_index, !is_set);
 }

@@ -13,8 +13,8 @@ pub trait Multiplier: Debug + Send + Sync {
     fn products(&self, common: &[u64], factors: [&[u64]; 2]) -> Option<[Vec<u64>; 2]>;
 
     /// Reports that the last product was wrong. The CPU recomputes it.
-    fn was_wrong(&self);
+    fn report_wrong_product(&self);
 
     /// Frees the resources cached for further products. Called when the computation ends.
-    fn rest(&self);
+    fn release(&self);
 }

@@ -4,17 +4,17 @@ use std::{fmt::Debug, sync::Arc};
 
 use job::{
     outcome::Outcome,
-    programs::{Bounds, Code, Files, Input, Told},
+    programs::{Bounds, Code, ProgramFiles, RunInput, RunReport},
 };
 use wire::digest::Digest;
 
 /// Runs programs for the tasks of one job.
-pub trait Programs: Debug + Send + Sync {
+pub trait ProgramRunner: Debug + Send + Sync {
     /// Returns the job's files, identified by `digest`.
     ///
     /// # Errors
     /// [`NotRun`] if the files are unavailable.
-    fn files(&self, digest: Digest) -> Result<Arc<Files>, NotRun>;
+    fn files(&self, digest: Digest) -> Result<Arc<ProgramFiles>, NotRun>;
 
     /// Returns the accepted outcome of another task of the same job.
     ///
@@ -30,9 +30,9 @@ pub trait Programs: Debug + Send + Sync {
         &self,
         code: &Code,
         bounds: Bounds,
-        runs: Vec<Input>,
+        runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
-    ) -> Result<Vec<Told>, NotRun>;
+    ) -> Result<Vec<RunReport>, NotRun>;
 }
 
 /// Why a program did not run.

@@ -7,7 +7,7 @@ use record::{
     state::{RuleViolation, State},
 };
 use vote::{Input, Machine, Output, Rejected};
-use wire::{ballot::Ballot, bundle::Said};
+use wire::{ballot::Ballot, bundle::BundleItem};
 
 /// Turns inputs into outputs, as [`Machine`] does.
 pub trait Decider {
@@ -18,7 +18,7 @@ pub trait Decider {
     fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected>;
     /// Announces ballots that arrived under one signature, before each is passed to [`Decider::handle`]. The
     /// real state machine handles ballots individually and ignores this call.
-    fn bundle_arrives(&mut self, _ballots: &[Said<Ballot>]) {}
+    fn bundle_arrives(&mut self, _ballots: &[BundleItem<Ballot>]) {}
     /// See [`Machine::handle_timeout`].
     fn handle_timeout(&mut self, now_ms: u64);
     /// See [`Machine::next_timeout_ms`].

@@ -2,7 +2,7 @@
 //! itself. It holds back each message until the entries that the message depends on are durable.
 //!
 //! The coordinator runs a [`Driver`] on its disk and QUIC, and the simulator runs one on a faulty disk and
-//! network. The caller feeds in the inputs, executes the resulting [`Step`]s, and ends each round with
+//! network. The caller feeds in the inputs, executes the resulting [`DriverStep`]s, and ends each round with
 //! [`Driver::commit`] and [`Driver::send_next`].
 //!
 //! # What survives a crash
@@ -28,20 +28,20 @@ use vote::{Input, Machine, Output, Rejected, Takeover};
 use wire::identity::NodeId;
 
 pub use decider::Decider;
-pub use gate::{Batch, Log};
+pub use gate::{CommitBatch, Log};
 pub use orders::{Order, Orders, Peers};
 
-use gate::{Gate, Haste};
+use gate::{CommitQueue, Urgency};
 use orders::Outboxes;
 
 /// An action for the caller to execute now.
 #[derive(Debug)]
-pub enum Step<Answer> {
-    /// An output of the vote. The caller must pass a record to [`Driver::write_down`] before it polls the
+pub enum DriverStep<Answer> {
+    /// An output of the vote. The caller must pass a record to [`Driver::append`] before it polls the
     /// next step.
     Output(Output),
     /// A value that was passed to [`Driver::when_durable`].
-    Answer(Answer),
+    Deferred(Answer),
 }
 
 /// Runs a vote. `Answer` is the type of the caller's own deferred actions, `Lease` is the lease message for
@@ -49,14 +49,14 @@ pub enum Step<Answer> {
 #[derive(Debug)]
 pub struct Driver<D, Answer, Lease, Beside> {
     decider: D,
-    gate: Gate<Step<Answer>, Beside>,
+    queue: CommitQueue<DriverStep<Answer>, Beside>,
     outboxes: Outboxes<Lease>,
 }
 
 impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside> {
     /// Creates a driver for a vote that has received no input yet.
     pub fn new(decider: D) -> Self {
-        Self { decider, gate: Gate::default(), outboxes: Outboxes::default() }
+        Self { decider, queue: CommitQueue::default(), outboxes: Outboxes::default() }
     }
 
     /// Returns the vote's state machine. It may be ahead of the durable entries.
@@ -72,7 +72,7 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
     ///
     /// # Errors
     /// Fails if the vote rejects the input.
-    pub fn tell(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
+    pub fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match &input {
             Input::WorkerJoined { worker, .. } => self.outboxes.open(*worker),
             Input::WorkerLost { worker } => self.outboxes.close(worker),
@@ -83,7 +83,7 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
 
     /// Returns the time of the next timeout.
     pub fn next_timeout_ms(&self) -> Option<u64> {
-        let timeouts = [self.decider.next_timeout_ms(), self.gate.due_ms(), self.outboxes.due_ms()];
+        let timeouts = [self.decider.next_timeout_ms(), self.queue.due_ms(), self.outboxes.due_ms()];
         timeouts.into_iter().flatten().min()
     }
 
@@ -94,78 +94,78 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
     }
 
     /// Returns the next step that is ready, if any.
-    pub fn next_step(&mut self) -> Option<Step<Answer>> {
+    pub fn next_step(&mut self) -> Option<DriverStep<Answer>> {
         loop {
-            if let Some(step) = self.gate.next_free() {
+            if let Some(step) = self.queue.next_ready() {
                 return Some(step);
             }
             let output = self.decider.poll_output()?;
-            let haste = match output {
+            let urgency = match output {
                 Output::Record(_)
                 | Output::Lease { .. }
                 | Output::Cancel { .. }
                 | Output::Fetch { .. }
-                | Output::Obtain { .. }
-                | Output::Note { .. } => return Some(Step::Output(output)),
+                | Output::FetchEvidence { .. }
+                | Output::LivenessChanged { .. } => return Some(DriverStep::Output(output)),
                 // A late acknowledgement only makes the worker retain its ballot a little longer.
-                Output::Counted { .. } | Output::Announce { .. } => Haste::None,
+                Output::Counted { .. } | Output::Announce { .. } => Urgency::Lazy,
                 Output::Correct { .. }
                 | Output::Quarantine { .. }
                 | Output::Readmit { .. }
-                | Output::JobOver { .. } => Haste::Soon,
+                | Output::JobOver { .. } => Urgency::Urgent,
             };
-            self.gate.line_up(Step::Output(output), haste);
+            self.queue.defer(DriverStep::Output(output), urgency);
         }
     }
 
     /// Appends an entry. Steps that are deferred from now on wait until it is durable.
-    pub fn write_down(&mut self, entry: Entry) {
-        self.gate.write_down(entry);
+    pub fn append(&mut self, entry: Entry) {
+        self.queue.append(entry);
     }
 
     /// Returns the extra data of the next commit, which is written atomically with its entries.
-    pub fn beside(&mut self) -> &mut Beside {
-        self.gate.beside()
+    pub fn extra_data(&mut self) -> &mut Beside {
+        self.queue.extra_data()
     }
 
     /// Returns `answer` as a step once all earlier entries are durable, and makes their commit urgent.
     pub fn when_durable(&mut self, answer: Answer) {
-        self.gate.line_up(Step::Answer(answer), Haste::Soon);
+        self.queue.defer(DriverStep::Deferred(answer), Urgency::Urgent);
     }
 
     /// Like [`Driver::when_durable`], but does not make the commit urgent.
-    pub fn when_durable_by_itself(&mut self, answer: Answer) {
-        self.gate.line_up(Step::Answer(answer), Haste::None);
+    pub fn when_durable_lazily(&mut self, answer: Answer) {
+        self.queue.defer(DriverStep::Deferred(answer), Urgency::Lazy);
     }
 
     /// Makes the pending entries due without waiting for more to batch.
-    pub fn hurry(&mut self) {
-        self.gate.hurry();
+    pub fn make_urgent(&mut self) {
+        self.queue.make_urgent();
     }
 
     /// Submits the pending batch to the log if it is due. Returns whether the log accepted a batch.
     pub fn commit(&mut self, log: &mut impl Log<Beside>, now_ms: u64) -> bool {
-        self.gate.commit(log, now_ms)
+        self.queue.commit(log, now_ms)
     }
 
     /// Reports that the first `batches` batches are durable.
-    pub fn durable(&mut self, batches: u64) {
-        self.gate.durable(batches);
+    pub fn mark_durable(&mut self, batches: u64) {
+        self.queue.mark_durable(batches);
     }
 
     /// Returns whether no entry, step or order is pending.
-    pub fn is_settled(&self) -> bool {
-        self.gate.is_settled() && self.outboxes.due_ms().is_none()
+    pub fn is_idle(&self) -> bool {
+        self.queue.is_idle() && self.outboxes.due_ms().is_none()
     }
 
     /// Returns the number of steps that wait for the log.
     pub fn waiting(&self) -> usize {
-        self.gate.waiting()
+        self.queue.waiting()
     }
 
     /// Returns whether the caller may feed more inputs. If not, it must wait for a commit.
-    pub fn has_room(&self) -> bool {
-        self.gate.has_room()
+    pub fn has_capacity(&self) -> bool {
+        self.queue.has_capacity()
     }
 
     /// Queues an order for a worker, to be sent at the end of this round. Drops the order if the worker is

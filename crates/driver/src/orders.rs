@@ -12,7 +12,7 @@ use std::{
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId};
 
 /// How long an acknowledgement waits for other orders.
-const PATIENCE_MS: u64 = 50;
+const ACK_DELAY_MS: u64 = 50;
 /// This many pending acknowledgements are sent without waiting.
 const COUNTED_WAITING_MAX: usize = 64;
 
@@ -74,14 +74,14 @@ pub(crate) struct Outboxes<Lease> {
     /// The workers whose orders are sent at the end of this round.
     urgent: BTreeSet<NodeId>,
     /// The workers whose orders may wait until `due_ms`.
-    patient: BTreeSet<NodeId>,
+    delayed: BTreeSet<NodeId>,
     due_ms: Option<u64>,
 }
 
 impl<Lease> Default for Outboxes<Lease> {
     fn default() -> Self {
-        let (urgent, patient) = (BTreeSet::new(), BTreeSet::new());
-        Self { workers: BTreeMap::new(), urgent, patient, due_ms: None }
+        let (urgent, delayed) = (BTreeSet::new(), BTreeSet::new());
+        Self { workers: BTreeMap::new(), urgent, delayed, due_ms: None }
     }
 }
 
@@ -94,14 +94,14 @@ impl<Lease> Outboxes<Lease> {
 
     pub(crate) fn close(&mut self, worker: &NodeId) {
         self.workers.remove(worker);
-        self.settle(worker);
+        self.unschedule(worker);
     }
 
     pub(crate) fn add(&mut self, worker: NodeId, order: Order<Lease>) {
         let Some(orders) = self.workers.get_mut(&worker) else { return };
-        let is_patient = matches!(order, Order::Counted(_)) && orders.counted.len() + 1 < COUNTED_WAITING_MAX;
+        let may_wait = matches!(order, Order::Counted(_)) && orders.counted.len() + 1 < COUNTED_WAITING_MAX;
         orders.add(order);
-        let waiting = if is_patient { &mut self.patient } else { &mut self.urgent };
+        let waiting = if may_wait { &mut self.delayed } else { &mut self.urgent };
         waiting.insert(worker);
     }
 
@@ -112,24 +112,24 @@ impl<Lease> Outboxes<Lease> {
 
     /// Removes and returns the due orders of one worker.
     pub(crate) fn next_due(&mut self, now_ms: u64) -> Option<(NodeId, Orders<Lease>)> {
-        if !self.patient.is_empty() {
-            let due_ms = *self.due_ms.get_or_insert(now_ms + PATIENCE_MS);
+        if !self.delayed.is_empty() {
+            let due_ms = *self.due_ms.get_or_insert(now_ms + ACK_DELAY_MS);
             // Delayed orders are also due if the clock has moved backwards.
-            if !(due_ms.saturating_sub(PATIENCE_MS)..due_ms).contains(&now_ms) {
-                self.urgent.append(&mut self.patient);
+            if !(due_ms.saturating_sub(ACK_DELAY_MS)..due_ms).contains(&now_ms) {
+                self.urgent.append(&mut self.delayed);
             }
         }
         let worker = self.urgent.pop_first()?;
-        self.settle(&worker);
+        self.unschedule(&worker);
         let orders = mem::take(self.workers.get_mut(&worker)?);
         Some((worker, orders))
     }
 
     /// Removes a worker from the urgent and delayed sets.
-    fn settle(&mut self, worker: &NodeId) {
+    fn unschedule(&mut self, worker: &NodeId) {
         self.urgent.remove(worker);
-        self.patient.remove(worker);
-        if self.patient.is_empty() {
+        self.delayed.remove(worker);
+        if self.delayed.is_empty() {
             self.due_ms = None;
         }
     }
@@ -137,14 +137,14 @@ impl<Lease> Outboxes<Lease> {
 
 #[cfg(test)]
 mod tests {
-    use wire::names::TaskId;
+    use wire::ids::TaskId;
 
     use super::*;
 
     const WORKER: NodeId = NodeId([7; 32]);
 
     fn replica(index: u64) -> ReplicaId {
-        ReplicaId { job: wire::names::JobId([1; 16]), index, task: TaskId(Digest([2; 32])), number: 0 }
+        ReplicaId { job: wire::ids::JobId([1; 16]), index, task: TaskId(Digest([2; 32])), number: 0 }
     }
 
     fn counted(index: u64) -> Order<()> {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn that_a_ballot_is_counted_waits_for_something_worth_a_message_or_for_many_others() {
+    fn an_acknowledgement_waits_for_an_urgent_order_or_a_full_batch() {
         let mut outboxes = Outboxes::default();
         outboxes.add(WORKER, counted(0));
         assert!(outboxes.next_due(0).is_none(), "the worker is not connected");
@@ -168,13 +168,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_patient_leaves_in_the_end_and_not_over_a_new_connection() {
+    fn delayed_orders_are_sent_after_the_delay_but_not_on_a_new_connection() {
         let mut outboxes = Outboxes::default();
         outboxes.open(WORKER);
         outboxes.add(WORKER, counted(0));
         assert!(outboxes.next_due(0).is_none());
-        assert_eq!(outboxes.due_ms(), Some(PATIENCE_MS));
-        assert!(outboxes.next_due(PATIENCE_MS).is_some());
+        assert_eq!(outboxes.due_ms(), Some(ACK_DELAY_MS));
+        assert!(outboxes.next_due(ACK_DELAY_MS).is_some());
         outboxes.add(WORKER, counted(1));
         outboxes.open(WORKER);
         assert!(outboxes.next_due(1000).is_none() && outboxes.due_ms().is_none());

@@ -41,7 +41,7 @@ impl ParseError {
         let start = floor_boundary(text, self.span.start);
         let end = floor_boundary(text, self.span.end).max(start);
         let before: Vec<char> = printable(text[..start].chars().rev().take(WINDOW_CHARS + 1));
-        let place: Vec<char> = printable(text[start..end].chars().take(WINDOW_CHARS + 1));
+        let marked: Vec<char> = printable(text[start..end].chars().take(WINDOW_CHARS + 1));
         let after: Vec<char> = printable(text[end..].chars().take(WINDOW_CHARS + 1));
 
         let mut line = String::new();
@@ -53,8 +53,8 @@ impl ParseError {
         } else {
             line.extend(before.iter().rev());
         }
-        line.extend(place.iter().take(WINDOW_CHARS));
-        if place.len() > WINDOW_CHARS {
+        line.extend(marked.iter().take(WINDOW_CHARS));
+        if marked.len() > WINDOW_CHARS {
             line.push('…');
         } else {
             line.extend(after.iter().take(WINDOW_CHARS));
@@ -62,7 +62,7 @@ impl ParseError {
                 line.push('…');
             }
         }
-        let carets = place.len().clamp(1, WINDOW_CHARS);
+        let carets = marked.len().clamp(1, WINDOW_CHARS);
         let mut shown = format!("error: {}\n  |\n", self.message);
         // Writing to a `String` cannot fail.
         let _ = write!(shown, "  | {line}\n  | {:lead$}{}", "", "^".repeat(carets));

@@ -67,26 +67,28 @@ pub fn read_integers<A: IntegerAlgebra>(
     text: &str,
     algebra: &mut A,
 ) -> Option<IntegerReading<A::Number, A::Truth>> {
-    if text.len() > EXPRESSION_BYTES_MAX || (text.len() > SHORT_BYTES_MAX && !is_familiar(text.as_bytes())) {
+    if text.len() > EXPRESSION_BYTES_MAX
+        || (text.len() > SHORT_BYTES_MAX && !has_only_supported_bytes(text.as_bytes()))
+    {
         return None;
     }
-    let mut reader = Reader { bytes: text.as_bytes(), at: 0, depth: 0, algebra };
+    let mut reader = IntegerParser { bytes: text.as_bytes(), at: 0, depth: 0, algebra };
     reader.skip_space();
     let operand = reader.expression(0)?;
     if reader.at < reader.bytes.len() {
         return None;
     }
     Some(match operand {
-        Operand::Number(number) => IntegerReading::Value(number),
-        Operand::Truth { truth, .. } => IntegerReading::Claim(truth),
+        IntegerOperand::Number(number) => IntegerReading::Value(number),
+        IntegerOperand::Truth { truth, .. } => IntegerReading::Claim(truth),
     })
 }
 
 /// A quick filter that returns `false` if a byte can only belong to a decimal, a digit separator or a name.
-fn is_familiar(bytes: &[u8]) -> bool {
+fn has_only_supported_bytes(bytes: &[u8]) -> bool {
     let is_known = |byte: u8| {
-        let is_sign = (byte <= b'>' && byte != b'.') || byte == b'^';
-        is_sign | matches!(byte, b'a' | b'n' | b'd' | b'o' | b'r' | b't')
+        let is_symbol = (byte <= b'>' && byte != b'.') || byte == b'^';
+        is_symbol | matches!(byte, b'a' | b'n' | b'd' | b'o' | b'r' | b't')
     };
     // No early exit, so that the compiler can vectorize the loop.
     bytes.iter().fold(true, |is_familiar, &byte| is_familiar & is_known(byte))
@@ -94,14 +96,14 @@ fn is_familiar(bytes: &[u8]) -> bool {
 
 /// Returns whether the fast path accepts `text`, which proves that it is a valid expression.
 #[must_use]
-pub fn is_of_integers(text: &str) -> bool {
-    read_integers(text, &mut Recognition).is_some()
+pub fn is_integer_expression(text: &str) -> bool {
+    read_integers(text, &mut SyntaxCheck).is_some()
 }
 
 /// A no-op algebra, used to check syntax only.
-struct Recognition;
+struct SyntaxCheck;
 
-impl IntegerAlgebra for Recognition {
+impl IntegerAlgebra for SyntaxCheck {
     type Number = ();
     type Truth = ();
 
@@ -121,7 +123,7 @@ impl IntegerAlgebra for Recognition {
     fn join(&mut self, _: Connective, (): (), (): ()) {}
 }
 
-enum Operand<A: IntegerAlgebra> {
+enum IntegerOperand<A: IntegerAlgebra> {
     Number(A::Number),
     /// `tail` is the right operand of the last comparison, as long as a chain can continue from it.
     Truth {
@@ -130,7 +132,7 @@ enum Operand<A: IntegerAlgebra> {
     },
 }
 
-impl<A: IntegerAlgebra> Operand<A> {
+impl<A: IntegerAlgebra> IntegerOperand<A> {
     #[inline]
     fn number(self) -> Option<A::Number> {
         if let Self::Number(number) = self { Some(number) } else { None }
@@ -168,16 +170,16 @@ impl Infix {
 const NOT_POWER: u8 = 30;
 const MINUS_POWER: u8 = 70;
 
-struct Reader<'t, 'a, A> {
+struct IntegerParser<'t, 'a, A> {
     bytes: &'t [u8],
     at: usize,
     depth: u32,
     algebra: &'a mut A,
 }
 
-impl<A: IntegerAlgebra> Reader<'_, '_, A> {
+impl<A: IntegerAlgebra> IntegerParser<'_, '_, A> {
     /// Parses an expression whose operators have a binding power of at least `power_min`.
-    fn expression(&mut self, power_min: u8) -> Option<Operand<A>> {
+    fn expression(&mut self, power_min: u8) -> Option<IntegerOperand<A>> {
         let mut left = self.operand()?;
         while let Some((operator, bytes)) = self.infix() {
             let power = operator.power();
@@ -189,23 +191,23 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
                 Infix::Binary(BinaryOperator::Power) => {
                     let base = left.number()?;
                     let exponent = self.nested(power)?.number()?;
-                    Operand::Number(self.algebra.binary(BinaryOperator::Power, base, exponent)?)
+                    IntegerOperand::Number(self.algebra.binary(BinaryOperator::Power, base, exponent)?)
                 }
                 Infix::Binary(operator) => {
                     let left = left.number()?;
                     let right = self.right_number(power)?;
-                    Operand::Number(self.algebra.binary(operator, left, right)?)
+                    IntegerOperand::Number(self.algebra.binary(operator, left, right)?)
                 }
                 Infix::Comparison(operator) => {
                     let right = self.right_number(power)?;
                     let truth = self.comparison(operator, &left, right)?;
-                    Operand::Truth { truth, tail: Some(right) }
+                    IntegerOperand::Truth { truth, tail: Some(right) }
                 }
                 Infix::Connective(connective) => {
                     let left = left.truth()?;
                     self.algebra.begin_right(connective, left);
                     let right = self.expression(power + 1)?.truth()?;
-                    Operand::Truth { truth: self.algebra.join(connective, left, right), tail: None }
+                    IntegerOperand::Truth { truth: self.algebra.join(connective, left, right), tail: None }
                 }
             };
         }
@@ -230,20 +232,25 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
 
     /// Interprets a comparison, which may be the next link of a chain.
     #[inline]
-    fn comparison(&mut self, operator: Comparison, left: &Operand<A>, right: A::Number) -> Option<A::Truth> {
+    fn comparison(
+        &mut self,
+        operator: Comparison,
+        left: &IntegerOperand<A>,
+        right: A::Number,
+    ) -> Option<A::Truth> {
         match *left {
-            Operand::Number(left) => Some(self.algebra.compare(operator, left, right)),
-            Operand::Truth { truth, tail: Some(tail) } => {
+            IntegerOperand::Number(left) => Some(self.algebra.compare(operator, left, right)),
+            IntegerOperand::Truth { truth, tail: Some(tail) } => {
                 self.algebra.begin_right(Connective::And, truth);
                 let link = self.algebra.compare(operator, tail, right);
                 Some(self.algebra.join(Connective::And, truth, link))
             }
-            Operand::Truth { tail: None, .. } => None,
+            IntegerOperand::Truth { tail: None, .. } => None,
         }
     }
 
     /// Parses a subexpression, counting it against `DEPTH_MAX`.
-    fn nested(&mut self, power_min: u8) -> Option<Operand<A>> {
+    fn nested(&mut self, power_min: u8) -> Option<IntegerOperand<A>> {
         if self.depth == DEPTH_MAX {
             return None;
         }
@@ -254,11 +261,11 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
     }
 
     #[inline]
-    fn operand(&mut self) -> Option<Operand<A>> {
+    fn operand(&mut self) -> Option<IntegerOperand<A>> {
         let mut operand = match *self.bytes.get(self.at)? {
             b'0'..=b'9' => {
                 let value = self.integer()?;
-                Operand::Number(self.algebra.integer(value))
+                IntegerOperand::Number(self.algebra.integer(value))
             }
             b'(' => {
                 self.skip(1);
@@ -268,26 +275,26 @@ impl<A: IntegerAlgebra> Reader<'_, '_, A> {
                 }
                 self.skip(1);
                 match inner {
-                    Operand::Truth { truth, .. } => Operand::Truth { truth, tail: None },
-                    number @ Operand::Number(_) => number,
+                    IntegerOperand::Truth { truth, .. } => IntegerOperand::Truth { truth, tail: None },
+                    number @ IntegerOperand::Number(_) => number,
                 }
             }
             b'-' => {
                 self.skip(1);
                 let operand = self.nested(MINUS_POWER)?.number()?;
-                Operand::Number(self.algebra.negate(operand)?)
+                IntegerOperand::Number(self.algebra.negate(operand)?)
             }
             b'n' if self.is_at_word(b"not") => {
                 self.skip(3);
                 let operand = self.nested(NOT_POWER)?.truth()?;
-                Operand::Truth { truth: self.algebra.not(operand), tail: None }
+                IntegerOperand::Truth { truth: self.algebra.not(operand), tail: None }
             }
             _ => return None,
         };
         while self.is_at_factorial() {
             let number = operand.number()?;
             self.skip(1);
-            operand = Operand::Number(self.algebra.factorial(number)?);
+            operand = IntegerOperand::Number(self.algebra.factorial(number)?);
         }
         Some(operand)
     }
@@ -383,68 +390,68 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Expression, Formula, Function, Number, Statement, Step, Term, parse};
+    use crate::{Expression, Function, LogicFormula, Number, PostfixStep, Statement, Term, parse};
 
     /// An algebra that builds the same `Expression` as the full grammar.
     #[derive(Default)]
-    struct Building {
-        steps: Vec<Step>,
-        formulas: Vec<Formula>,
+    struct TreeBuilder {
+        steps: Vec<PostfixStep>,
+        formulas: Vec<LogicFormula>,
     }
 
-    impl Building {
-        fn push(&mut self, first: Option<Term>, step: Step) -> Term {
+    impl TreeBuilder {
+        fn push(&mut self, first: Option<Term>, step: PostfixStep) -> Term {
             let first = first.map_or(self.steps.len(), |term| term.first as usize);
             self.steps.push(step);
             Term { first: u32::try_from(first).unwrap(), end: u32::try_from(self.steps.len()).unwrap() }
         }
 
-        fn formula(&mut self, formula: Formula) -> u32 {
+        fn formula(&mut self, formula: LogicFormula) -> u32 {
             self.formulas.push(formula);
             u32::try_from(self.formulas.len()).unwrap() - 1
         }
     }
 
-    impl IntegerAlgebra for Building {
+    impl IntegerAlgebra for TreeBuilder {
         type Number = Term;
         type Truth = u32;
 
         fn integer(&mut self, value: i128) -> Term {
             let step = match u64::try_from(value) {
-                Ok(value) => Step::Integer(value),
-                Err(_) => Step::Number(Box::new(Number { digits: value.to_string(), exponent: 0 })),
+                Ok(value) => PostfixStep::Integer(value),
+                Err(_) => PostfixStep::Number(Box::new(Number { digits: value.to_string(), exponent: 0 })),
             };
             self.push(None, step)
         }
         fn negate(&mut self, operand: Term) -> Option<Term> {
-            Some(self.push(Some(operand), Step::Negate))
+            Some(self.push(Some(operand), PostfixStep::Negate))
         }
         fn factorial(&mut self, operand: Term) -> Option<Term> {
-            Some(self.push(Some(operand), Step::Call(Function::Factorial)))
+            Some(self.push(Some(operand), PostfixStep::Call(Function::Factorial)))
         }
         fn binary(&mut self, operator: BinaryOperator, left: Term, right: Term) -> Option<Term> {
             assert_eq!(left.end, right.first, "the operands are neighbours");
-            Some(self.push(Some(left), Step::Binary(operator)))
+            Some(self.push(Some(left), PostfixStep::Binary(operator)))
         }
         fn compare(&mut self, operator: Comparison, left: Term, right: Term) -> u32 {
-            self.formula(Formula::Compare { operator, left, right })
+            self.formula(LogicFormula::Compare { operator, left, right })
         }
         fn not(&mut self, operand: u32) -> u32 {
-            self.formula(Formula::Not(operand))
+            self.formula(LogicFormula::Not(operand))
         }
         fn begin_right(&mut self, _: Connective, _: u32) {}
         fn join(&mut self, connective: Connective, left: u32, right: u32) -> u32 {
             self.formula(match connective {
-                Connective::And => Formula::And(left, right),
-                Connective::Or => Formula::Or(left, right),
+                Connective::And => LogicFormula::And(left, right),
+                Connective::Or => LogicFormula::Or(left, right),
             })
         }
     }
 
-    fn first_look(text: &str) -> Option<Expression> {
-        let mut building = Building::default();
-        let reading = read_integers(text, &mut building)?;
-        let Building { steps, formulas } = building;
+    fn parse_fast(text: &str) -> Option<Expression> {
+        let mut builder = TreeBuilder::default();
+        let reading = read_integers(text, &mut builder)?;
+        let TreeBuilder { steps, formulas } = builder;
         assert_eq!(matches!(reading, IntegerReading::Value(_)), formulas.is_empty(), "{text}");
         Some(Expression { steps, formulas })
     }
@@ -532,20 +539,20 @@ mod tests {
         #[test]
         fn the_integer_parser_agrees_with_the_grammar_on_any_text(tokens in tokens()) {
             let text = tokens.concat();
-            if let Some(expression) = first_look(&text) {
+            if let Some(expression) = parse_fast(&text) {
                 prop_assert_eq!(parse(&text), Ok(Statement::Plain(expression)), "{}", text);
             }
-            prop_assert_eq!(is_of_integers(&text), first_look(&text).is_some());
+            prop_assert_eq!(is_integer_expression(&text), parse_fast(&text).is_some());
         }
 
         #[test]
         fn the_integer_parser_accepts_every_integer_formula(text in formula()) {
-            prop_assert_eq!(first_look(&text).map(Statement::Plain), parse(&text).ok(), "{}", text);
+            prop_assert_eq!(parse_fast(&text).map(Statement::Plain), parse(&text).ok(), "{}", text);
         }
     }
 
     #[test]
-    fn what_is_not_of_integers_is_left_to_the_grammar() {
+    fn fast_path_gives_up_on_unsupported_input() {
         for text in [
             "",
             "pi",
@@ -567,12 +574,12 @@ mod tests {
             "for n in 1..2: 1 == 1",
             "340282366920938463463374607431768211456",
         ] {
-            assert_eq!(first_look(text), None, "{text}");
+            assert_eq!(parse_fast(text), None, "{text}");
         }
         let nested = |levels: usize| format!("{}1{}", "(".repeat(levels), ")".repeat(levels));
-        assert!(first_look(&nested(32)).is_some() && first_look(&nested(33)).is_none());
+        assert!(parse_fast(&nested(32)).is_some() && parse_fast(&nested(33)).is_none());
         let long = |signs: usize| format!("{}1", "1+".repeat(signs));
-        assert!(first_look(&long(EXPRESSION_BYTES_MAX / 2 - 1)).is_some());
-        assert!(first_look(&long(EXPRESSION_BYTES_MAX / 2)).is_none());
+        assert!(parse_fast(&long(EXPRESSION_BYTES_MAX / 2 - 1)).is_some());
+        assert!(parse_fast(&long(EXPRESSION_BYTES_MAX / 2)).is_none());
     }
 }

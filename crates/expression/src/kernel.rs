@@ -5,7 +5,7 @@
 //! only the operations and the program size. A value that overflows the kernel's integers is detected at run
 //! time and evaluated on the CPU.
 
-use super::{BinaryOperator, Expression, Formula, Function, Number, Step};
+use super::{BinaryOperator, Expression, Function, LogicFormula, Number, PostfixStep};
 
 /// The maximum number of arithmetic steps in a body.
 const STEPS_MAX: usize = 256;
@@ -20,31 +20,30 @@ impl Expression {
     /// comparisons, `and`, `or` and `not`, with at most 256 steps, 30 formulas and a stack depth of 8.
     #[must_use]
     pub fn has_kernel(&self) -> bool {
-        let counts = !self.is_value() && self.steps().len() <= STEPS_MAX;
-        counts
-            && self.formulas().len() <= FORMULAS_MAX
+        let fits = !self.is_value() && self.steps().len() <= STEPS_MAX;
+        fits && self.formulas().len() <= FORMULAS_MAX
             && self.formulas().iter().all(|formula| match formula {
-                Formula::Compare { left, right, .. } => {
-                    is_taken(self.term(*left)) && is_taken(self.term(*right))
+                LogicFormula::Compare { left, right, .. } => {
+                    is_supported(self.term(*left)) && is_supported(self.term(*right))
                 }
-                Formula::IsPrime(term) => is_taken(self.term(*term)),
-                Formula::Not(_) | Formula::And(..) | Formula::Or(..) => true,
+                LogicFormula::IsPrime(term) => is_supported(self.term(*term)),
+                LogicFormula::Not(_) | LogicFormula::And(..) | LogicFormula::Or(..) => true,
             })
     }
 }
 
-fn is_taken(steps: &[Step]) -> bool {
+fn is_supported(steps: &[PostfixStep]) -> bool {
     let mut depth = 0_usize;
     for step in steps {
-        let (is_known, taken) = match step {
-            Step::Integer(_) | Step::Variable => (true, 0),
-            Step::Number(number) => (number.to_integer().is_some(), 0),
-            Step::Constant(_) => (false, 0),
-            Step::Negate => (true, 1),
-            Step::Binary(operator) => (is_taken_operator(*operator), 2),
-            Step::Call(function) => (is_taken_function(*function), function.arity()),
+        let (is_known, popped) = match step {
+            PostfixStep::Integer(_) | PostfixStep::Variable => (true, 0),
+            PostfixStep::Number(number) => (number.to_integer().is_some(), 0),
+            PostfixStep::Constant(_) => (false, 0),
+            PostfixStep::Negate => (true, 1),
+            PostfixStep::Binary(operator) => (is_supported_operator(*operator), 2),
+            PostfixStep::Call(function) => (is_supported_function(*function), function.arity()),
         };
-        depth = depth.saturating_sub(taken) + 1;
+        depth = depth.saturating_sub(popped) + 1;
         if !is_known || depth > DEPTH_MAX {
             return false;
         }
@@ -52,7 +51,7 @@ fn is_taken(steps: &[Step]) -> bool {
     true
 }
 
-fn is_taken_operator(operator: BinaryOperator) -> bool {
+fn is_supported_operator(operator: BinaryOperator) -> bool {
     match operator {
         BinaryOperator::Add
         | BinaryOperator::Subtract
@@ -64,7 +63,7 @@ fn is_taken_operator(operator: BinaryOperator) -> bool {
     }
 }
 
-fn is_taken_function(function: Function) -> bool {
+fn is_supported_function(function: Function) -> bool {
     matches!(function, Function::Abs | Function::Floor | Function::Ceil | Function::Gcd | Function::PowMod)
 }
 

@@ -42,15 +42,15 @@ use winnow::{
 
 pub use self::{
     error::{ErrorKind, ParseError},
-    integers::{Connective, IntegerAlgebra, IntegerReading, is_of_integers, read_integers},
+    integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     syntax::{
-        BinaryOperator, Comparison, Expression, Formula, Function, NamedConstant, Number, RangeStatement,
-        Statement, Step, Term,
+        BinaryOperator, Comparison, Expression, Function, LogicFormula, NamedConstant, Number, PostfixStep,
+        RangeStatement, Statement, Term,
     },
 };
 use self::{
-    grammar::token::{Failure, Input, Parsed, at_keyword, expected, rest, space},
-    grammar::{Builder, Operand, any_expression, require_truth},
+    grammar::token::{Parsed, ParserFailure, ParserInput, at_keyword, expected, rest, skip_space},
+    grammar::{ExpressionBuilder, PrattOperand, any_expression, require_boolean},
 };
 use crate::limits::EXPRESSION_BYTES_MAX;
 
@@ -66,8 +66,8 @@ pub fn parse(text: &str) -> Result<Statement, ParseError> {
 /// skips the hints.
 #[must_use]
 pub fn is_expression(text: &str) -> bool {
-    let read = text.len() > EXPRESSION_BYTES_MAX || is_of_integers(text);
-    read || !matches!(read_with(text, None, statement).0, Err(error) if error.kind == ErrorKind::Syntax)
+    let read = text.len() > EXPRESSION_BYTES_MAX || is_integer_expression(text);
+    read || !matches!(run_without_hints(text, None, statement).0, Err(error) if error.kind == ErrorKind::Syntax)
 }
 
 /// Parses the body of a range: a boolean expression that may use `variable`.
@@ -75,10 +75,10 @@ pub fn is_expression(text: &str) -> bool {
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`, or if `variable` is not a valid variable name.
 pub fn parse_body(text: &str, variable: &str) -> Result<Expression, ParseError> {
-    outcome_of(range::check_variable(variable, 0..0), 0)?;
+    to_parse_result(range::check_variable(variable, 0..0), 0)?;
     run(text, Some(variable), |input| {
-        let operand = whole(input)?;
-        require_truth(&operand)?;
+        let operand = complete_expression(input)?;
+        require_boolean(&operand)?;
         Ok(input.state.restart(None))
     })
 }
@@ -89,9 +89,9 @@ pub fn parse_body(text: &str, variable: &str) -> Result<Expression, ParseError> 
 /// Returns a [`ParseError`] for the first error in `text`, if `text` is boolean, or if `variable` is not a
 /// valid variable name.
 pub fn parse_value(text: &str, variable: &str) -> Result<Expression, ParseError> {
-    outcome_of(range::check_variable(variable, 0..0), 0)?;
+    to_parse_result(range::check_variable(variable, 0..0), 0)?;
     let expression = run(text, Some(variable), |input| {
-        whole(input)?;
+        complete_expression(input)?;
         Ok(input.state.restart(None))
     })?;
     if expression.is_value() {
@@ -104,7 +104,7 @@ pub fn parse_value(text: &str, variable: &str) -> Result<Expression, ParseError>
 fn run<'t, T>(
     text: &'t str,
     variable: Option<&'t str>,
-    parser: impl FnOnce(&mut Input<'t>) -> Parsed<T>,
+    parser: impl FnOnce(&mut ParserInput<'t>) -> Parsed<T>,
 ) -> Result<T, ParseError> {
     if text.len() > EXPRESSION_BYTES_MAX {
         return Err(ParseError {
@@ -116,37 +116,37 @@ fn run<'t, T>(
             ),
         });
     }
-    let (outcome, variable) = read_with(text, variable, parser);
-    outcome.map_err(|error| hints::explained(text, variable, error))
+    let (outcome, variable) = run_without_hints(text, variable, parser);
+    outcome.map_err(|error| hints::add_hint(text, variable, error))
 }
 
 /// Runs `parser` on `text`. Also returns the variable that was in scope when the parser stopped.
-fn read_with<'t, T>(
+fn run_without_hints<'t, T>(
     text: &'t str,
     variable: Option<&'t str>,
-    parser: impl FnOnce(&mut Input<'t>) -> Parsed<T>,
+    parser: impl FnOnce(&mut ParserInput<'t>) -> Parsed<T>,
 ) -> (Result<T, ParseError>, Option<&'t str>) {
-    let mut input = Stateful { input: LocatingSlice::new(text), state: Builder::new(variable) };
-    space(&mut input);
+    let mut input = Stateful { input: LocatingSlice::new(text), state: ExpressionBuilder::new(variable) };
+    skip_space(&mut input);
     let parsed = parser(&mut input);
-    (outcome_of(parsed, input.current_token_start()), input.state.variable)
+    (to_parse_result(parsed, input.current_token_start()), input.state.variable)
 }
 
-fn outcome_of<T>(parsed: Parsed<T>, place: usize) -> Result<T, ParseError> {
+fn to_parse_result<T>(parsed: Parsed<T>, offset: usize) -> Result<T, ParseError> {
     parsed.map_err(|error| match error {
-        ErrMode::Backtrack(Failure(Some(found))) | ErrMode::Cut(Failure(Some(found))) => *found,
+        ErrMode::Backtrack(ParserFailure(Some(found))) | ErrMode::Cut(ParserFailure(Some(found))) => *found,
         // The parser failed without a more specific error.
         _ => ParseError {
             kind: ErrorKind::Syntax,
-            span: place..place,
+            span: offset..offset,
             message: "expected an expression".to_owned(),
         },
     })
 }
 
-fn statement(input: &mut Input<'_>) -> Parsed<Statement> {
+fn statement(input: &mut ParserInput<'_>) -> Parsed<Statement> {
     if !at_keyword(input, "for") {
-        whole(input)?;
+        complete_expression(input)?;
         return Ok(Statement::Plain(input.state.restart(None)));
     }
     let header = range::header(input)?;
@@ -154,8 +154,8 @@ fn statement(input: &mut Input<'_>) -> Parsed<Statement> {
     let start = input.current_token_start();
     let remaining = rest(input);
     let body_span = start..start + remaining.trim_end().len();
-    let operand = whole(input)?;
-    require_truth(&operand)?;
+    let operand = complete_expression(input)?;
+    require_boolean(&operand)?;
     let body = input.state.restart(None);
     Ok(Statement::Range(RangeStatement {
         variable: header.variable,
@@ -167,7 +167,7 @@ fn statement(input: &mut Input<'_>) -> Parsed<Statement> {
 }
 
 /// Parses an expression that must extend to the end of the input.
-fn whole(input: &mut Input<'_>) -> Parsed<Operand> {
+fn complete_expression(input: &mut ParserInput<'_>) -> Parsed<PrattOperand> {
     let operand = any_expression(input)?;
     if rest(input).is_empty() { Ok(operand) } else { expected(input, "an operator or the end") }
 }

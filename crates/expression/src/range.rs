@@ -6,8 +6,10 @@
 use std::ops::Range;
 
 use super::{
-    BinaryOperator, ErrorKind, Expression, Step,
-    grammar::token::{Input, Parsed, at_keyword, expected, fail, require, rest, shortened, take_sign, word},
+    BinaryOperator, ErrorKind, Expression, PostfixStep,
+    grammar::token::{
+        Parsed, ParserInput, at_keyword, expected, fail, require, rest, shortened, take_token, word,
+    },
     grammar::{is_reserved, value},
 };
 use crate::limits::VARIABLE_BYTES_MAX;
@@ -21,14 +23,14 @@ pub(super) struct Header {
 }
 
 /// Parses `for n in FIRST..LAST:` and leaves the builder ready for the body.
-pub(super) fn header(input: &mut Input<'_>) -> Parsed<Header> {
-    take_sign(input, "for".len());
+pub(super) fn header(input: &mut ParserInput<'_>) -> Parsed<Header> {
+    take_token(input, "for".len());
     let Ok((name, span)) = word(input) else { return expected(input, "the name of a variable") };
     check_variable(name, span)?;
     if !at_keyword(input, "in") {
         return expected(input, "`in`");
     }
-    take_sign(input, "in".len());
+    take_token(input, "in".len());
     let (first, first_span) = bound(input, "an operator, `..` or `..=`")?;
     let is_inclusive = rest(input).starts_with("..=");
     require(input, if is_inclusive { "..=" } else { ".." }, "an operator, `..` or `..=`")?;
@@ -63,7 +65,7 @@ pub(super) fn check_variable(name: &str, span: Range<usize>) -> Parsed<()> {
 }
 
 /// Parses and evaluates a bound. Returns its value and span.
-fn bound(input: &mut Input<'_>, follows: &str) -> Parsed<(i128, Range<usize>)> {
+fn bound(input: &mut ParserInput<'_>, follows: &str) -> Parsed<(i128, Range<usize>)> {
     input.state.restart(None);
     let span = value(input)?;
     if !rest(input).starts_with(['.', ':']) {
@@ -83,14 +85,14 @@ fn integer_value(expression: &Expression) -> Result<i128, &'static str> {
     let mut stack: Vec<i128> = Vec::new();
     for step in expression.steps() {
         let value = match step {
-            Step::Integer(value) => i128::from(*value),
-            Step::Number(number) => {
+            PostfixStep::Integer(value) => i128::from(*value),
+            PostfixStep::Number(number) => {
                 let shift = u32::try_from(number.exponent).map_err(|_| KIND)?;
                 let digits: i128 = number.digits.parse().map_err(|_| SIZE)?;
                 10_i128.checked_pow(shift).and_then(|power| digits.checked_mul(power)).ok_or(SIZE)?
             }
-            Step::Negate => stack.pop().and_then(i128::checked_neg).ok_or(SIZE)?,
-            Step::Binary(operator) => {
+            PostfixStep::Negate => stack.pop().and_then(i128::checked_neg).ok_or(SIZE)?,
+            PostfixStep::Binary(operator) => {
                 let (Some(right), Some(left)) = (stack.pop(), stack.pop()) else { return Err(KIND) };
                 match operator {
                     BinaryOperator::Add => left.checked_add(right),
@@ -103,7 +105,7 @@ fn integer_value(expression: &Expression) -> Result<i128, &'static str> {
                 }
                 .ok_or(SIZE)?
             }
-            Step::Variable | Step::Constant(_) | Step::Call(_) => return Err(KIND),
+            PostfixStep::Variable | PostfixStep::Constant(_) | PostfixStep::Call(_) => return Err(KIND),
         };
         stack.push(value);
     }

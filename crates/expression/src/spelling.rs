@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use crate::grammar::token::shortened;
 
-const SIGNS: [(&str, &str); 10] = [
+const SYMBOLS: [(&str, &str); 10] = [
     ("π", "pi"),
     ("𝜋", "pi"),
     ("×", "*"),
@@ -47,17 +47,17 @@ impl Respeller {
 
     fn respell_line(&mut self, mut rest: &str, plain: &mut String) {
         while !rest.is_empty() {
-            let (bytes, spelled) = first_sign(rest);
-            let (sign, after) = rest.split_at(bytes);
-            if sign == "≠" && !plain.ends_with(' ') {
+            let (bytes, spelled) = first_symbol(rest);
+            let (symbol, after) = rest.split_at(bytes);
+            if symbol == "≠" && !plain.ends_with(' ') {
                 // `5!=3` could be a factorial.
                 plain.push(' ');
             }
-            plain.push_str(spelled.as_deref().unwrap_or(sign));
+            plain.push_str(spelled.as_deref().unwrap_or(symbol));
             if let Some(spelled) = spelled.filter(|_| self.replaced.len() < NOTED_MAX) {
-                let told = format!("`{}` as `{}`", shortened(sign), shortened(&spelled));
-                if !self.replaced.contains(&told) {
-                    self.replaced.push(told);
+                let replacement = format!("`{}` as `{}`", shortened(symbol), shortened(&spelled));
+                if !self.replaced.contains(&replacement) {
+                    self.replaced.push(replacement);
                 }
             }
             rest = after;
@@ -72,9 +72,9 @@ impl Respeller {
 }
 
 /// Returns the byte length of the first symbol of `text`, and its replacement if it has one.
-fn first_sign(text: &str) -> (usize, Option<String>) {
-    if let Some((sign, spelled)) = SIGNS.iter().find(|(sign, _)| text.starts_with(sign)) {
-        return (sign.len(), Some((*spelled).to_owned()));
+fn first_symbol(text: &str) -> (usize, Option<String>) {
+    if let Some((symbol, spelled)) = SYMBOLS.iter().find(|(symbol, _)| text.starts_with(symbol)) {
+        return (symbol.len(), Some((*spelled).to_owned()));
     }
     if let Some(radicand) = text.strip_prefix('√') {
         let after =

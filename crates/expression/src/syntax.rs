@@ -1,7 +1,7 @@
 //! Defines the parsed form of an expression, which is two flat lists instead of a tree.
 //!
-//! Arithmetic is a list of [`Step`]s in postfix order. An evaluator needs only a value stack, so evaluating
-//! or dropping a sum of ten thousand terms does not recurse. Logic is a list of [`Formula`]s that refer to
+//! Arithmetic is a list of [`PostfixStep`]s in postfix order. An evaluator needs only a value stack, so evaluating
+//! or dropping a sum of ten thousand terms does not recurse. Logic is a list of [`LogicFormula`]s that refer to
 //! ranges of those steps, and `and`, `or` and `not` refer to earlier formulas by index. These types cannot
 //! represent a mix of arithmetic and booleans such as `(1 < 2) + 3`.
 
@@ -31,21 +31,21 @@ pub struct RangeStatement {
 /// A parsed expression.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expression {
-    pub(super) steps: Vec<Step>,
-    pub(super) formulas: Vec<Formula>,
+    pub(super) steps: Vec<PostfixStep>,
+    pub(super) formulas: Vec<LogicFormula>,
 }
 
 impl Expression {
     /// Returns the arithmetic steps in postfix order.
     #[must_use]
-    pub fn steps(&self) -> &[Step] {
+    pub fn steps(&self) -> &[PostfixStep] {
         &self.steps
     }
 
     /// Returns the formulas in postfix order, so the last one is the root. Empty if the expression is a
     /// value.
     #[must_use]
-    pub fn formulas(&self) -> &[Formula] {
+    pub fn formulas(&self) -> &[LogicFormula] {
         &self.formulas
     }
 
@@ -56,13 +56,13 @@ impl Expression {
     }
 
     #[must_use]
-    pub fn term(&self, term: Term) -> &[Step] {
+    pub fn term(&self, term: Term) -> &[PostfixStep] {
         &self.steps[term.first as usize..term.end as usize]
     }
 
     #[must_use]
     pub fn uses_variable(&self) -> bool {
-        self.steps.contains(&Step::Variable)
+        self.steps.contains(&PostfixStep::Variable)
     }
 }
 
@@ -77,7 +77,7 @@ pub struct Term {
 
 /// An arithmetic step, which pops its operands and pushes its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum PostfixStep {
     Integer(u64),
     /// Any other numeric literal.
     Number(Box<Number>),
@@ -274,7 +274,7 @@ impl Function {
 
 /// A boolean node of an expression. A `u32` operand is the index of an earlier formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Formula {
+pub enum LogicFormula {
     Compare {
         operator: Comparison,
         left: Term,

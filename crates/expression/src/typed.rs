@@ -1,13 +1,13 @@
 //! Cleans up and lints expressions that users type or paste.
 //!
 //! Recorded expressions must keep their meaning, so nothing here changes what [`parse`] accepts. Code that
-//! receives user input normalizes its white space with [`plain`], checks it for ambiguity with [`question`],
+//! receives user input normalizes its white space with [`plain`], checks it for ambiguity with [`find_ambiguity`],
 //! and shows the user the [`notes`].
 
 use std::{borrow::Cow, fmt, ops::Range};
 
 use super::{
-    ErrorKind, Function, NamedConstant, ParseError, Statement, Step, grammar::token::shortened, parse,
+    ErrorKind, Function, NamedConstant, ParseError, PostfixStep, Statement, grammar::token::shortened, parse,
 };
 
 /// The maximum number of gaps that are tested as a column separator.
@@ -16,7 +16,7 @@ const COLUMNS_MAX: usize = 4;
 /// Replaces Unicode spaces with ASCII spaces and unusual line breaks with `\n`, and removes invisible
 /// characters.
 #[must_use]
-pub fn plain(text: &str) -> Cow<'_, str> {
+pub fn normalize(text: &str) -> Cow<'_, str> {
     if text.is_ascii() && !text.bytes().any(|byte| matches!(byte, 0x0b | 0x0c)) {
         return Cow::Borrowed(text);
     }
@@ -45,18 +45,18 @@ fn is_harmless(text: &str) -> bool {
 
 /// Returns an error if `text` is an expression, or nearly one, that has two plausible readings.
 #[must_use]
-pub fn question(text: &str) -> Option<ParseError> {
+pub fn find_ambiguity(text: &str) -> Option<ParseError> {
     if is_harmless(text) {
         return None;
     }
-    let (span, message) = factorials(text).or_else(|| columns(text))?;
+    let (span, message) = ambiguous_factorial(text).or_else(|| ambiguous_columns(text))?;
     Some(ParseError { kind: ErrorKind::Syntax, span, message })
 }
 
 /// Detects ambiguous factorials such as `7!!` and `5!=121`.
-fn factorials(text: &str) -> Option<(Range<usize>, String)> {
-    text.match_indices('!').find_map(|(place, _)| {
-        let (before, after) = (text[..place].trim_end(), &text[place + 1..]);
+fn ambiguous_factorial(text: &str) -> Option<(Range<usize>, String)> {
+    text.match_indices('!').find_map(|(offset, _)| {
+        let (before, after) = (text[..offset].trim_end(), &text[offset + 1..]);
         let start = before.strip_suffix(')').unwrap_or(before.trim_end_matches(is_word)).len();
         let operand = if before.ends_with(')') { "(…)" } else { &before[start..] };
         if operand.is_empty() {
@@ -68,12 +68,12 @@ fn factorials(text: &str) -> Option<(Range<usize>, String)> {
                 "`{shown}!!` can be read in two ways: write `({shown}!)!`, or the double factorial as a product, as \
                  in `7*5*3`"
             );
-            return Some((start..place + 2, message));
+            return Some((start..offset + 2, message));
         }
         // The space in `5 != 121` removes the ambiguity, and only integers have a factorial.
-        let is_doubtful = after.starts_with("==")
-            || (after.starts_with('=') && before.len() == place && may_be_whole(operand));
-        if !is_doubtful {
+        let is_ambiguous = after.starts_with("==")
+            || (after.starts_with('=') && before.len() == offset && may_be_integer(operand));
+        if !is_ambiguous {
             return None;
         }
         let right = after.trim_start_matches('=').trim_start();
@@ -95,13 +95,13 @@ fn is_word(character: char) -> bool {
 }
 
 /// Returns `false` if the operand is a decimal or a named constant.
-fn may_be_whole(operand: &str) -> bool {
+fn may_be_integer(operand: &str) -> bool {
     !operand.contains('.') && !NamedConstant::ALL.iter().any(|constant| constant.name() == operand)
 }
 
 /// Detects two pasted table columns that could parse as one expression, such as a value followed by a
 /// negative number.
-fn columns(text: &str) -> Option<(Range<usize>, String)> {
+fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
     let is_expression = |text: &str| parse(text.trim()).is_ok();
     let gaps = text.match_indices(['\t', ' ']).filter_map(|(at, gap)| {
         let (left, right) = (text[..at].trim_end(), text[at..].trim_start());
@@ -109,8 +109,8 @@ fn columns(text: &str) -> Option<(Range<usize>, String)> {
         let is_negative = right.starts_with('-') && !right[1..].starts_with([' ', '\t']);
         let begins = right.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '(');
         let is_wide = is_tab || text[at + 1..].starts_with([' ', '\t']);
-        let may_part = is_wide && !left.is_empty() && (is_negative || (is_tab && begins));
-        may_part.then_some((at, left, right, is_tab))
+        let may_separate = is_wide && !left.is_empty() && (is_negative || (is_tab && begins));
+        may_separate.then_some((at, left, right, is_tab))
     });
     // Each gap costs another parse. If the first few gaps do not separate columns, no later gap does.
     gaps.take(COLUMNS_MAX).find_map(|(at, left, right, is_tab)| {
@@ -196,7 +196,7 @@ fn is_spreadsheet_error(line: &str) -> bool {
 }
 
 fn has_common_logarithm(text: &str) -> bool {
-    let has_one = |steps: &[Step]| steps.contains(&Step::Call(Function::Log10));
+    let has_one = |steps: &[PostfixStep]| steps.contains(&PostfixStep::Call(Function::Log10));
     text.contains("log")
         && match parse(text) {
             Ok(Statement::Plain(expression)) => has_one(expression.steps()),

@@ -84,13 +84,13 @@ impl GpuAdapter {
         let all = Self::all();
         let names: Vec<String> = all.iter().map(Self::name).collect();
         let is_hardware: Vec<bool> = all.iter().map(Self::is_hardware).collect();
-        let mut meant = Vec::new();
+        let mut selected = Vec::new();
         for choice in choices {
-            meant.extend(places(choice, &names, &is_hardware)?);
+            selected.extend(selected_indices(choice, &names, &is_hardware)?);
         }
-        meant.sort_unstable();
-        meant.dedup();
-        Ok(meant.into_iter().filter_map(|place| all.get(place).cloned()).collect())
+        selected.sort_unstable();
+        selected.dedup();
+        Ok(selected.into_iter().filter_map(|position| all.get(position).cloned()).collect())
     }
 
     /// Returns the adapter's index, which changes when adapters are added or removed.
@@ -209,28 +209,32 @@ fn is_same_device(one: &wgpu::AdapterInfo, other: &wgpu::AdapterInfo) -> bool {
 }
 
 /// Returns the indices of the adapters that `choice` selects.
-fn places(choice: &GpuChoice, names: &[String], is_hardware: &[bool]) -> Result<Vec<usize>, GpuError> {
+fn selected_indices(
+    choice: &GpuChoice,
+    names: &[String],
+    is_hardware: &[bool],
+) -> Result<Vec<usize>, GpuError> {
     if names.is_empty() {
         return Err(GpuError::NoAdapter);
     }
     let any_hardware = is_hardware.contains(&true);
-    let is_meant = |place: usize, name: &str| match choice {
-        GpuChoice::Best => !any_hardware || is_hardware.get(place) == Some(&true),
-        GpuChoice::Index(index) => *index == place,
+    let is_selected = |position: usize, name: &str| match choice {
+        GpuChoice::Best => !any_hardware || is_hardware.get(position) == Some(&true),
+        GpuChoice::Index(index) => *index == position,
         GpuChoice::Name(part) => name.to_lowercase().contains(&part.to_lowercase()),
     };
-    let meant: Vec<usize> = names
+    let selected: Vec<usize> = names
         .iter()
         .enumerate()
-        .filter(|(place, name)| is_meant(*place, name))
-        .map(|(place, _)| place)
+        .filter(|(position, name)| is_selected(*position, name))
+        .map(|(position, _)| position)
         .collect();
-    if meant.is_empty() {
+    if selected.is_empty() {
         let known: Vec<String> =
-            names.iter().enumerate().map(|(place, name)| format!("{place} ({name})")).collect();
+            names.iter().enumerate().map(|(position, name)| format!("{position} ({name})")).collect();
         return Err(GpuError::NoSuchAdapter { wanted: choice.to_string(), known: known.join(", ") });
     }
-    Ok(meant)
+    Ok(selected)
 }
 
 #[cfg(test)]
@@ -249,27 +253,27 @@ mod tests {
     }
 
     #[test]
-    fn without_a_name_all_real_gpus_are_meant_and_software_only_where_there_is_none() {
+    fn the_default_is_all_hardware_adapters_or_else_software() {
         let both = names(&["Big GPU", "Small GPU", "llvmpipe"]);
-        assert_eq!(places(&GpuChoice::Best, &both, &[true, true, false]), Ok(vec![0, 1]));
-        assert_eq!(places(&GpuChoice::Best, &names(&["llvmpipe"]), &[false]), Ok(vec![0]));
+        assert_eq!(selected_indices(&GpuChoice::Best, &both, &[true, true, false]), Ok(vec![0, 1]));
+        assert_eq!(selected_indices(&GpuChoice::Best, &names(&["llvmpipe"]), &[false]), Ok(vec![0]));
     }
 
     #[test]
-    fn a_number_means_a_place_and_a_text_a_part_of_a_name() {
+    fn a_number_selects_by_index_and_a_string_by_substring() {
         let all = names(&["Big GPU", "Small GPU", "llvmpipe"]);
         let hardware = [true, true, false];
-        assert_eq!(places(&choice("2"), &all, &hardware), Ok(vec![2]));
-        assert_eq!(places(&choice("LLVM"), &all, &hardware), Ok(vec![2]));
-        assert_eq!(places(&choice("gpu"), &all, &hardware), Ok(vec![0, 1]));
+        assert_eq!(selected_indices(&choice("2"), &all, &hardware), Ok(vec![2]));
+        assert_eq!(selected_indices(&choice("LLVM"), &all, &hardware), Ok(vec![2]));
+        assert_eq!(selected_indices(&choice("gpu"), &all, &hardware), Ok(vec![0, 1]));
         assert_eq!(choice(""), GpuChoice::Best);
     }
 
     #[test]
-    fn equal_cards_are_told_apart_by_numbers_within_the_limit_of_a_name() {
+    fn identical_cards_are_numbered_within_the_name_limit() {
         let cards = names(&["Big GPU, driver 1", "Small GPU", "Big GPU, driver 1", "Big GPU, driver 1"]);
-        let told_apart = ["Big GPU, driver 1", "Small GPU", "Big GPU, driver 1 #2", "Big GPU, driver 1 #3"];
-        assert_eq!(numbered(cards), told_apart);
+        let expected = ["Big GPU, driver 1", "Small GPU", "Big GPU, driver 1 #2", "Big GPU, driver 1 #3"];
+        assert_eq!(numbered(cards), expected);
         let long = "x".repeat(NAME_BYTES_MAX);
         let [first, second] = &numbered(vec![long.clone(), long.clone()])[..] else { panic!("two names") };
         assert_eq!(first, &long);
@@ -277,10 +281,10 @@ mod tests {
     }
 
     #[test]
-    fn a_choice_that_means_nothing_is_refused_with_what_there_is() {
-        let error = places(&choice("7"), &names(&["llvmpipe"]), &[false]).expect_err("one adapter");
+    fn a_choice_without_a_match_lists_the_known_adapters() {
+        let error = selected_indices(&choice("7"), &names(&["llvmpipe"]), &[false]).expect_err("one adapter");
         assert_eq!(error.to_string(), "no GPU adapter is `7`; known are 0 (llvmpipe)");
-        let error = places(&GpuChoice::Best, &[], &[]).expect_err("no adapter");
+        let error = selected_indices(&GpuChoice::Best, &[], &[]).expect_err("no adapter");
         assert!(error.to_string().starts_with("no GPU adapter was found; install"), "{error}");
     }
 }

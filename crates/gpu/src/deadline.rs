@@ -5,16 +5,16 @@ use std::{sync::mpsc, thread, time::Duration};
 use crate::fault::GpuError;
 
 /// The timeout for compiling one kernel. A runaway compiler allocates about 70 MB per second.
-pub(crate) const COMPILING_MAX: Duration = Duration::from_secs(45);
+pub(crate) const COMPILE_TIMEOUT: Duration = Duration::from_secs(45);
 /// The timeout for compiling and testing all kernels.
-pub(crate) const OPENING_MAX: Duration = Duration::from_mins(3);
+pub(crate) const OPEN_TIMEOUT: Duration = Duration::from_mins(3);
 /// The delay before a warning tells the user that the driver is still compiling.
 const NOTICE_AFTER: Duration = Duration::from_secs(10);
 /// The usual stack size of a main thread, because shader compilers recurse deeply.
 const STACK_BYTES: usize = 8 * 1024 * 1024;
 
 /// Runs `compile` on a new thread, and abandons the thread after `limit`.
-pub(crate) fn within<T: Send + 'static>(
+pub(crate) fn compile_with_timeout<T: Send + 'static>(
     limit: Duration,
     device: &str,
     what: &str,

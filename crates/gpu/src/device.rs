@@ -1,7 +1,7 @@
 //! Wraps an opened GPU. Caches compiled kernels, reuses buffers and records the device's first failure.
 //!
 //! A kernel reads one buffer and writes another. [`Device::launch`] submits a dispatch and returns
-//! immediately, so several can be in flight. [`Device::land`] waits for one and returns its output. The
+//! immediately, so several can be in flight. [`Device::read_output`] waits for one and returns its output. The
 //! output is filled with [`SENTINEL`] before each dispatch, which exposes any element that the kernel did not
 //! write.
 
@@ -13,7 +13,7 @@ use std::{
 
 use super::{
     adapter::GpuAdapter,
-    deadline::{COMPILING_MAX, within},
+    deadline::{COMPILE_TIMEOUT, compile_with_timeout},
     fault::GpuError,
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
@@ -24,14 +24,14 @@ pub const SENTINEL: u32 = 0xa5c3_5a3c;
 /// software adapter may share its cores with other work.
 const DISPATCH_TIMEOUT: Duration = Duration::from_mins(2);
 /// The maximum number of buffer sets cached for reuse.
-const SLOTS_KEPT_MAX: usize = 16;
+const FREE_BUFFERS_MAX: usize = 16;
 /// The largest amount of workgroup memory that a kernel needs to open the device. The long product kernels
 /// check their own limit.
 const WORKGROUP_STORAGE_BYTES: u32 = 64 * 32;
 
 /// A shader and its pipeline constants, which together identify a compiled kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct KernelName {
+pub(super) struct KernelKey {
     pub(super) shader: Shader,
     pub(super) constants: Constants,
 }
@@ -67,16 +67,16 @@ pub(super) enum Constants {
     Series(SeriesConstants),
     Integers(IntegerConstants),
     /// `FORTH`: `true` for the forward transform, `false` for the inverse.
-    Forth(bool),
+    Forward(bool),
 }
 
-impl KernelName {
+impl KernelKey {
     /// Returns the names and values of the shader's `override` constants.
     fn overrides(self) -> Vec<(&'static str, f64)> {
         let flag = |is_set: bool| f64::from(u8::from(is_set));
         match self.constants {
             Constants::None => Vec::new(),
-            Constants::Forth(is_forth) => vec![("FORTH", flag(is_forth))],
+            Constants::Forward(is_forward) => vec![("FORTH", flag(is_forward))],
             Constants::Digits(DigitConstants { limbs, narrow }) => {
                 vec![("LIMBS", f64::from(limbs)), ("NARROW", flag(narrow))]
             }
@@ -100,14 +100,14 @@ pub(super) struct Device {
     name: String,
     variant: Variant,
     layout: wgpu::BindGroupLayout,
-    kernels: Mutex<BTreeMap<KernelName, wgpu::ComputePipeline>>,
-    slots: Mutex<Vec<Slot>>,
+    kernels: Mutex<BTreeMap<KernelKey, wgpu::ComputePipeline>>,
+    free_buffers: Mutex<Vec<DispatchBuffers>>,
     fault: Arc<Mutex<Option<GpuError>>>,
 }
 
 /// The buffers of one dispatch. They may be larger than the dispatch needs.
 #[derive(Debug)]
-struct Slot {
+struct DispatchBuffers {
     input: wgpu::Buffer,
     output: wgpu::Buffer,
     readback: wgpu::Buffer,
@@ -115,8 +115,8 @@ struct Slot {
 
 /// A submitted dispatch whose output has not been read yet.
 #[derive(Debug)]
-pub(super) struct Flight {
-    slot: Slot,
+pub(super) struct PendingDispatch {
+    buffers: DispatchBuffers,
     submission: wgpu::SubmissionIndex,
     mapped: mpsc::Receiver<Result<(), wgpu::BufferAsyncError>>,
     output_bytes: u64,
@@ -140,13 +140,13 @@ impl Device {
         let (device, queue) = pollster::block_on(adapter.wgpu().request_device(&descriptor))
             .map_err(|error| GpuError::Unusable { device: name.clone(), reason: error.to_string() })?;
         let fault = Arc::new(Mutex::new(None));
-        listen(&device, &name, &fault);
+        install_error_callbacks(&device, &name, &fault);
         let layout = device.create_bind_group_layout(&wgpu::BindGroupLayoutDescriptor {
             label: None,
             entries: &[storage_entry(0, true), storage_entry(1, false)],
         });
-        let (kernels, slots) = (Mutex::default(), Mutex::default());
-        Ok(Self { gpu: device, queue, name, variant, layout, kernels, slots, fault })
+        let (kernels, free_buffers) = (Mutex::default(), Mutex::default());
+        Ok(Self { gpu: device, queue, name, variant, layout, kernels, free_buffers, fault })
     }
 
     /// Returns the device name used in ballots.
@@ -174,11 +174,11 @@ impl Device {
 
     /// Records `error` unless a failure is already recorded. Returns the first failure.
     pub(super) fn fail(&self, error: GpuError) -> GpuError {
-        self.failer()(error)
+        self.fail_handle()(error)
     }
 
     /// Returns [`Device::fail`] as a closure, for a thread that does not hold the device.
-    pub(super) fn failer(&self) -> impl FnOnce(GpuError) -> GpuError + use<> {
+    pub(super) fn fail_handle(&self) -> impl FnOnce(GpuError) -> GpuError + use<> {
         let fault = Arc::clone(&self.fault);
         move |error| fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error).clone()
     }
@@ -195,21 +195,24 @@ impl Device {
     /// Returns a [`GpuError`] if the device fails.
     pub(super) fn launch(
         &self,
-        kernel: KernelName,
+        kernel: KernelKey,
         input: &[u8],
         output_bytes: u64,
         workgroups: u32,
-    ) -> Result<Flight, GpuError> {
+    ) -> Result<PendingDispatch, GpuError> {
         self.check()?;
         let pipeline = self.kernel(kernel)?;
-        let slot = self.slot(input.len() as u64, output_bytes);
-        self.queue.write_buffer(&slot.input, 0, input);
+        let buffers = self.acquire_buffers(input.len() as u64, output_bytes);
+        self.queue.write_buffer(&buffers.input, 0, input);
         let words = usize::try_from(output_bytes / 4).unwrap_or(usize::MAX);
-        self.queue.write_buffer(&slot.output, 0, &SENTINEL.to_le_bytes().repeat(words));
+        self.queue.write_buffer(&buffers.output, 0, &SENTINEL.to_le_bytes().repeat(words));
         let bound = self.gpu.create_bind_group(&wgpu::BindGroupDescriptor {
             label: None,
             layout: &self.layout,
-            entries: &[bound(0, &slot.input, input.len() as u64), bound(1, &slot.output, output_bytes)],
+            entries: &[
+                buffer_binding(0, &buffers.input, input.len() as u64),
+                buffer_binding(1, &buffers.output, output_bytes),
+            ],
         });
         let mut encoder = self.gpu.create_command_encoder(&wgpu::CommandEncoderDescriptor::default());
         {
@@ -218,32 +221,32 @@ impl Device {
             pass.set_bind_group(0, &bound, &[]);
             pass.dispatch_workgroups(workgroups, 1, 1);
         }
-        encoder.copy_buffer_to_buffer(&slot.output, 0, &slot.readback, 0, output_bytes);
+        encoder.copy_buffer_to_buffer(&buffers.output, 0, &buffers.readback, 0, output_bytes);
         let submission = self.queue.submit([encoder.finish()]);
         self.check()?;
-        let (told, mapped) = mpsc::sync_channel(1);
-        slot.readback.slice(..output_bytes).map_async(wgpu::MapMode::Read, move |result| {
+        let (sender, mapped) = mpsc::sync_channel(1);
+        buffers.readback.slice(..output_bytes).map_async(wgpu::MapMode::Read, move |result| {
             // The receiver may have been dropped.
-            let _ = told.send(result);
+            let _ = sender.send(result);
         });
-        Ok(Flight { slot, submission, mapped, output_bytes })
+        Ok(PendingDispatch { buffers, submission, mapped, output_bytes })
     }
 
     /// Waits for a dispatch and returns its output as 32-bit words.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
-    pub(super) fn land(&self, flight: Flight) -> Result<Vec<u32>, GpuError> {
-        let Flight { slot, submission, mapped, output_bytes } = flight;
-        let read = slot.readback.slice(..output_bytes);
-        let view = self.arrived(submission, &mapped, &read)?;
+    pub(super) fn read_output(&self, pending: PendingDispatch) -> Result<Vec<u32>, GpuError> {
+        let PendingDispatch { buffers, submission, mapped, output_bytes } = pending;
+        let read = buffers.readback.slice(..output_bytes);
+        let view = self.wait_until_mapped(submission, &mapped, &read)?;
         let (chunks, _) = view.as_chunks::<4>();
         let words = chunks.iter().map(|bytes| u32::from_le_bytes(*bytes)).collect();
         drop(view);
-        slot.readback.unmap();
-        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
-        if slots.len() < SLOTS_KEPT_MAX {
-            slots.push(slot);
+        buffers.readback.unmap();
+        let mut free_buffers = self.free_buffers.lock().unwrap_or_else(PoisonError::into_inner);
+        if free_buffers.len() < FREE_BUFFERS_MAX {
+            free_buffers.push(buffers);
         }
         Ok(words)
     }
@@ -252,7 +255,7 @@ impl Device {
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
-    pub(super) fn arrived(
+    pub(super) fn wait_until_mapped(
         &self,
         submission: wgpu::SubmissionIndex,
         mapped: &mpsc::Receiver<Result<(), wgpu::BufferAsyncError>>,
@@ -299,7 +302,7 @@ impl Device {
     }
 
     /// Returns the kernel's pipeline, compiling it on first use.
-    fn kernel(&self, name: KernelName) -> Result<wgpu::ComputePipeline, GpuError> {
+    fn kernel(&self, name: KernelKey) -> Result<wgpu::ComputePipeline, GpuError> {
         let mut kernels = self.kernels.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(pipeline) = kernels.get(&name) {
             return Ok(pipeline.clone());
@@ -315,7 +318,7 @@ impl Device {
     /// Returns a [`GpuError`] if the device fails or the compiler times out.
     pub(super) fn compile(
         &self,
-        name: KernelName,
+        name: KernelKey,
         layout: &wgpu::BindGroupLayout,
     ) -> Result<wgpu::ComputePipeline, GpuError> {
         let module = self.gpu.create_shader_module(wgpu::ShaderModuleDescriptor {
@@ -343,21 +346,23 @@ impl Device {
                 cache: None,
             })
         };
-        let pipeline = within(COMPILING_MAX, &self.name, name.shader.name(), compile)
+        let pipeline = compile_with_timeout(COMPILE_TIMEOUT, &self.name, name.shader.name(), compile)
             .map_err(|error| self.fail(error))?;
         self.check()?;
         Ok(pipeline)
     }
 
     /// Reuses cached buffers if they are large enough, and otherwise allocates new ones.
-    fn slot(&self, input_bytes: u64, output_bytes: u64) -> Slot {
-        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
-        let fits = |slot: &Slot| slot.input.size() >= input_bytes && slot.output.size() >= output_bytes;
-        if let Some(place) = slots.iter().position(fits) {
-            return slots.swap_remove(place);
+    fn acquire_buffers(&self, input_bytes: u64, output_bytes: u64) -> DispatchBuffers {
+        let mut free_buffers = self.free_buffers.lock().unwrap_or_else(PoisonError::into_inner);
+        let fits = |buffers: &DispatchBuffers| {
+            buffers.input.size() >= input_bytes && buffers.output.size() >= output_bytes
+        };
+        if let Some(index) = free_buffers.iter().position(fits) {
+            return free_buffers.swap_remove(index);
         }
         let storage = wgpu::BufferUsages::STORAGE | wgpu::BufferUsages::COPY_DST;
-        Slot {
+        DispatchBuffers {
             input: self.buffer(input_bytes, storage),
             output: self.buffer(output_bytes, storage | wgpu::BufferUsages::COPY_SRC),
             readback: self.buffer(output_bytes, wgpu::BufferUsages::COPY_DST | wgpu::BufferUsages::MAP_READ),
@@ -393,23 +398,23 @@ fn check_limits(device: &str, limits: &wgpu::Limits) -> Result<(), GpuError> {
 }
 
 /// Installs callbacks that record the device's first failure.
-fn listen(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<Option<GpuError>>>) {
-    let keep = |fault: &Mutex<Option<GpuError>>, error: GpuError| {
+fn install_error_callbacks(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<Option<GpuError>>>) {
+    let record = |fault: &Mutex<Option<GpuError>>, error: GpuError| {
         fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
     };
-    let (kept, named) = (Arc::clone(fault), name.to_owned());
+    let (shared_fault, device_name) = (Arc::clone(fault), name.to_owned());
     device.set_device_lost_callback(move |reason, message| {
         let reason = if message.is_empty() { format!("{reason:?}") } else { message };
-        keep(&kept, GpuError::Lost { device: named.clone(), reason });
+        record(&shared_fault, GpuError::Lost { device: device_name.clone(), reason });
     });
-    let (kept, named) = (Arc::clone(fault), name.to_owned());
+    let (shared_fault, device_name) = (Arc::clone(fault), name.to_owned());
     device.on_uncaptured_error(Arc::new(move |error: wgpu::Error| {
-        let device = named.clone();
+        let device = device_name.clone();
         let error = match error {
             wgpu::Error::OutOfMemory { .. } => GpuError::OutOfMemory { device },
             other => GpuError::Invalid { device, reason: one_line(&other.to_string()) },
         };
-        keep(&kept, error);
+        record(&shared_fault, error);
     }));
 }
 
@@ -431,7 +436,7 @@ fn storage_entry(binding: u32, read_only: bool) -> wgpu::BindGroupLayoutEntry {
     }
 }
 
-fn bound(binding: u32, buffer: &wgpu::Buffer, bytes: u64) -> wgpu::BindGroupEntry<'_> {
+fn buffer_binding(binding: u32, buffer: &wgpu::Buffer, bytes: u64) -> wgpu::BindGroupEntry<'_> {
     let resource = wgpu::BindingResource::Buffer(wgpu::BufferBinding {
         buffer,
         offset: 0,

@@ -11,7 +11,7 @@ use job::hex_digits::{DigitSeries, Fraction, HexTerms, SeriesComponent};
 
 use super::{
     GpuEngine,
-    device::{Constants, DigitConstants, Flight, KernelName},
+    device::{Constants, DigitConstants, KernelKey, PendingDispatch},
     fault::GpuError,
     pace::Pace,
     shader::{Shader, WORKGROUP_INVOCATIONS},
@@ -21,7 +21,7 @@ use super::{
 const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more than one term. Enough for the largest
 /// GPU.
-const WORKGROUPS_AIMED_AT: u32 = 8192;
+const WORKGROUPS_TARGET: u32 = 8192;
 /// The smallest exponent that the kernel accepts. The kernel subtracts the denominator's factors of two from
 /// it, and denominators are below 2^63.
 const EXPONENT_MIN: i128 = 63;
@@ -30,7 +30,7 @@ const SUM_WORDS: usize = 8;
 
 /// The terms that one dispatch computes. The fields mirror the shader's input struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Stretch {
+struct TermSegment {
     base: u64,
     exponent: u64,
     step: u32,
@@ -44,10 +44,10 @@ struct Stretch {
     constants: DigitConstants,
 }
 
-/// The size of a [`Stretch`] in the shader's layout, in 32-bit words.
-pub(super) const STRETCH_WORDS: usize = 12;
+/// The size of a [`TermSegment`] in the shader's layout, in 32-bit words.
+pub(super) const SEGMENT_WORDS: usize = 12;
 
-impl Stretch {
+impl TermSegment {
     /// Describes `terms` terms starting at `first`. Returns `None` on an overflow, which cannot happen for a
     /// validated task.
     fn new(
@@ -57,7 +57,7 @@ impl Stretch {
         terms: u32,
         workgroups_max: u32,
     ) -> Option<Self> {
-        let invocations = WORKGROUP_INVOCATIONS * WORKGROUPS_AIMED_AT.min(workgroups_max);
+        let invocations = WORKGROUP_INVOCATIONS * WORKGROUPS_TARGET.min(workgroups_max);
         let last = component.denominator(first.checked_add(terms.saturating_sub(1).into())?)?;
         let narrow = u32::try_from(last).is_ok();
         let radix_bits = if narrow { u32::BITS } else { u64::BITS };
@@ -82,7 +82,7 @@ impl Stretch {
 
     fn to_bytes(self) -> Vec<u8> {
         let exponent_bits = u64::BITS - self.exponent.leading_zeros();
-        let mut bytes = Vec::with_capacity(STRETCH_WORDS * 4);
+        let mut bytes = Vec::with_capacity(SEGMENT_WORDS * 4);
         bytes.extend(self.base.to_le_bytes());
         bytes.extend(self.exponent.to_le_bytes());
         let words = [
@@ -107,7 +107,7 @@ impl Stretch {
 pub(super) fn sum(engine: &GpuEngine, task: &HexTerms, control: &Control) -> Result<Fraction, GpuError> {
     task.check().map_err(|_| GpuError::NoKernel)?;
     let mut total = vec![0_u64; task.limbs()];
-    let mut progress = Progress { control, done: 0, all: task.evaluations().max(1) };
+    let mut progress = TermProgress { control, done: 0, total: task.evaluations().max(1) };
     for component in &task.series.components {
         let end = end_of_kernel(task, component);
         let first = task.first_term.min(end);
@@ -139,16 +139,16 @@ fn tail(task: &HexTerms, component: &SeriesComponent, first_term: u64) -> Result
     Ok(reference_sum(&rest).map_err(|_| GpuError::NoKernel)?.limbs())
 }
 
-struct Progress<'a> {
+struct TermProgress<'a> {
     control: &'a Control,
     done: u64,
-    all: u64,
+    total: u64,
 }
 
-impl Progress<'_> {
+impl TermProgress<'_> {
     fn add(&mut self, terms: u32) {
         self.done += u64::from(terms);
-        let permille = u128::from(self.done) * 1000 / u128::from(self.all);
+        let permille = u128::from(self.done) * 1000 / u128::from(self.total);
         self.control.set_permille(u16::try_from(permille).unwrap_or(999).min(999));
     }
 }
@@ -158,29 +158,29 @@ fn sum_of_component(
     task: &HexTerms,
     component: &SeriesComponent,
     terms: Range<u64>,
-    progress: &mut Progress<'_>,
+    progress: &mut TermProgress<'_>,
 ) -> Result<Vec<u64>, GpuError> {
     let mut total = vec![0_u64; task.limbs()];
-    let mut in_flight: VecDeque<(u32, Flight)> = VecDeque::new();
+    let mut in_flight: VecDeque<(u32, PendingDispatch)> = VecDeque::new();
     let mut next = terms.start;
-    let mut landed = Instant::now();
+    let mut last_completion = Instant::now();
     while next < terms.end || !in_flight.is_empty() {
         progress.control.check()?;
         if next < terms.end && in_flight.len() < IN_FLIGHT_MAX {
             if in_flight.is_empty() {
-                landed = Instant::now();
+                last_completion = Instant::now();
             }
             let count = terms.end - next;
             let count = u32::try_from(count).unwrap_or(u32::MAX).min(engine.pace().items());
-            let stretch = Stretch::new(task, component, next, count, engine.device.workgroups_max())
+            let segment = TermSegment::new(task, component, next, count, engine.device.workgroups_max())
                 .ok_or(GpuError::NoKernel)?;
-            in_flight.push_back((count, launch(engine, stretch)?));
+            in_flight.push_back((count, launch(engine, segment)?));
             next += u64::from(count);
-        } else if let Some((count, flight)) = in_flight.pop_front() {
-            let words = engine.device.land(flight)?;
-            engine.learn(count, landed.elapsed());
-            landed = Instant::now();
-            gather(&mut total, &words);
+        } else if let Some((count, pending)) = in_flight.pop_front() {
+            let words = engine.device.read_output(pending)?;
+            engine.record_dispatch(count, last_completion.elapsed());
+            last_completion = Instant::now();
+            add_partial_sums(&mut total, &words);
             progress.add(count);
         }
     }
@@ -193,16 +193,16 @@ fn sum_of_component(
     Ok(total)
 }
 
-fn launch(engine: &GpuEngine, stretch: Stretch) -> Result<Flight, GpuError> {
-    let constants = Constants::Digits(stretch.constants);
-    let kernel = KernelName { shader: Shader::DigitExtraction, constants };
-    let workgroups = stretch.workgroups();
+fn launch(engine: &GpuEngine, segment: TermSegment) -> Result<PendingDispatch, GpuError> {
+    let constants = Constants::Digits(segment.constants);
+    let kernel = KernelKey { shader: Shader::DigitExtraction, constants };
+    let workgroups = segment.workgroups();
     let output_bytes = u64::from(workgroups) * SUM_WORDS as u64 * 4;
-    engine.device.launch(kernel, &stretch.to_bytes(), output_bytes, workgroups)
+    engine.device.launch(kernel, &segment.to_bytes(), output_bytes, workgroups)
 }
 
 /// Adds the partial sums of the workgroups.
-fn gather(total: &mut [u64], words: &[u32]) {
+fn add_partial_sums(total: &mut [u64], words: &[u32]) {
     for sum in words.chunks_exact(SUM_WORDS) {
         let (pairs, _) = sum.as_chunks::<2>();
         let limbs: Vec<u64> =
@@ -252,14 +252,14 @@ pub fn sum_in_one_dispatch(
     component: &SeriesComponent,
     terms: u32,
 ) -> Result<Vec<u32>, GpuError> {
-    let stretch = Stretch::new(task, component, task.first_term, terms, engine.device.workgroups_max())
+    let segment = TermSegment::new(task, component, task.first_term, terms, engine.device.workgroups_max())
         .ok_or(GpuError::NoKernel)?;
-    engine.device.land(launch(engine, stretch)?)
+    engine.device.read_output(launch(engine, segment)?)
 }
 
 /// The dispatch size and the measured rate of digit extraction.
 #[derive(Debug, Default)]
-pub(super) struct Rhythm {
+pub(super) struct ExtractionPacing {
     pub(super) pace: Pace,
     /// The total terms and seconds since the engine was opened.
     pub(super) measured: (u64, f64),

@@ -8,8 +8,8 @@
 /// missing. Given a path that cannot hold a socket, the library silently finds no server, as on any headless
 /// machine.
 pub fn quiet_drivers() {
-    let is_usable =
-        std::env::var_os("XDG_RUNTIME_DIR").is_some_and(|folder| folder.as_encoded_bytes().starts_with(b"/"));
+    let is_usable = std::env::var_os("XDG_RUNTIME_DIR")
+        .is_some_and(|directory| directory.as_encoded_bytes().starts_with(b"/"));
     if is_usable || !is_single_threaded() {
         return;
     }

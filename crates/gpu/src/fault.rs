@@ -48,10 +48,7 @@ pub enum GpuError {
         "{device} did not finish a dispatch within {waited_s} s; check the system log, and lower its clocks if it \
          happens again"
     )]
-    Stalled {
-        device: String,
-        waited_s: u64,
-    },
+    Stalled { device: String, waited_s: u64 },
     /// The driver's shader compiler timed out.
     #[error(
         "{device} did not compile its kernels within {waited_s} s; update its driver, or choose another with --gpu=NAME"
@@ -96,7 +93,7 @@ impl GpuError {
 
     /// Returns whether reopening the device may help, which requires that no result was wrong and no kernel
     /// was rejected.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         matches!(
             self,
             Self::Lost { .. } | Self::Stalled { .. } | Self::OutOfMemory { .. } | Self::Unusable { .. }

@@ -6,12 +6,12 @@
 //! lease, and tests compare both kernel and reference with arbitrary-precision arithmetic.
 
 use compute::{
-    range_check::{Wide, Width, halves, reciprocal, shift_left, shift_right},
+    range_check::{Int256, Width, halves, reciprocal, shift_left, shift_right},
     residues::is_prime as is_prime_u64,
 };
 
 use super::{
-    device::{Constants, Device, IntegerConstants, KernelName},
+    device::{Constants, Device, IntegerConstants, KernelKey},
     fault::GpuError,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
@@ -20,9 +20,9 @@ use super::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IntegerOperands {
     /// Must fit the width.
-    pub a: Wide,
+    pub a: Int256,
     /// Must fit the width.
-    pub b: Wide,
+    pub b: Int256,
     /// Must be nonzero.
     pub divisor: u64,
     /// The exponent of the modular power, and the number to test for primality.
@@ -55,18 +55,18 @@ pub const INTEGER_OPERANDS_WORDS: usize = 24;
 pub const INTEGER_RESULTS_WORDS: usize = 80;
 
 /// Returns values that tend to expose bugs: range boundaries, long carry chains, and their negations.
-fn edges(width: Width) -> Vec<Wide> {
-    let mut edges = vec![Wide::ZERO];
+fn edges(width: Width) -> Vec<Int256> {
+    let mut edges = vec![Int256::ZERO];
     for shift in [0, 1, 31, 32, 33, 62, 63, 64, 65, 95, 126, 127, 128, 191, 192, 254, 255] {
-        let power = Wide(shift_left(Wide::from(1_u64).0, shift));
-        let one = Wide::from(1_u64);
+        let power = Int256(shift_left(Int256::from(1_u64).0, shift));
+        let one = Int256::from(1_u64);
         let around = [Some(power), power.subtract(one), power.plus(one)];
         for number in around.into_iter().flatten() {
             edges.push(number);
-            edges.extend(Wide::ZERO.subtract(number));
+            edges.extend(Int256::ZERO.subtract(number));
         }
     }
-    edges.push(Wide::from(0x0123_4567_89ab_cdef_fedc_ba98_7654_3210_i128));
+    edges.push(Int256::from(0x0123_4567_89ab_cdef_fedc_ba98_7654_3210_i128));
     edges.retain(|number| number.fits(width));
     edges
 }
@@ -92,15 +92,15 @@ pub fn integer_edge_cases(width: Width) -> Vec<IntegerOperands> {
     let mut cases = Vec::new();
     for (row, a) in edges.iter().enumerate() {
         for (column, b) in edges.iter().enumerate() {
-            let place = row + 3 * column;
+            let slot = row + 3 * column;
             cases.push(IntegerOperands {
                 a: *a,
                 b: *b,
-                divisor: WORDS[place % WORDS.len()],
+                divisor: WORDS[slot % WORDS.len()],
                 word: WORDS[(row + column) % WORDS.len()],
-                exponent: EXPONENTS[(place / 2) % EXPONENTS.len()],
-                divisor_is_negative: place % 5 == 1,
-                shift: u32::try_from(place % 64).unwrap_or(0),
+                exponent: EXPONENTS[(slot / 2) % EXPONENTS.len()],
+                divisor_is_negative: slot % 5 == 1,
+                shift: u32::try_from(slot % 64).unwrap_or(0),
             });
         }
     }
@@ -115,21 +115,21 @@ pub fn integer_arithmetic(operands: &IntegerOperands, width: Width) -> IntegerRe
         a.plus(b),
         a.subtract(b),
         a.multiply(b),
-        Wide::ZERO.subtract(a),
+        Int256::ZERO.subtract(a),
         a.power(exponent),
         divided.and_then(|(quotient, _)| quotient),
     ]
     .map(|value| value.filter(|value| value.fits(width)));
-    let cut = |mut words: [u64; 4]| {
+    let truncate = |mut words: [u64; 4]| {
         words[width.words()..].fill(0);
         words
     };
-    let kept = checked.map(|value| cut(value.unwrap_or(Wide::ZERO).0));
-    let bits = cut(a.0);
-    let more = [cut(a.gcd(b)), cut(shift_left(bits, shift)), shift_right(bits, shift)];
+    let results = checked.map(|value| truncate(value.unwrap_or(Int256::ZERO).0));
+    let bits = truncate(a.0);
+    let more = [truncate(a.gcd(b)), truncate(shift_left(bits, shift)), shift_right(bits, shift)];
     let mut integers = [[0; 4]; 9];
-    for (place, value) in integers.iter_mut().zip(kept.into_iter().chain(more)) {
-        *place = value;
+    for (slot, value) in integers.iter_mut().zip(results.into_iter().chain(more)) {
+        *slot = value;
     }
     let residue = b.floor_divide(divisor, false).map_or(0, |(_, remainder)| remainder);
     let normal = divisor << divisor.leading_zeros();
@@ -138,7 +138,7 @@ pub fn integer_arithmetic(operands: &IntegerOperands, width: Width) -> IntegerRe
     let order = [a.order(b).is_lt(), a.order(b).is_eq(), a.is_negative(), is_prime_u64(word)];
     let flags = checked.map(|value| value.is_some());
     let flags =
-        flags.into_iter().chain(order).enumerate().map(|(place, is_set)| u32::from(is_set) << place).sum();
+        flags.into_iter().chain(order).enumerate().map(|(slot, is_set)| u32::from(is_set) << slot).sum();
     IntegerResults { integers, words, flags }
 }
 
@@ -168,11 +168,11 @@ fn encoded(operands: &[IntegerOperands]) -> Vec<u8> {
 }
 
 fn decoded(words: &[u32]) -> IntegerResults {
-    let at = |place: usize| words.get(place).copied().unwrap_or_default();
-    let pair = |place: usize| u64::from(at(2 * place)) | u64::from(at(2 * place + 1)) << 32;
+    let at = |slot: usize| words.get(slot).copied().unwrap_or_default();
+    let pair = |slot: usize| u64::from(at(2 * slot)) | u64::from(at(2 * slot + 1)) << 32;
     IntegerResults {
         integers: std::array::from_fn(|row| std::array::from_fn(|word| pair(4 * row + word))),
-        words: std::array::from_fn(|place| pair(36 + place)),
+        words: std::array::from_fn(|slot| pair(36 + slot)),
         flags: at(78),
     }
 }
@@ -188,10 +188,10 @@ pub(super) fn on_gpu(
     }
     let words = u8::try_from(width.words()).unwrap_or(4);
     let constants = Constants::Integers(IntegerConstants { words, number_theory: None });
-    let kernel = KernelName { shader: Shader::IntegerArithmetic, constants };
+    let kernel = KernelKey { shader: Shader::IntegerArithmetic, constants };
     let count = u32::try_from(operands.len()).unwrap_or(u32::MAX);
     let output_bytes = u64::from(count) * INTEGER_RESULTS_WORDS as u64 * 4;
     let workgroups = count.div_ceil(WORKGROUP_INVOCATIONS);
-    let words = device.land(device.launch(kernel, &encoded(operands), output_bytes, workgroups)?)?;
+    let words = device.read_output(device.launch(kernel, &encoded(operands), output_bytes, workgroups)?)?;
     Ok(words.chunks_exact(INTEGER_RESULTS_WORDS).map(decoded).collect())
 }

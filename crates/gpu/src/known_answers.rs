@@ -7,7 +7,7 @@ use compute::{
     control::Control,
     digit_extraction::reference_sum,
     residues::{
-        HypergeometricSeries, Modulus, Polynomial, Program, Step, reference_residue,
+        DensePolynomial, HypergeometricSeries, Modulus, ResidueOp, ResidueProgram, reference_residue,
         reference_series_residues,
     },
 };
@@ -35,28 +35,32 @@ impl GpuEngine {
     /// of service.
     pub fn check_known_answers(&self) -> Result<(), GpuError> {
         let result = self
-            .word_answers()
-            .and_then(|()| self.digit_answers())
-            .and_then(|()| self.residue_answers())
-            .and_then(|()| self.range_answers())
-            .and_then(|()| self.peak_answers());
+            .check_word_arithmetic()
+            .and_then(|()| self.check_digit_extraction())
+            .and_then(|()| self.check_residues())
+            .and_then(|()| self.check_range_kernels())
+            .and_then(|()| self.check_integer_peak());
         result.map_err(|error| self.device.fail(error))
     }
 
-    fn word_answers(&self) -> Result<(), GpuError> {
+    fn check_word_arithmetic(&self) -> Result<(), GpuError> {
         let cases = edge_cases();
         let answers = on_gpu(&self.device, &cases)?;
         for (operands, answer) in cases.iter().zip(&answers) {
             let known = word_arithmetic(operands);
             if *answer != known {
                 let difference = format!("{operands:x?} gave {answer:x?}, and should give {known:x?}");
-                return Err(self.wrong(Shader::WordArithmetic, difference));
+                return Err(self.wrong_answer(Shader::WordArithmetic, difference));
             }
         }
-        if answers.len() == cases.len() { Ok(()) } else { Err(self.wrong(Shader::WordArithmetic, too_few())) }
+        if answers.len() == cases.len() {
+            Ok(())
+        } else {
+            Err(self.wrong_answer(Shader::WordArithmetic, mismatch_message()))
+        }
     }
 
-    fn digit_answers(&self) -> Result<(), GpuError> {
+    fn check_digit_extraction(&self) -> Result<(), GpuError> {
         for constant in HexConstant::ALL {
             // Each width is a separate kernel, for both narrow and wide moduli.
             let widths: &[u32] = if constant == HexConstant::Pi { &[64, 128, 192, 256] } else { &[128] };
@@ -68,14 +72,14 @@ impl GpuEngine {
                     let series = series.clone();
                     let first_term = series.terms(after, fraction_bits) / 2;
                     let end_term = first_term + TERMS;
-                    self.digit_answer(&HexTerms { series, after, first_term, end_term, fraction_bits })?;
+                    self.check_digit_task(&HexTerms { series, after, first_term, end_term, fraction_bits })?;
                 }
             }
         }
         Ok(())
     }
 
-    fn digit_answer(&self, task: &HexTerms) -> Result<(), GpuError> {
+    fn check_digit_task(&self, task: &HexTerms) -> Result<(), GpuError> {
         // Skip a position at which the denominators are too large. The CPU has no answer there either.
         let Ok(known) = reference_sum(task) else { return Ok(()) };
         let answer = sum(self, task, &Control::default())?;
@@ -88,10 +92,10 @@ impl GpuEngine {
             task.first_term,
             task.after
         );
-        Err(self.wrong(Shader::DigitExtraction, difference))
+        Err(self.wrong_answer(Shader::DigitExtraction, difference))
     }
 
-    fn residue_answers(&self) -> Result<(), GpuError> {
+    fn check_residues(&self) -> Result<(), GpuError> {
         let (moduli, control) = (known_moduli(), Control::default());
         let programs = known_programs();
         let rows = self.residues(&programs, &moduli, &control)?;
@@ -99,7 +103,7 @@ impl GpuEngine {
             let known: Vec<u64> = moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
             if *row != known {
                 let difference = format!("{:?} gave {row:?}, and should give {known:?}", program.steps());
-                return Err(self.wrong(Shader::Residues, difference));
+                return Err(self.wrong_answer(Shader::Residues, difference));
             }
         }
         for series in known_series() {
@@ -108,19 +112,23 @@ impl GpuEngine {
             if answer != known {
                 let difference =
                     format!("terms 7 to 206 of {series:?} gave {answer:?}, and should give {known:?}");
-                return Err(self.wrong(Shader::SeriesResidues, difference));
+                return Err(self.wrong_answer(Shader::SeriesResidues, difference));
             }
         }
         Ok(())
     }
 
-    fn peak_answers(&self) -> Result<(), GpuError> {
+    fn check_integer_peak(&self) -> Result<(), GpuError> {
         let answers = peak::on_gpu(&self.device, 5, peak::MULTIPLIER, 130)?;
         let known: Vec<u32> = (0..130).map(|id| peak::integer_peak(id, 5, peak::MULTIPLIER)).collect();
-        if answers == known { Ok(()) } else { Err(self.wrong(Shader::IntegerPeak, too_few())) }
+        if answers == known {
+            Ok(())
+        } else {
+            Err(self.wrong_answer(Shader::IntegerPeak, mismatch_message()))
+        }
     }
 
-    pub(super) fn wrong(&self, kernel: Shader, difference: String) -> GpuError {
+    pub(super) fn wrong_answer(&self, kernel: Shader, difference: String) -> GpuError {
         GpuError::WrongAnswer { device: self.device_name().to_owned(), kernel: kernel.name(), difference }
     }
 }
@@ -133,25 +141,31 @@ fn known_moduli() -> Vec<Modulus> {
 }
 
 /// Returns programs that cover every step, long constants and exponents, and the kernel's full stack depth.
-fn known_programs() -> Vec<Program> {
-    let tower = |exponent: Integer| vec![Step::Constant(Integer::from(-7)), Step::Power(exponent)];
+fn known_programs() -> Vec<ResidueProgram> {
+    let tower = |exponent: Integer| vec![ResidueOp::Constant(Integer::from(-7)), ResidueOp::Power(exponent)];
     let long: Integer = (Integer::from(1) << 700) - 12_345_u32;
-    let mut deep: Vec<Step> = (0..32).map(|value| Step::Constant(Integer::from(value - 16))).collect();
-    deep.extend([Step::Multiply, Step::Subtract, Step::Add].into_iter().cycle().take(31));
+    let mut deep: Vec<ResidueOp> =
+        (0..32).map(|value| ResidueOp::Constant(Integer::from(value - 16))).collect();
+    deep.extend([ResidueOp::Multiply, ResidueOp::Subtract, ResidueOp::Add].into_iter().cycle().take(31));
     let all = [
-        vec![Step::Constant(Integer::new())],
-        vec![Step::Constant(-long.clone()), Step::Constant(long.clone()), Step::Negate, Step::Subtract],
+        vec![ResidueOp::Constant(Integer::new())],
+        vec![
+            ResidueOp::Constant(-long.clone()),
+            ResidueOp::Constant(long.clone()),
+            ResidueOp::Negate,
+            ResidueOp::Subtract,
+        ],
         tower(Integer::new()),
         tower(Integer::from(u64::MAX)),
         tower(long),
         deep,
     ];
-    all.into_iter().filter_map(|steps| Program::new(steps).ok()).collect()
+    all.into_iter().filter_map(|steps| ResidueProgram::new(steps).ok()).collect()
 }
 
 /// Returns the Chudnovsky series and a series whose four polynomials have nine coefficients each.
 fn known_series() -> Vec<HypergeometricSeries> {
-    let all = |signs: i64| Polynomial::new((1..=9).map(|power| signs * (1_i64 << (6 * power)) - power));
+    let all = |signs: i64| DensePolynomial::new((1..=9).map(|power| signs * (1_i64 << (6 * power)) - power));
     let full = match (all(-1), all(1), all(3), all(-5)) {
         (Ok(p), Ok(q), Ok(a), Ok(b)) => Some(HypergeometricSeries { p, q, a, b }),
         _ => None,
@@ -159,6 +173,6 @@ fn known_series() -> Vec<HypergeometricSeries> {
     std::iter::once(HypergeometricSeries::chudnovsky()).chain(full).collect()
 }
 
-fn too_few() -> String {
+fn mismatch_message() -> String {
     "its results differ from the CPU reference".to_owned()
 }

@@ -35,7 +35,7 @@
 //!
 //! A wrong answer, a lost device, a failed allocation, a rejected kernel or a dispatch that takes over two
 //! minutes puts the engine permanently out of service. All later calls fail, and the worker computes on the
-//! CPU. [`GpuError::may_pass`] returns whether reopening the device is worth trying.
+//! CPU. [`GpuError::is_transient`] returns whether reopening the device is worth trying.
 
 mod adapter;
 mod deadline;
@@ -64,11 +64,11 @@ use job::{outcome::Outcome, task::Task};
 use wire::domain::Engine;
 
 use device::Device;
-use digit_extraction::Rhythm;
+use digit_extraction::ExtractionPacing;
 use integer_arithmetic::{IntegerOperands, IntegerResults};
-use long_product::Workshop;
+use long_product::LongMultiplier;
 use residues::ResiduePaces;
-use word_arithmetic::{Operands, Results};
+use word_arithmetic::{WordOperands, WordResults};
 
 pub use adapter::{GpuAdapter, GpuChoice};
 pub use device::SENTINEL;
@@ -78,16 +78,16 @@ pub use fault::GpuError;
 pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
-pub use range_check::{RangeFound, check_in_one_dispatch};
+pub use range_check::{DispatchOutput, check_in_one_dispatch};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 
 /// An opened GPU that has passed the known-answer tests.
 #[derive(Debug)]
 pub struct GpuEngine {
     device: Device,
-    rhythm: Mutex<Rhythm>,
+    extraction_pacing: Mutex<ExtractionPacing>,
     residue_paces: Mutex<ResiduePaces>,
-    workshop: Mutex<Option<Workshop>>,
+    multiplier: Mutex<Option<LongMultiplier>>,
     bit_flip: bool,
 }
 
@@ -114,7 +114,7 @@ impl GpuEngine {
     /// # Errors
     /// Returns a [`GpuError`] if the adapter does not support the variant or fails a known-answer test.
     pub fn open_variant(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
-        Self::open_within(adapter, variant, deadline::OPENING_MAX)
+        Self::open_within(adapter, variant, deadline::OPEN_TIMEOUT)
     }
 
     /// Like [`GpuEngine::open_variant`], with an explicit time limit.
@@ -123,13 +123,14 @@ impl GpuEngine {
     /// Also returns [`GpuError::SlowCompiler`] if `limit` expires.
     pub fn open_within(adapter: &GpuAdapter, variant: Variant, limit: Duration) -> Result<Self, GpuError> {
         let device = Device::open(adapter, variant)?;
-        let (rhythm, residue_paces, workshop) = (Mutex::default(), Mutex::default(), Mutex::default());
-        let engine = Self { device, rhythm, residue_paces, workshop, bit_flip: false };
-        let fail = engine.device.failer();
+        let (extraction_pacing, residue_paces, multiplier) =
+            (Mutex::default(), Mutex::default(), Mutex::default());
+        let engine = Self { device, extraction_pacing, residue_paces, multiplier, bit_flip: false };
+        let fail = engine.device.fail_handle();
         let check = move || engine.check_known_answers().map(|()| engine);
         // On a timeout, marking the device as failed stops the abandoned thread from compiling the next
         // kernel.
-        deadline::within(limit, &adapter.device_name(), "its kernels", check).map_err(fail)?
+        deadline::compile_with_timeout(limit, &adapter.device_name(), "its kernels", check).map_err(fail)?
     }
 
     /// Enables a drill that flips one bit of a kernel's result, simulating a fault that appears after the
@@ -176,7 +177,7 @@ impl GpuEngine {
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
-    pub fn word_arithmetic(&self, operands: &[Operands]) -> Result<Vec<Results>, GpuError> {
+    pub fn word_arithmetic(&self, operands: &[WordOperands]) -> Result<Vec<WordResults>, GpuError> {
         word_arithmetic::on_gpu(&self.device, operands)
     }
 
@@ -196,8 +197,8 @@ impl GpuEngine {
     /// Returns the digit extraction rate so far in terms per second, including the time between dispatches.
     /// Returns `None` before the first dispatch.
     pub fn measured_rate(&self) -> Option<f64> {
-        let rhythm = self.rhythm.lock().unwrap_or_else(PoisonError::into_inner);
-        let (terms, seconds) = rhythm.measured;
+        let extraction_pacing = self.extraction_pacing.lock().unwrap_or_else(PoisonError::into_inner);
+        let (terms, seconds) = extraction_pacing.measured;
         #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
         let rate = terms as f64 / seconds;
         (terms > 0).then_some(rate)
@@ -209,13 +210,13 @@ impl GpuEngine {
     }
 
     fn pace(&self) -> pace::Pace {
-        self.rhythm.lock().unwrap_or_else(PoisonError::into_inner).pace
+        self.extraction_pacing.lock().unwrap_or_else(PoisonError::into_inner).pace
     }
 
-    fn learn(&self, terms: u32, elapsed: Duration) {
-        let mut rhythm = self.rhythm.lock().unwrap_or_else(PoisonError::into_inner);
-        rhythm.pace.learn(terms, elapsed);
-        rhythm.measured.0 += u64::from(terms);
-        rhythm.measured.1 += elapsed.as_secs_f64();
+    fn record_dispatch(&self, terms: u32, elapsed: Duration) {
+        let mut extraction_pacing = self.extraction_pacing.lock().unwrap_or_else(PoisonError::into_inner);
+        extraction_pacing.pace.record(terms, elapsed);
+        extraction_pacing.measured.0 += u64::from(terms);
+        extraction_pacing.measured.1 += elapsed.as_secs_f64();
     }
 }

@@ -19,7 +19,7 @@ use compute::product;
 
 use super::{
     GpuEngine,
-    device::{Constants, Device, KernelName},
+    device::{Constants, Device, KernelKey},
     fault::GpuError,
     shader::Shader,
 };
@@ -46,9 +46,9 @@ const INVOCATIONS: u32 = 256;
 
 /// The factor sizes to benchmark, in 64-bit words. They range from the smallest at which a GPU may win to the
 /// largest that a slow GPU finishes in time.
-const MEASURED_WORDS: [usize; 4] = [1 << 14, 1 << 16, 1 << 18, 1 << 20];
+const BENCHMARK_WORDS: [usize; 4] = [1 << 14, 1 << 16, 1 << 18, 1 << 20];
 /// The time after which the benchmark tries no larger size.
-const MEASURING: Duration = Duration::from_millis(500);
+const BENCHMARK_TIME_MAX: Duration = Duration::from_millis(500);
 
 /// A prime `k 2^26 + 1` and a quadratic non-residue modulo it.
 struct Prime {
@@ -82,9 +82,9 @@ impl Prime {
     }
 
     /// Converts to the Montgomery form that the kernels use: `a * 2^32` modulo the prime.
-    fn kept(&self, a: u64) -> u32 {
-        let kept = (a << 32) % u64::from(self.modulus);
-        u32::try_from(kept).unwrap_or(0)
+    fn montgomery(&self, a: u64) -> u32 {
+        let scaled = (a << 32) % u64::from(self.modulus);
+        u32::try_from(scaled).unwrap_or(0)
     }
 
     /// Returns the inverse of the prime modulo 2^32. Each Newton step doubles the number of correct bits.
@@ -112,28 +112,28 @@ impl Prime {
             [table(of, 0, ROOTS[0]), table(of, ROOTS[0].ilog2(), ROOTS[1])].concat()
         };
         let all = [both(&|root| root), both(&|root| self.inverse(root))].concat();
-        all.into_iter().map(|root| self.kept(root)).collect()
+        all.into_iter().map(|root| self.montgomery(root)).collect()
     }
 }
 
 /// The compiled product kernels and their buffers.
 #[derive(Debug)]
-pub(super) struct Workshop {
+pub(super) struct LongMultiplier {
     layout: wgpu::BindGroupLayout,
-    forth: wgpu::ComputePipeline,
-    back: wgpu::ComputePipeline,
+    forward: wgpu::ComputePipeline,
+    inverse: wgpu::ComputePipeline,
     rows: wgpu::ComputePipeline,
     carry: wgpu::ComputePipeline,
     roots: [wgpu::Buffer; 3],
     parameters: wgpu::Buffer,
-    bench: Option<Bench>,
+    buffers: Option<ProductBuffers>,
     /// The limit on the transform length, lowered when an allocation fails.
     points_log2_max: u32,
 }
 
 /// The device buffers for products of up to `2^points_log2` points.
 #[derive(Debug)]
-struct Bench {
+struct ProductBuffers {
     points_log2: u32,
     /// The second factor.
     words: wgpu::Buffer,
@@ -143,13 +143,13 @@ struct Bench {
     /// Holds the first factor, and finally the product.
     product: wgpu::Buffer,
     /// The carry out of each workgroup.
-    over: wgpu::Buffer,
+    carries: wgpu::Buffer,
     readback: wgpu::Buffer,
 }
 
 /// The parameters of a transform dispatch. The fields mirror the shaders' uniform struct.
 #[derive(Debug, Clone, Copy, Default)]
-struct Work {
+struct TransformParams {
     levels: u32,
     stride_log2: u32,
     words: u32,
@@ -169,9 +169,9 @@ impl Parameters {
         u32::try_from(at).unwrap_or(0)
     }
 
-    fn put_work(&mut self, prime: &Prime, work: Work) -> u32 {
-        let unit = prime.kept(1);
-        let Work { levels, stride_log2, words, is_square } = work;
+    fn put_transform(&mut self, prime: &Prime, params: TransformParams) -> u32 {
+        let unit = prime.montgomery(1);
+        let TransformParams { levels, stride_log2, words, is_square } = params;
         let is_square = u32::from(is_square);
         self.put(&[
             prime.modulus,
@@ -191,14 +191,14 @@ impl Parameters {
         let [first, second, third] = &PRIMES;
         let mut words = Vec::new();
         for prime in &PRIMES {
-            let scale = prime.product(prime.kept(1).into(), prime.inverse(1 << points_log2));
-            let by = |other: &Prime| prime.kept(prime.inverse(other.modulus.into()));
+            let scale = prime.product(prime.montgomery(1).into(), prime.inverse(1 << points_log2));
+            let by = |other: &Prime| prime.montgomery(prime.inverse(other.modulus.into()));
             let by_first = if prime.modulus > first.modulus { by(first) } else { 0 };
             let by_second = if prime.modulus == third.modulus { by(second) } else { 0 };
             words.extend([
                 prime.modulus,
                 prime.inverse_of_modulus(),
-                prime.kept(scale),
+                prime.montgomery(scale),
                 by_first,
                 by_second,
                 0,
@@ -215,10 +215,10 @@ impl Parameters {
 fn column_levels(points_log2: u32) -> Vec<u32> {
     let all = points_log2 - TILE_LOG2;
     let count = all.div_ceil(COLUMN_LEVELS_MAX);
-    (0..count).map(|place| (all + place) / count).collect()
+    (0..count).map(|index| (all + index) / count).collect()
 }
 
-impl Workshop {
+impl LongMultiplier {
     fn open(device: &Device) -> Result<Self, GpuError> {
         let storage = |binding, read_only| (binding, wgpu::BufferBindingType::Storage { read_only }, false);
         let uniform = (0, wgpu::BufferBindingType::Uniform, true);
@@ -239,9 +239,9 @@ impl Workshop {
         let layout = device
             .gpu()
             .create_bind_group_layout(&wgpu::BindGroupLayoutDescriptor { label: None, entries: &entries });
-        let kernel = |shader, constants| device.compile(KernelName { shader, constants }, &layout);
-        let forth = kernel(Shader::ProductColumns, Constants::Forth(true))?;
-        let back = kernel(Shader::ProductColumns, Constants::Forth(false))?;
+        let kernel = |shader, constants| device.compile(KernelKey { shader, constants }, &layout);
+        let forward = kernel(Shader::ProductColumns, Constants::Forward(true))?;
+        let inverse = kernel(Shader::ProductColumns, Constants::Forward(false))?;
         let rows = kernel(Shader::ProductRows, Constants::None)?;
         let carry = kernel(Shader::ProductCarry, Constants::None)?;
         let roots = PRIMES.each_ref().map(|prime| {
@@ -256,51 +256,51 @@ impl Workshop {
         device.check()?;
         Ok(Self {
             layout,
-            forth,
-            back,
+            forward,
+            inverse,
             rows,
             carry,
             roots,
             parameters,
-            bench: None,
+            buffers: None,
             points_log2_max: POINTS_LOG2[1],
         })
     }
 
     /// Ensures that the buffers hold at least `2^points_log2` points. Returns `false` if the device lacks the
     /// memory.
-    fn make_room(&mut self, device: &Device, points_log2: u32) -> bool {
-        if self.bench.as_ref().is_some_and(|bench| bench.points_log2 >= points_log2) {
+    fn reserve(&mut self, device: &Device, points_log2: u32) -> bool {
+        if self.buffers.as_ref().is_some_and(|product_buffers| product_buffers.points_log2 >= points_log2) {
             return true;
         }
         if points_log2 > self.points_log2_max {
             return false;
         }
-        self.bench = None;
+        self.buffers = None;
         // Catch out-of-memory errors, which must not put the device out of service here.
         let scope = device.gpu().push_error_scope(wgpu::ErrorFilter::OutOfMemory);
-        let bench = {
+        let product_buffers = {
             let bytes = 4 << points_log2;
             let storage =
                 wgpu::BufferUsages::STORAGE | wgpu::BufferUsages::COPY_DST | wgpu::BufferUsages::COPY_SRC;
             let buffer = || device.buffer(bytes, storage);
-            let over_bytes = 4 << (points_log2 - CARRY_TILE_LOG2);
+            let carry_bytes = 4 << (points_log2 - CARRY_TILE_LOG2);
             let readback = wgpu::BufferUsages::MAP_READ | wgpu::BufferUsages::COPY_DST;
-            Bench {
+            ProductBuffers {
                 points_log2,
                 words: buffer(),
                 residues: [buffer(), buffer(), buffer()],
                 others: [buffer(), buffer(), buffer()],
                 product: buffer(),
-                over: device.buffer(over_bytes, storage),
-                readback: device.buffer(bytes + over_bytes, readback),
+                carries: device.buffer(carry_bytes, storage),
+                readback: device.buffer(bytes + carry_bytes, readback),
             }
         };
         if pollster::block_on(scope.pop()).is_some() {
             self.points_log2_max = points_log2 - 1;
             return false;
         }
-        self.bench = Some(bench);
+        self.buffers = Some(product_buffers);
         true
     }
 
@@ -315,12 +315,12 @@ impl Workshop {
         let words = factors.map(|factor| factor.len() + common.unwrap_or(factor).len());
         let longest = words.into_iter().max().unwrap_or(0);
         let points_log2 = (2 * longest).next_power_of_two().ilog2().max(POINTS_LOG2[0]);
-        let bench = if self.make_room(device, points_log2) { &self.bench } else { &None };
-        let Some(bench) = bench else { return Ok(None) };
+        let product_buffers = if self.reserve(device, points_log2) { &self.buffers } else { &None };
+        let Some(product_buffers) = product_buffers else { return Ok(None) };
         let mut products = [const { Vec::new() }; COUNT];
-        for (place, (product, factor)) in products.iter_mut().zip(factors).enumerate() {
-            let common = common.map(|common| (common, place > 0));
-            *product = self.product(device, (bench, points_log2), factor, common)?;
+        for (index, (product, factor)) in products.iter_mut().zip(factors).enumerate() {
+            let common = common.map(|common| (common, index > 0));
+            *product = self.product(device, (product_buffers, points_log2), factor, common)?;
         }
         Ok(Some(products))
     }
@@ -330,15 +330,15 @@ impl Workshop {
     fn product(
         &self,
         device: &Device,
-        (bench, points_log2): (&Bench, u32),
+        (product_buffers, points_log2): (&ProductBuffers, u32),
         a: &[u64],
         b: Option<(&[u64], bool)>,
     ) -> Result<Vec<u64>, GpuError> {
         let words = a.len() + b.map_or(a, |(b, _)| b).len();
-        let new = b.and_then(|(b, is_there)| (!is_there).then_some(b));
-        write(device, &bench.product, a);
+        let new = b.and_then(|(b, is_uploaded)| (!is_uploaded).then_some(b));
+        write(device, &product_buffers.product, a);
         if let Some(b) = new {
-            write(device, &bench.words, b);
+            write(device, &product_buffers.words, b);
         }
         let bind = |buffers: [&wgpu::Buffer; 5]| {
             let parameters = wgpu::BindingResource::Buffer(wgpu::BufferBinding {
@@ -372,56 +372,70 @@ impl Workshop {
                     pass.set_bind_group(0, group, &[at]);
                     pass.dispatch_workgroups(workgroups.min(ROW_MAX), workgroups.div_ceil(ROW_MAX), 1);
                 };
-            let buffers = self.roots.iter().zip(bench.residues.iter().zip(&bench.others));
+            let buffers = self.roots.iter().zip(product_buffers.residues.iter().zip(&product_buffers.others));
             for (prime, (roots, (residues, others))) in PRIMES.iter().zip(buffers) {
-                let own = bind([roots, &bench.product, roots, residues, &bench.over]);
-                let other = bind([roots, &bench.words, roots, others, &bench.over]);
-                let both = bind([roots, others, roots, residues, &bench.over]);
+                let own = bind([roots, &product_buffers.product, roots, residues, &product_buffers.carries]);
+                let other = bind([roots, &product_buffers.words, roots, others, &product_buffers.carries]);
+                let both = bind([roots, others, roots, residues, &product_buffers.carries]);
                 for (group, number) in std::iter::once((&own, a)).chain(new.map(|b| (&other, b))) {
                     let (mut stride_log2, mut words) =
                         (points_log2, u32::try_from(2 * number.len()).unwrap_or(0));
                     for levels in &columns {
                         stride_log2 -= levels;
-                        let work = Work { levels: *levels, stride_log2, words, is_square: false };
-                        dispatch(&self.forth, group, parameters.put_work(prime, work), TILE_LOG2);
+                        let params =
+                            TransformParams { levels: *levels, stride_log2, words, is_square: false };
+                        dispatch(&self.forward, group, parameters.put_transform(prime, params), TILE_LOG2);
                         words = 0;
                     }
                 }
-                let work = Work { is_square: b.is_none(), ..Work::default() };
-                dispatch(&self.rows, &both, parameters.put_work(prime, work), TILE_LOG2);
+                let params = TransformParams { is_square: b.is_none(), ..TransformParams::default() };
+                dispatch(&self.rows, &both, parameters.put_transform(prime, params), TILE_LOG2);
                 let mut stride_log2 = TILE_LOG2;
                 for levels in columns.iter().rev() {
-                    let work = Work { levels: *levels, stride_log2, ..Work::default() };
-                    dispatch(&self.back, &own, parameters.put_work(prime, work), TILE_LOG2);
+                    let params =
+                        TransformParams { levels: *levels, stride_log2, ..TransformParams::default() };
+                    dispatch(&self.inverse, &own, parameters.put_transform(prime, params), TILE_LOG2);
                     stride_log2 += levels;
                 }
             }
-            let [first, second, third] = &bench.residues;
-            let all = bind([first, second, third, &bench.product, &bench.over]);
+            let [first, second, third] = &product_buffers.residues;
+            let all = bind([first, second, third, &product_buffers.product, &product_buffers.carries]);
             dispatch(&self.carry, &all, parameters.put_carry(points_log2), CARRY_TILE_LOG2);
         }
         device.queue().write_buffer(&self.parameters, 0, &parameters.0);
-        let (product_bytes, over_bytes) = (8 * words as u64, 4 << (points_log2 - CARRY_TILE_LOG2));
-        encoder.copy_buffer_to_buffer(&bench.product, 0, &bench.readback, 0, product_bytes);
-        encoder.copy_buffer_to_buffer(&bench.over, 0, &bench.readback, product_bytes, over_bytes);
+        let (product_bytes, carry_bytes) = (8 * words as u64, 4 << (points_log2 - CARRY_TILE_LOG2));
+        encoder.copy_buffer_to_buffer(
+            &product_buffers.product,
+            0,
+            &product_buffers.readback,
+            0,
+            product_bytes,
+        );
+        encoder.copy_buffer_to_buffer(
+            &product_buffers.carries,
+            0,
+            &product_buffers.readback,
+            product_bytes,
+            carry_bytes,
+        );
         let submission = device.queue().submit([encoder.finish()]);
         device.check()?;
-        let (told, mapped) = mpsc::sync_channel(1);
-        let read = bench.readback.slice(..product_bytes + over_bytes);
+        let (sender, mapped) = mpsc::sync_channel(1);
+        let read = product_buffers.readback.slice(..product_bytes + carry_bytes);
         read.map_async(wgpu::MapMode::Read, move |result| {
             // The receiver may have been dropped.
-            let _ = told.send(result);
+            let _ = sender.send(result);
         });
-        let view = device.arrived(submission, &mapped, &read)?;
+        let view = device.wait_until_mapped(submission, &mapped, &read)?;
         let (product, over) = view.split_at(8 * words);
         let mut product: Vec<u64> =
             product.as_chunks().0.iter().map(|bytes| u64::from_le_bytes(*bytes)).collect();
-        for (place, over) in (1..).zip(over.as_chunks().0) {
-            let from = place << (CARRY_TILE_LOG2 - 1);
+        for (index, over) in (1..).zip(over.as_chunks().0) {
+            let from = index << (CARRY_TILE_LOG2 - 1);
             add(product.get_mut(from..).unwrap_or_default(), u32::from_le_bytes(*over).into());
         }
         drop(view);
-        bench.readback.unmap();
+        product_buffers.readback.unmap();
         Ok(product)
     }
 }
@@ -437,8 +451,8 @@ fn add(words: &mut [u64], mut over: u64) {
         if over == 0 {
             return;
         }
-        let (sum, has_over) = word.overflowing_add(over);
-        (*word, over) = (sum, has_over.into());
+        let (sum, has_carry) = word.overflowing_add(over);
+        (*word, over) = (sum, has_carry.into());
     }
 }
 
@@ -447,14 +461,14 @@ impl GpuEngine {
     /// for the kernels.
     pub fn product_words_max(&self) -> Option<usize> {
         let limits = self.device.gpu().limits();
-        let is_able = limits.max_compute_workgroup_storage_size >= WORKGROUP_BYTES
+        let is_supported = limits.max_compute_workgroup_storage_size >= WORKGROUP_BYTES
             && limits.max_compute_invocations_per_workgroup >= INVOCATIONS
             && limits.max_storage_buffers_per_shader_stage >= 5
             && limits.max_compute_workgroups_per_dimension >= ROW_MAX;
         let bytes_max = limits.max_storage_buffer_binding_size.min(limits.max_buffer_size / 2);
         let points_log2 =
             (bytes_max / 4).checked_ilog2().filter(|points_log2| *points_log2 >= POINTS_LOG2[0])?;
-        is_able.then_some(1 << (points_log2.min(POINTS_LOG2[1]) - 1))
+        is_supported.then_some(1 << (points_log2.min(POINTS_LOG2[1]) - 1))
     }
 
     /// Multiplies each factor by `common`, which is uploaded only once, or squares each factor if `common` is
@@ -468,47 +482,47 @@ impl GpuEngine {
         factors: [&[u64]; COUNT],
         common: Option<&[u64]>,
     ) -> Result<Option<[Vec<u64>; COUNT]>, GpuError> {
-        let workshop = match self.workshop.try_lock() {
-            Ok(workshop) => workshop,
+        let multiplier = match self.multiplier.try_lock() {
+            Ok(multiplier) => multiplier,
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
         };
-        self.long_products_in(workshop, factors, common)
+        self.long_products_in(multiplier, factors, common)
     }
 
     /// Like [`GpuEngine::long_products`], but waits for other threads to finish multiplying.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
-    pub fn long_products_in_turn<const COUNT: usize>(
+    pub fn long_products_blocking<const COUNT: usize>(
         &self,
         factors: [&[u64]; COUNT],
         common: Option<&[u64]>,
     ) -> Result<Option<[Vec<u64>; COUNT]>, GpuError> {
-        let workshop = self.workshop.lock().unwrap_or_else(PoisonError::into_inner);
-        self.long_products_in(workshop, factors, common)
+        let multiplier = self.multiplier.lock().unwrap_or_else(PoisonError::into_inner);
+        self.long_products_in(multiplier, factors, common)
     }
 
     fn long_products_in<const COUNT: usize>(
         &self,
-        mut workshop: MutexGuard<'_, Option<Workshop>>,
+        mut multiplier: MutexGuard<'_, Option<LongMultiplier>>,
         factors: [&[u64]; COUNT],
         common: Option<&[u64]>,
     ) -> Result<Option<[Vec<u64>; COUNT]>, GpuError> {
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })?;
         let words_max = self.product_words_max().unwrap_or(0);
-        let is_able = |factor: &[u64]| {
+        let is_supported = |factor: &[u64]| {
             let other = common.unwrap_or(factor);
             !factor.is_empty() && !other.is_empty() && factor.len() + other.len() <= words_max
         };
-        if !factors.into_iter().all(is_able) {
+        if !factors.into_iter().all(is_supported) {
             return Ok(None);
         }
-        let workshop = match &mut *workshop {
-            Some(workshop) => workshop,
-            none => none.insert(Workshop::open(&self.device)?),
+        let multiplier = match &mut *multiplier {
+            Some(multiplier) => multiplier,
+            none => none.insert(LongMultiplier::open(&self.device)?),
         };
-        let mut products = workshop.products(&self.device, factors, common)?;
+        let mut products = multiplier.products(&self.device, factors, common)?;
         if self.bit_flip {
             for product in products.iter_mut().flatten() {
                 let middle = product.len() / 2;
@@ -519,18 +533,18 @@ impl GpuEngine {
     }
 
     /// Frees the cached product buffers, unless another thread is multiplying.
-    pub fn forget_products(&self) {
-        if let Ok(mut workshop) = self.workshop.try_lock()
-            && let Some(workshop) = &mut *workshop
+    pub fn free_product_buffers(&self) {
+        if let Ok(mut multiplier) = self.multiplier.try_lock()
+            && let Some(multiplier) = &mut *multiplier
         {
-            workshop.bench = None;
+            multiplier.buffers = None;
         }
     }
 
     /// Puts the GPU out of service because its products were found to be wrong. Returns the error to report.
     pub fn reject_products(&self) -> GpuError {
         let difference = "products of long numbers failed their check modulo a prime".to_owned();
-        self.device.fail(self.wrong(Shader::ProductCarry, difference))
+        self.device.fail(self.wrong_answer(Shader::ProductCarry, difference))
     }
 
     /// Measures whether this GPU multiplies long numbers faster than the CPU. Takes about half a second.
@@ -539,21 +553,21 @@ impl GpuEngine {
     /// Returns a [`GpuError`] if the device fails.
     pub fn is_faster_at_products(&self) -> Result<bool, GpuError> {
         let began = Instant::now();
-        for words in MEASURED_WORDS {
+        for words in BENCHMARK_WORDS {
             let (factor, other) = (product::sample(words, 1 << 40), product::sample(words, 1 << 41));
             // The first call allocates the buffers and is not timed.
-            if self.long_products_in_turn([&factor], Some(&other))?.is_none() {
+            if self.long_products_blocking([&factor], Some(&other))?.is_none() {
                 return Ok(false);
             }
             let start = Instant::now();
-            self.long_products_in_turn([&factor], Some(&other))?;
+            self.long_products_blocking([&factor], Some(&other))?;
             let on_gpu = start.elapsed();
             let start = Instant::now();
-            product::on_processor(&factor, &other);
+            product::multiply_on_cpu(&factor, &other);
             if on_gpu < start.elapsed() {
                 return Ok(true);
             }
-            if began.elapsed() > MEASURING {
+            if began.elapsed() > BENCHMARK_TIME_MAX {
                 break;
             }
         }

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 /// The target duration of a dispatch.
-const AIM: Duration = Duration::from_millis(100);
+const TARGET_DURATION: Duration = Duration::from_millis(100);
 /// The size of the first dispatch: about a millisecond on a large GPU, or a second on a slow core.
 const FIRST_ITEMS: u32 = 1 << 15;
 /// The maximum size of a dispatch. Kernels count items in 32 bits and need headroom for a last, partly filled
@@ -35,14 +35,14 @@ impl Pace {
 
     /// Records that a dispatch of `items` items took `elapsed`. Ignores a dispatch of less than half the
     /// current size, such as the last one of a task.
-    pub(super) fn learn(&mut self, items: u32, elapsed: Duration) {
+    pub(super) fn record(&mut self, items: u32, elapsed: Duration) {
         if items < self.items / 2 {
             return;
         }
-        let aimed = u128::from(items) * AIM.as_nanos() / elapsed.as_nanos().max(1);
-        let most = (u64::from(items) * GROWTH_MAX).min(u64::from(ITEMS_MAX));
-        let aimed = u64::try_from(aimed).unwrap_or(u64::MAX).clamp(1024, most.max(1024));
-        self.items = u32::try_from(aimed).unwrap_or(ITEMS_MAX);
+        let target = u128::from(items) * TARGET_DURATION.as_nanos() / elapsed.as_nanos().max(1);
+        let items_max = (u64::from(items) * GROWTH_MAX).min(u64::from(ITEMS_MAX));
+        let target = u64::try_from(target).unwrap_or(u64::MAX).clamp(1024, items_max.max(1024));
+        self.items = u32::try_from(target).unwrap_or(ITEMS_MAX);
     }
 }
 
@@ -51,22 +51,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dispatches_grow_until_they_take_the_time_that_is_aimed_at() {
+    fn dispatches_grow_to_the_target_duration() {
         let mut pace = Pace::default();
         for _ in 0..20 {
             let items = pace.items();
             // Simulate a device that processes 10^8 items per second.
-            pace.learn(items, Duration::from_nanos(u64::from(items) * 10));
+            pace.record(items, Duration::from_nanos(u64::from(items) * 10));
         }
         assert_eq!(pace.items(), 10_000_000);
     }
 
     #[test]
-    fn a_slow_device_gets_less_at_once_and_never_nothing() {
+    fn dispatches_shrink_to_a_minimum_on_a_slow_device() {
         let mut pace = Pace::default();
-        pace.learn(pace.items(), Duration::from_secs(10));
+        pace.record(pace.items(), Duration::from_secs(10));
         assert_eq!(pace.items(), 1024);
-        pace.learn(1024, Duration::from_secs(1000));
+        pace.record(1024, Duration::from_secs(1000));
         assert_eq!(pace.items(), 1024);
     }
 
@@ -74,19 +74,19 @@ mod tests {
     fn growth_and_size_have_bounds() {
         let mut pace = Pace::default();
         let first = pace.items();
-        pace.learn(first, Duration::ZERO);
+        pace.record(first, Duration::ZERO);
         assert_eq!(u64::from(pace.items()), u64::from(first) * GROWTH_MAX);
         for _ in 0..40 {
-            pace.learn(pace.items(), Duration::ZERO);
+            pace.record(pace.items(), Duration::ZERO);
         }
         assert_eq!(pace.items(), ITEMS_MAX);
     }
 
     #[test]
-    fn the_short_end_of_a_task_says_nothing() {
+    fn a_short_last_dispatch_is_ignored() {
         let mut pace = Pace::default();
         let before = pace;
-        pace.learn(7, Duration::from_secs(1));
+        pace.record(7, Duration::from_secs(1));
         assert_eq!(pace, before);
     }
 }

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use super::{
     GpuEngine, GpuError,
-    device::{Constants, Device, KernelName},
+    device::{Constants, Device, KernelKey},
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
 
@@ -14,7 +14,7 @@ pub(super) const MULTIPLIER: u32 = 0x9e37_79b1;
 /// The additions and multiplications that one invocation performs per round.
 const OPERATIONS_PER_ROUND: u64 = 32;
 /// The minimum duration of a timed dispatch, so that the launch overhead is negligible.
-const LONG_ENOUGH_S: f64 = 0.05;
+const DURATION_MIN_S: f64 = 0.05;
 
 /// The measured peak rate of an adapter.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -91,7 +91,7 @@ fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
         let elapsed_s = start.elapsed().as_secs_f64();
         #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
         let operations = (u64::from(rounds) * u64::from(invocations) * OPERATIONS_PER_ROUND) as f64;
-        if elapsed_s >= LONG_ENOUGH_S {
+        if elapsed_s >= DURATION_MIN_S {
             best = best.max(operations / elapsed_s);
             long += 1;
         } else {
@@ -108,10 +108,10 @@ pub(super) fn on_gpu(
     multiplier: u32,
     invocations: u32,
 ) -> Result<Vec<u32>, GpuError> {
-    let kernel = KernelName { shader: Shader::IntegerPeak, constants: Constants::None };
+    let kernel = KernelKey { shader: Shader::IntegerPeak, constants: Constants::None };
     let input = [rounds.to_le_bytes(), multiplier.to_le_bytes()].concat();
     let workgroups = invocations.div_ceil(WORKGROUP_INVOCATIONS);
-    device.land(device.launch(kernel, &input, u64::from(invocations) * 4, workgroups)?)
+    device.read_output(device.launch(kernel, &input, u64::from(invocations) * 4, workgroups)?)
 }
 
 /// The CPU reference of the kernel for invocation `id`.

@@ -11,14 +11,14 @@ use std::{collections::VecDeque, time::Instant};
 
 use compute::{
     control::Control,
-    expression::{End, Rules, Stretch, Walk},
-    range_check::{LISTED_MAX, Program, Width},
+    expression::{AnswerRules, RangeScanner, ScanEnd, SegmentResult},
+    range_check::{LISTED_MAX, RangeProgram, Width},
 };
-use job::expressions::{RangeAnswer, RangePiece};
+use job::expressions::{RangeAnswer, RangeTask};
 
 use super::{
     GpuEngine,
-    device::{Constants, Flight, IntegerConstants, KernelName},
+    device::{Constants, IntegerConstants, KernelKey, PendingDispatch},
     fault::GpuError,
     pace::Pace,
     shader::{Shader, WORKGROUP_INVOCATIONS},
@@ -27,11 +27,11 @@ use super::{
 /// One dispatch runs while the next one is queued and the previous one is read back.
 const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more values. Enough for the largest GPU.
-const WORKGROUPS_AIMED_AT: u32 = 8192;
+const WORKGROUPS_TARGET: u32 = 8192;
 /// Large enough that the reduction within a workgroup is negligible.
 const VALUES_PER_INVOCATION_MIN: u32 = 16;
 /// The engine gives up on a task if the CPU evaluates more than `1 / LEFT_SHARE_MAX` of a dispatch.
-const LEFT_SHARE_MAX: u64 = 4;
+const DEFERRED_RATIO_MAX: u64 = 4;
 /// The size of the input header that precedes the program, in 32-bit words.
 pub(super) const HEAD_WORDS: usize = 8;
 /// The size of one workgroup's output, in 32-bit words.
@@ -47,7 +47,7 @@ struct Dispatch {
 
 impl Dispatch {
     fn new(first: i128, values: u32, workgroups_max: u32) -> Self {
-        let invocations = WORKGROUP_INVOCATIONS * WORKGROUPS_AIMED_AT.min(workgroups_max);
+        let invocations = WORKGROUP_INVOCATIONS * WORKGROUPS_TARGET.min(workgroups_max);
         let values_per_invocation = values.div_ceil(invocations).max(VALUES_PER_INVOCATION_MIN);
         Self { first, values, values_per_invocation }
     }
@@ -61,14 +61,14 @@ impl Dispatch {
     }
 
     /// Returns the value at an offset from `first`.
-    fn value(self, place: u32) -> i128 {
-        self.first + i128::from(place)
+    fn value(self, offset: u32) -> i128 {
+        self.first + i128::from(offset)
     }
 }
 
 /// The output of one workgroup.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Found {
+struct WorkgroupOutput {
     sum: u128,
     /// An offset into the dispatch, as are the entries of `listed`.
     first_false: Option<u32>,
@@ -76,27 +76,27 @@ struct Found {
     listed: Vec<u32>,
 }
 
-impl Found {
+impl WorkgroupOutput {
     fn read(words: &[u32]) -> Self {
-        let at = |place: usize| words.get(place).copied().unwrap_or_default();
-        let sum = (0..4).rev().fold(0_u128, |sum, place| sum << 32 | u128::from(at(place)));
+        let at = |offset: usize| words.get(offset).copied().unwrap_or_default();
+        let sum = (0..4).rev().fold(0_u128, |sum, offset| sum << 32 | u128::from(at(offset)));
         let left = at(5);
         let count = usize::try_from(left).unwrap_or(LISTED_MAX).min(LISTED_MAX);
-        let mut listed: Vec<u32> = (0..count).map(|place| at(6 + place)).collect();
+        let mut listed: Vec<u32> = (0..count).map(|offset| at(6 + offset)).collect();
         listed.sort_unstable();
-        Self { sum, first_false: Some(at(4)).filter(|place| *place != u32::MAX), left, listed }
+        Self { sum, first_false: Some(at(4)).filter(|offset| *offset != u32::MAX), left, listed }
     }
 }
 
 /// The state of scanning one range on the GPU.
-struct Run<'a> {
+struct GpuRangeScan<'a> {
     engine: &'a GpuEngine,
-    program: &'a Program,
+    program: &'a RangeProgram,
     code: Vec<u32>,
-    walk: Walk<'a>,
+    scanner: RangeScanner<'a>,
     control: &'a Control,
     /// The number of values of the last dispatch that the CPU evaluated.
-    left: u64,
+    deferred: u64,
 }
 
 /// Answers a range task.
@@ -106,17 +106,17 @@ struct Run<'a> {
 /// another [`GpuError`] if the device fails.
 pub(super) fn answer(
     engine: &GpuEngine,
-    task: &RangePiece,
+    task: &RangeTask,
     control: &Control,
 ) -> Result<RangeAnswer, GpuError> {
-    let RangePiece { agree_digits, body, first, last, answers } = task;
-    let rules = Rules { agree_digits: *agree_digits, answers: *answers };
+    let RangeTask { agree_digits, body, first, last, answers } = task;
+    let rules = AnswerRules { agree_digits: *agree_digits, answers: *answers };
     let expression = body.expression().map_err(|_| GpuError::NoKernel)?;
-    let program = Program::compile(expression).ok_or(GpuError::NoKernel)?;
-    let walk = Walk::new(expression, rules, control);
+    let program = RangeProgram::compile(expression).ok_or(GpuError::NoKernel)?;
+    let scanner = RangeScanner::new(expression, rules, control);
     let code = program.to_words();
-    let mut run = Run { engine, program: &program, code, walk, control, left: 0 };
-    let mut total = run.walk_range(*first, *last)?;
+    let mut run = GpuRangeScan { engine, program: &program, code, scanner, control, deferred: 0 };
+    let mut total = run.scan(*first, *last)?;
     if engine.bit_flip {
         // The fault drill: flip one bit of the kernel's result.
         total.sum ^= 1 << 40;
@@ -125,20 +125,20 @@ pub(super) fn answer(
     Ok(total.answer(rules))
 }
 
-impl Run<'_> {
-    fn walk_range(&mut self, first: i128, last: i128) -> Result<Stretch, GpuError> {
-        let mut total = Stretch::default();
-        let mut in_flight: VecDeque<(Dispatch, Flight)> = VecDeque::new();
+impl GpuRangeScan<'_> {
+    fn scan(&mut self, first: i128, last: i128) -> Result<SegmentResult, GpuError> {
+        let mut total = SegmentResult::default();
+        let mut in_flight: VecDeque<(Dispatch, PendingDispatch)> = VecDeque::new();
         let mut pace = Pace::default();
         let mut next = Some(first).filter(|first| *first <= last);
-        let mut landed = Instant::now();
+        let mut last_completion = Instant::now();
         loop {
             self.control.check()?;
             if let Some(start) = next
                 && in_flight.len() < IN_FLIGHT_MAX
             {
                 if in_flight.is_empty() {
-                    landed = Instant::now();
+                    last_completion = Instant::now();
                 }
                 let beyond = u64::try_from(last.abs_diff(start)).unwrap_or(u64::MAX);
                 let values = u32::try_from(beyond).unwrap_or(u32::MAX).saturating_add(1).min(pace.items());
@@ -147,43 +147,43 @@ impl Run<'_> {
                 next = Some(dispatch.value(values - 1)).filter(|done| *done < last).map(|done| done + 1);
                 continue;
             }
-            let Some((dispatch, flight)) = in_flight.pop_front() else { break };
-            let words = self.engine.device.land(flight)?;
-            pace.learn(dispatch.values, landed.elapsed());
-            landed = Instant::now();
-            self.left = 0;
-            total.append(self.settle(dispatch, &words)?);
+            let Some((dispatch, pending)) = in_flight.pop_front() else { break };
+            let words = self.engine.device.read_output(pending)?;
+            pace.record(dispatch.values, last_completion.elapsed());
+            last_completion = Instant::now();
+            self.deferred = 0;
+            total.append(self.merge_dispatch(dispatch, &words)?);
             if total.end.is_some() {
                 break;
             }
-            self.tell_progress(first, dispatch.value(dispatch.values - 1), last);
+            self.report_progress(first, dispatch.value(dispatch.values - 1), last);
             // The following values would be deferred too, and a ballot must not name an engine that did only
             // part of the work.
-            if self.left * LEFT_SHARE_MAX > u64::from(dispatch.values) {
+            if self.deferred * DEFERRED_RATIO_MAX > u64::from(dispatch.values) {
                 return Err(GpuError::NoKernel);
             }
         }
         Ok(total)
     }
 
-    fn tell_progress(&self, first: i128, done: i128, last: i128) {
+    fn report_progress(&self, first: i128, done: i128, last: i128) {
         let part = done.abs_diff(first).saturating_mul(1000).checked_div(last.abs_diff(first).max(1));
         let permille = part.and_then(|part| u16::try_from(part).ok()).unwrap_or(999);
         self.control.set_permille(permille.min(999));
     }
 
-    fn launch(&self, dispatch: Dispatch) -> Result<Flight, GpuError> {
+    fn launch(&self, dispatch: Dispatch) -> Result<PendingDispatch, GpuError> {
         let width = self.program.width(dispatch.first, dispatch.value(dispatch.values.saturating_sub(1)));
         launch(self.engine, self.program, &self.code, width, dispatch)
     }
 
     /// Merges the output of a completed dispatch, evaluating its deferred values on the CPU.
-    fn settle(&mut self, dispatch: Dispatch, words: &[u32]) -> Result<Stretch, GpuError> {
-        let mut total = Stretch::default();
+    fn merge_dispatch(&mut self, dispatch: Dispatch, words: &[u32]) -> Result<SegmentResult, GpuError> {
+        let mut total = SegmentResult::default();
         let mut first = 0;
-        for found in words.chunks_exact(FOUND_WORDS).map(Found::read) {
+        for output in words.chunks_exact(FOUND_WORDS).map(WorkgroupOutput::read) {
             let values = dispatch.values_per_workgroup().min(dispatch.values - first);
-            total.append(self.settle_workgroup(dispatch, first, values, &found)?);
+            total.append(self.merge_workgroup(dispatch, first, values, &output)?);
             if total.end.is_some() {
                 break;
             }
@@ -192,46 +192,50 @@ impl Run<'_> {
         Ok(total)
     }
 
-    fn settle_workgroup(
+    fn merge_workgroup(
         &mut self,
         dispatch: Dispatch,
         first: u32,
         values: u32,
-        found: &Found,
-    ) -> Result<Stretch, GpuError> {
+        output: &WorkgroupOutput,
+    ) -> Result<SegmentResult, GpuError> {
         let start = dispatch.value(first);
-        if found.left == 0 && found.first_false.is_none() {
-            return Ok(Stretch { sum: found.sum, ..Stretch::default() });
+        if output.left == 0 && output.first_false.is_none() {
+            return Ok(SegmentResult { sum: output.sum, ..SegmentResult::default() });
         }
-        if found.listed.len() < usize::try_from(found.left).unwrap_or(usize::MAX) {
-            self.left += u64::from(values);
-            return Ok(self.walk.stretch(start, dispatch.value(first + values - 1))?);
+        if output.listed.len() < usize::try_from(output.left).unwrap_or(usize::MAX) {
+            self.deferred += u64::from(values);
+            return Ok(self.scanner.scan(start, dispatch.value(first + values - 1))?);
         }
-        let false_at = found.first_false.map(|place| dispatch.value(place));
-        let mut left = Stretch::default();
-        for value in found.listed.iter().map(|place| dispatch.value(*place)) {
+        let false_at = output.first_false.map(|offset| dispatch.value(offset));
+        let mut left = SegmentResult::default();
+        for value in output.listed.iter().map(|offset| dispatch.value(*offset)) {
             if false_at.is_some_and(|false_at| false_at < value) || left.end.is_some() {
                 break;
             }
-            self.left += 1;
-            left.append(self.walk.chunk(value, value)?);
+            self.deferred += 1;
+            left.append(self.scanner.chunk(value, value)?);
         }
         match (left.end.take(), false_at) {
-            (None, None) => Ok(Stretch { sum: left.sum.wrapping_add(found.sum), ..left }),
+            (None, None) => Ok(SegmentResult { sum: left.sum.wrapping_add(output.sum), ..left }),
             // The kernel's sum includes values after the end of the scan, so the partial sum must be
             // recomputed.
             (Some((value, end)), _) => {
                 let before = self.sum_of(dispatch, start, value.abs_diff(start))?;
-                Ok(Stretch {
+                Ok(SegmentResult {
                     sum: left.sum.wrapping_add(before),
-                    open_at: left.open_at,
+                    first_unknown: left.first_unknown,
                     end: Some((value, end)),
                 })
             }
             (None, Some(value)) => {
                 let before = self.sum_of(dispatch, start, value.abs_diff(start) + 1)?;
-                let end = Some((value, End::False));
-                Ok(Stretch { sum: left.sum.wrapping_add(before), open_at: left.open_at, end })
+                let end = Some((value, ScanEnd::False));
+                Ok(SegmentResult {
+                    sum: left.sum.wrapping_add(before),
+                    first_unknown: left.first_unknown,
+                    end,
+                })
             }
         }
     }
@@ -243,21 +247,21 @@ impl Run<'_> {
             return Ok(0);
         }
         let again = Dispatch { first: start, values, ..dispatch };
-        let words = self.engine.device.land(self.launch(again)?)?;
-        Ok(Found::read(&words).sum)
+        let words = self.engine.device.read_output(self.launch(again)?)?;
+        Ok(WorkgroupOutput::read(&words).sum)
     }
 }
 
 fn launch(
     engine: &GpuEngine,
-    program: &Program,
+    program: &RangeProgram,
     code: &[u32],
     width: Width,
     dispatch: Dispatch,
-) -> Result<Flight, GpuError> {
+) -> Result<PendingDispatch, GpuError> {
     let words = u8::try_from(width.words()).unwrap_or(4);
     let number_theory = Some(program.uses_number_theory());
-    let kernel = KernelName {
+    let kernel = KernelKey {
         shader: Shader::RangeCheck,
         constants: Constants::Integers(IntegerConstants { words, number_theory }),
     };
@@ -272,7 +276,7 @@ fn launch(
 
 /// The combined raw output of one dispatch, before deferred values are evaluated. Used by tests.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RangeFound {
+pub struct DispatchOutput {
     /// The sum of the contributions of the values that the kernel evaluated.
     pub sum: u128,
     /// The smallest value at which the body is false.
@@ -284,27 +288,27 @@ pub struct RangeFound {
 }
 
 /// Runs a program on `values` values starting at `first`, in a single dispatch. Used by the known-answer
-/// tests and to test unusual sizes and every width. `width` must be at least [`Program::least_width`] for the
+/// tests and to test unusual sizes and every width. `width` must be at least [`RangeProgram::least_width`] for the
 /// values.
 ///
 /// # Errors
 /// Returns a [`GpuError`] if the device fails.
 pub fn check_in_one_dispatch(
     engine: &GpuEngine,
-    program: &Program,
+    program: &RangeProgram,
     width: Width,
     first: i128,
     values: u32,
-) -> Result<RangeFound, GpuError> {
+) -> Result<DispatchOutput, GpuError> {
     let dispatch = Dispatch::new(first, values, engine.device.workgroups_max());
-    let flight = launch(engine, program, &program.to_words(), width, dispatch)?;
-    let words = engine.device.land(flight)?;
-    let mut all = RangeFound { sum: 0, first_false: None, left: 0, listed: Vec::new() };
-    for found in words.chunks_exact(FOUND_WORDS).map(Found::read) {
-        all.sum = all.sum.wrapping_add(found.sum);
-        all.first_false = all.first_false.or(found.first_false.map(|place| dispatch.value(place)));
-        all.left += u64::from(found.left);
-        all.listed.extend(found.listed.iter().map(|place| dispatch.value(*place)));
+    let pending = launch(engine, program, &program.to_words(), width, dispatch)?;
+    let words = engine.device.read_output(pending)?;
+    let mut all = DispatchOutput { sum: 0, first_false: None, left: 0, listed: Vec::new() };
+    for output in words.chunks_exact(FOUND_WORDS).map(WorkgroupOutput::read) {
+        all.sum = all.sum.wrapping_add(output.sum);
+        all.first_false = all.first_false.or(output.first_false.map(|offset| dispatch.value(offset)));
+        all.left += u64::from(output.left);
+        all.listed.extend(output.listed.iter().map(|offset| dispatch.value(*offset)));
     }
     Ok(all)
 }

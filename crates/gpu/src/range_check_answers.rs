@@ -2,7 +2,7 @@
 //! `range_check` kernel on two bodies that together use every instruction. Results are compared with the CPU
 //! reference.
 
-use compute::range_check::{Program, Width, range_check};
+use compute::range_check::{RangeProgram, Width, range_check};
 use expression::parse_body;
 
 use super::{
@@ -23,7 +23,7 @@ const VALUES: u32 = 130;
 
 impl GpuEngine {
     /// Runs the known-answer tests of the kernels that use wide integers.
-    pub(super) fn range_answers(&self) -> Result<(), GpuError> {
+    pub(super) fn check_range_kernels(&self) -> Result<(), GpuError> {
         for width in Width::ALL {
             let cases = integer_edge_cases(width);
             let answers = self.integer_arithmetic(&cases, width)?;
@@ -31,22 +31,28 @@ impl GpuEngine {
                 let known = integer_arithmetic(operands, width);
                 if *answer != known {
                     let difference = format!("{operands:x?} gave {answer:x?}, and should give {known:x?}");
-                    return Err(self.wrong(Shader::IntegerArithmetic, difference));
+                    return Err(self.wrong_answer(Shader::IntegerArithmetic, difference));
                 }
             }
             for body in BODIES {
                 // A unit test checks that both bodies compile.
-                let program = parse_body(body, "n").ok().and_then(|body| Program::compile(&body));
+                let program = parse_body(body, "n").ok().and_then(|body| RangeProgram::compile(&body));
                 let Some(program) = program else { continue };
                 for first in FIRSTS {
-                    self.range_answer(body, &program, width, first)?;
+                    self.check_range(body, &program, width, first)?;
                 }
             }
         }
         Ok(())
     }
 
-    fn range_answer(&self, body: &str, program: &Program, width: Width, first: i128) -> Result<(), GpuError> {
+    fn check_range(
+        &self,
+        body: &str,
+        program: &RangeProgram,
+        width: Width,
+        first: i128,
+    ) -> Result<(), GpuError> {
         if width < program.least_width(first, first + i128::from(VALUES - 1)) {
             return Ok(());
         }
@@ -69,7 +75,7 @@ impl GpuEngine {
              first false value {first_false:?} and {left} deferred",
             width.words()
         );
-        Err(self.wrong(Shader::RangeCheck, difference))
+        Err(self.wrong_answer(Shader::RangeCheck, difference))
     }
 }
 
@@ -78,11 +84,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_known_answers_cover_both_kernels_and_all_that_can_become_of_a_value() {
+    fn known_answers_cover_both_kernels_and_true_false_and_deferred_values() {
         let programs = BODIES.map(|body| {
-            Program::compile(&parse_body(body, "n").expect("a body")).expect("a body that has a kernel")
+            RangeProgram::compile(&parse_body(body, "n").expect("a body")).expect("a body that has a kernel")
         });
-        assert_eq!(programs.each_ref().map(Program::uses_number_theory), [false, true]);
+        assert_eq!(programs.each_ref().map(RangeProgram::uses_number_theory), [false, true]);
         for program in &programs {
             let answers: Vec<_> = FIRSTS
                 .into_iter()

@@ -14,14 +14,16 @@ use std::{
 
 use compute::{
     control::Control,
-    residues::{self, HypergeometricSeries, Modulus, Program, Step, StretchResidues, check_stretch},
+    residues::{
+        self, HypergeometricSeries, Modulus, RangeResidues, ResidueOp, ResidueProgram, check_term_range,
+    },
 };
 use rayon::prelude::*;
 use rug::{Integer, integer::Order};
 
 use super::{
     GpuEngine,
-    device::{Constants, Flight, KernelName, SeriesConstants},
+    device::{Constants, KernelKey, PendingDispatch, SeriesConstants},
     fault::GpuError,
     pace::Pace,
     shader::{Shader, WORKGROUP_INVOCATIONS},
@@ -30,7 +32,7 @@ use super::{
 /// The maximum number of dispatches submitted at a time.
 const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more terms. Enough for the largest GPU.
-const WORKGROUPS_AIMED_AT: u32 = 4096;
+const WORKGROUPS_TARGET: u32 = 4096;
 /// The minimum number of terms that amortizes an invocation's setup.
 const TERMS_PER_INVOCATION_MIN: u32 = 64;
 /// The maximum number of moduli in one series dispatch.
@@ -44,7 +46,7 @@ const DEPTH_MAX: usize = 32;
 /// The maximum number of multiplications in a program, because one invocation cannot be split across
 /// dispatches.
 const PRODUCTS_MAX: u64 = 1 << 15;
-/// The size of a [`StretchResidues`] in 32-bit words.
+/// The size of a [`RangeResidues`] in 32-bit words.
 const SUM_WORDS: usize = 8;
 
 /// The dispatch size of each kernel, counted in multiplications for programs and in terms times moduli for
@@ -62,7 +64,7 @@ impl GpuEngine {
     /// [`GpuError::Cancelled`] leaves the engine usable. After any other error it is out of service.
     pub fn residues(
         &self,
-        programs: &[Program],
+        programs: &[ResidueProgram],
         moduli: &[Modulus],
         control: &Control,
     ) -> Result<Vec<Vec<u64>>, GpuError> {
@@ -70,24 +72,33 @@ impl GpuEngine {
         let mut rows = vec![vec![0; moduli.len()]; programs.len()];
         let (fitting, others): (Vec<usize>, Vec<usize>) =
             (0..programs.len()).partition(|number| programs.get(*number).is_some_and(fits));
-        let chosen: Vec<&Program> = fitting.iter().filter_map(|number| programs.get(*number)).collect();
-        let mut next = Place { program: 0, modulus: 0 };
-        let mut in_flight: VecDeque<(Block, Flight)> = VecDeque::new();
-        let mut landed = Instant::now();
+        let chosen: Vec<&ResidueProgram> =
+            fitting.iter().filter_map(|number| programs.get(*number)).collect();
+        let mut next = BlockStart { program: 0, modulus: 0 };
+        let mut in_flight: VecDeque<(ProgramBlock, PendingDispatch)> = VecDeque::new();
+        let mut last_completion = Instant::now();
         while (next.program < chosen.len() && !moduli.is_empty()) || !in_flight.is_empty() {
             control.check()?;
             if next.program < chosen.len() && in_flight.len() < IN_FLIGHT_MAX {
                 if in_flight.is_empty() {
-                    landed = Instant::now();
+                    last_completion = Instant::now();
                 }
-                let block =
-                    Block::next(&chosen, moduli.len(), next, self.residue_pace(|paces| paces.programs));
+                let block = ProgramBlock::next(
+                    &chosen,
+                    moduli.len(),
+                    next,
+                    self.residue_pace(|paces| paces.programs),
+                );
                 in_flight.push_back((block.clone(), self.launch_programs(&chosen, moduli, &block)?));
                 next = block.end(moduli.len());
-            } else if let Some((block, flight)) = in_flight.pop_front() {
-                let words = self.device.land(flight)?;
-                self.learn_residues(|paces| &mut paces.programs, block.products, landed.elapsed());
-                landed = Instant::now();
+            } else if let Some((block, pending)) = in_flight.pop_front() {
+                let words = self.device.read_output(pending)?;
+                self.record_residue_dispatch(
+                    |paces| &mut paces.programs,
+                    block.products,
+                    last_completion.elapsed(),
+                );
+                last_completion = Instant::now();
                 for (number, residues) in fitting[block.programs.clone()]
                     .iter()
                     .zip(words.chunks_exact(2 * block.moduli.len().max(1)))
@@ -100,13 +111,14 @@ impl GpuEngine {
                 control.set_permille(permille(block.programs.end, chosen.len()).min(999));
             }
         }
-        let left: Vec<Program> = others.iter().filter_map(|number| programs.get(*number).cloned()).collect();
+        let left: Vec<ResidueProgram> =
+            others.iter().filter_map(|number| programs.get(*number).cloned()).collect();
         if !left.is_empty() {
             for (number, row) in others.iter().zip(residues::residues(&left, moduli, control)?) {
                 rows[*number] = row;
             }
         }
-        self.turn_a_bit(rows.first_mut().and_then(|row| row.first_mut()));
+        self.apply_bit_flip(rows.first_mut().and_then(|row| row.first_mut()));
         control.set_permille(1000);
         Ok(rows)
     }
@@ -119,55 +131,64 @@ impl GpuEngine {
     pub fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        segment: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<Vec<StretchResidues>, GpuError> {
+    ) -> Result<Vec<RangeResidues>, GpuError> {
         self.ready(control)?;
-        check_stretch(stretch.start, stretch.end).map_err(|_| GpuError::NoKernel)?;
+        check_term_range(segment.start, segment.end).map_err(|_| GpuError::NoKernel)?;
         let mut sums = Vec::with_capacity(moduli.len());
         for some in moduli.chunks(MODULI_AT_ONCE_MAX) {
             let all = (sums.len(), moduli.len());
-            sums.extend(self.stretch_residues(series, stretch.clone(), some, control, all)?);
+            sums.extend(self.segment_residues(series, segment.clone(), some, control, all)?);
         }
-        self.turn_a_bit(sums.first_mut().map(|sum| &mut sum.t));
+        self.apply_bit_flip(sums.first_mut().map(|sum| &mut sum.t));
         control.set_permille(1000);
         Ok(sums)
     }
 
-    fn stretch_residues(
+    fn segment_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        segment: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
         (moduli_done, moduli_all): (usize, usize),
-    ) -> Result<Vec<StretchResidues>, GpuError> {
+    ) -> Result<Vec<RangeResidues>, GpuError> {
         let table = SeriesTable::new(series, moduli);
-        let mut sums = vec![StretchResidues::EMPTY; moduli.len()];
-        let mut in_flight: VecDeque<(Cut, Flight)> = VecDeque::new();
-        let (mut next, mut landed) = (stretch.start, Instant::now());
-        while next < stretch.end || !in_flight.is_empty() {
+        let mut sums = vec![RangeResidues::EMPTY; moduli.len()];
+        let mut in_flight: VecDeque<(SeriesDispatch, PendingDispatch)> = VecDeque::new();
+        let (mut next, mut last_completion) = (segment.start, Instant::now());
+        while next < segment.end || !in_flight.is_empty() {
             control.check()?;
-            if next < stretch.end && in_flight.len() < IN_FLIGHT_MAX {
+            if next < segment.end && in_flight.len() < IN_FLIGHT_MAX {
                 if in_flight.is_empty() {
-                    landed = Instant::now();
+                    last_completion = Instant::now();
                 }
                 let items = self.residue_pace(|paces| paces.series).items();
-                let cut =
-                    Cut::new(next, stretch.end - next, moduli.len(), items, self.device.workgroups_max());
-                in_flight.push_back((cut, self.launch_stretch(&table, cut)?));
-                next += u64::from(cut.terms);
-            } else if let Some((cut, flight)) = in_flight.pop_front() {
-                let words = self.device.land(flight)?;
-                self.learn_residues(|paces| &mut paces.series, cut.items(), landed.elapsed());
-                landed = Instant::now();
-                let pieces = words.chunks_exact(SUM_WORDS * cut.pieces as usize);
+                let dispatch = SeriesDispatch::new(
+                    next,
+                    segment.end - next,
+                    moduli.len(),
+                    items,
+                    self.device.workgroups_max(),
+                );
+                in_flight.push_back((dispatch, self.launch_series(&table, dispatch)?));
+                next += u64::from(dispatch.terms);
+            } else if let Some((dispatch, pending)) = in_flight.pop_front() {
+                let words = self.device.read_output(pending)?;
+                self.record_residue_dispatch(
+                    |paces| &mut paces.series,
+                    dispatch.items(),
+                    last_completion.elapsed(),
+                );
+                last_completion = Instant::now();
+                let pieces = words.chunks_exact(SUM_WORDS * dispatch.pieces as usize);
                 for ((sum, modulus), pieces) in sums.iter_mut().zip(moduli).zip(pieces) {
-                    *sum = sum.joined(all_joined(pieces, modulus), modulus);
+                    *sum = sum.merge(join_pieces(pieces, modulus), modulus);
                 }
-                let terms_done = cut.first + u64::from(cut.terms) - stretch.start;
-                let part = u128::from(terms_done) * 1000 / u128::from(stretch.end - stretch.start);
+                let terms_done = dispatch.first + u64::from(dispatch.terms) - segment.start;
+                let part = u128::from(terms_done) * 1000 / u128::from(segment.end - segment.start);
                 let part = usize::try_from(part).unwrap_or(1000) * moduli.len();
                 control.set_permille(permille(1000 * moduli_done + part, 1000 * moduli_all).min(999));
             }
@@ -182,35 +203,44 @@ impl GpuEngine {
 
     fn launch_programs(
         &self,
-        programs: &[&Program],
+        programs: &[&ResidueProgram],
         moduli: &[Modulus],
-        block: &Block,
-    ) -> Result<Flight, GpuError> {
+        block: &ProgramBlock,
+    ) -> Result<PendingDispatch, GpuError> {
         let input = batch_bytes(&programs[block.programs.clone()], &moduli[block.moduli.clone()]);
         let count = block.programs.len() * block.moduli.len();
-        let kernel = KernelName { shader: Shader::Residues, constants: Constants::None };
+        let kernel = KernelKey { shader: Shader::Residues, constants: Constants::None };
         self.device.launch(kernel, &input, 8 * count as u64, workgroups(count))
     }
 
-    fn launch_stretch(&self, table: &SeriesTable, cut: Cut) -> Result<Flight, GpuError> {
-        let count = table.moduli * cut.pieces as usize;
+    fn launch_series(
+        &self,
+        table: &SeriesTable,
+        dispatch: SeriesDispatch,
+    ) -> Result<PendingDispatch, GpuError> {
+        let count = table.moduli * dispatch.pieces as usize;
         let kernel =
-            KernelName { shader: Shader::SeriesResidues, constants: Constants::Series(table.constants) };
+            KernelKey { shader: Shader::SeriesResidues, constants: Constants::Series(table.constants) };
         let output_bytes = (count * SUM_WORDS * 4) as u64;
-        self.device.launch(kernel, &table.bytes_of(cut), output_bytes, workgroups(count))
+        self.device.launch(kernel, &table.bytes_of(dispatch), output_bytes, workgroups(count))
     }
 
     fn residue_pace(&self, which: impl Fn(&ResiduePaces) -> Pace) -> Pace {
         which(&self.residue_paces.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn learn_residues(&self, which: impl Fn(&mut ResiduePaces) -> &mut Pace, items: u64, elapsed: Duration) {
+    fn record_residue_dispatch(
+        &self,
+        which: impl Fn(&mut ResiduePaces) -> &mut Pace,
+        items: u64,
+        elapsed: Duration,
+    ) {
         let mut paces = self.residue_paces.lock().unwrap_or_else(PoisonError::into_inner);
-        which(&mut paces).learn(u32::try_from(items).unwrap_or(u32::MAX), elapsed);
+        which(&mut paces).record(u32::try_from(items).unwrap_or(u32::MAX), elapsed);
     }
 
     /// The fault drill: flips one bit of a kernel's result.
-    fn turn_a_bit(&self, residue: Option<&mut u64>) {
+    fn apply_bit_flip(&self, residue: Option<&mut u64>) {
         if self.bit_flip
             && let Some(residue) = residue
         {
@@ -232,21 +262,21 @@ fn joined_pair([low, high]: [u32; 2]) -> u64 {
 }
 
 /// Returns whether a program is within the kernel's limits.
-fn fits(program: &Program) -> bool {
+fn fits(program: &ResidueProgram) -> bool {
     program.depth() <= DEPTH_MAX && program.products() <= PRODUCTS_MAX && pairs(program) <= PAIRS_MAX / 4
 }
 
 /// Returns the encoded size of a program in pairs of 32-bit words.
-fn pairs(program: &Program) -> usize {
+fn pairs(program: &ResidueProgram) -> usize {
     let words = program.steps().iter().map(|step| match step {
-        Step::Constant(value) | Step::Power(value) => value.significant_digits::<u64>(),
+        ResidueOp::Constant(value) | ResidueOp::Power(value) => value.significant_digits::<u64>(),
         _ => 0,
     });
     1 + 2 * program.steps().len() + words.sum::<usize>()
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct BlockStart {
     program: usize,
     modulus: usize,
 }
@@ -254,20 +284,20 @@ struct Place {
 /// The work of one program dispatch: either several programs with all moduli, or one program with some of
 /// them.
 #[derive(Debug, Clone)]
-struct Block {
+struct ProgramBlock {
     programs: Range<usize>,
     moduli: Range<usize>,
     products: u64,
 }
 
-impl Block {
+impl ProgramBlock {
     /// Returns the block that starts at `from`. It has at least one residue.
-    fn next(programs: &[&Program], moduli: usize, from: Place, pace: Pace) -> Self {
-        let most = u64::from(pace.items());
+    fn next(programs: &[&ResidueProgram], moduli: usize, from: BlockStart, pace: Pace) -> Self {
+        let products_max = u64::from(pace.items());
         let cost = |program: usize| programs.get(program).map_or(1, |program| program.products().max(1));
         let first = cost(from.program);
-        if from.modulus > 0 || first * moduli as u64 > most || moduli > RESIDUES_AT_ONCE_MAX {
-            let some = usize::try_from(most / first).unwrap_or(1).clamp(1, RESIDUES_AT_ONCE_MAX);
+        if from.modulus > 0 || first * moduli as u64 > products_max || moduli > RESIDUES_AT_ONCE_MAX {
+            let some = usize::try_from(products_max / first).unwrap_or(1).clamp(1, RESIDUES_AT_ONCE_MAX);
             let end = moduli.min(from.modulus + some);
             let products = first * (end - from.modulus) as u64;
             return Self { programs: from.program..from.program + 1, moduli: from.modulus..end, products };
@@ -276,7 +306,7 @@ impl Block {
         while let Some(program) = programs.get(end) {
             let more = cost(end) * moduli as u64;
             held += pairs(program);
-            let is_full = products + more > most
+            let is_full = products + more > products_max
                 || held > PAIRS_MAX
                 || (end + 1 - from.program) * moduli > RESIDUES_AT_ONCE_MAX;
             if is_full && end > from.program {
@@ -289,17 +319,17 @@ impl Block {
     }
 
     /// Returns the start of the following block.
-    fn end(&self, moduli: usize) -> Place {
+    fn end(&self, moduli: usize) -> BlockStart {
         if self.moduli.end < moduli {
-            Place { program: self.programs.start, modulus: self.moduli.end }
+            BlockStart { program: self.programs.start, modulus: self.moduli.end }
         } else {
-            Place { program: self.programs.end, modulus: 0 }
+            BlockStart { program: self.programs.end, modulus: 0 }
         }
     }
 }
 
 /// Encodes programs and moduli as the shader's input struct.
-fn batch_bytes(programs: &[&Program], moduli: &[Modulus]) -> Vec<u8> {
+fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
     let mut table: Vec<[u32; 2]> = Vec::new();
     let (mut steps, mut words): (Vec<[u32; 2]>, Vec<u64>) = (Vec::new(), Vec::new());
     for program in programs {
@@ -308,15 +338,15 @@ fn batch_bytes(programs: &[&Program], moduli: &[Modulus]) -> Vec<u8> {
             let from = index(words.len());
             let mut take = |value: &Integer| words.extend(value.to_digits::<u64>(Order::Msf));
             let what = match step {
-                Step::Constant(value) => {
+                ResidueOp::Constant(value) => {
                     take(value);
                     [0, u32::from(*value < 0)]
                 }
-                Step::Add => [1, 0],
-                Step::Subtract => [2, 0],
-                Step::Multiply => [3, 0],
-                Step::Negate => [4, 0],
-                Step::Power(exponent) => {
+                ResidueOp::Add => [1, 0],
+                ResidueOp::Subtract => [2, 0],
+                ResidueOp::Multiply => [3, 0],
+                ResidueOp::Negate => [4, 0],
+                ResidueOp::Power(exponent) => {
                     take(exponent);
                     [5, 0]
                 }
@@ -337,12 +367,12 @@ fn batch_bytes(programs: &[&Program], moduli: &[Modulus]) -> Vec<u8> {
 }
 
 /// Never saturates: [`PAIRS_MAX`] and the other limits keep every index far below 2^32.
-fn index(place: usize) -> u32 {
-    u32::try_from(place).unwrap_or(u32::MAX)
+fn index(position: usize) -> u32 {
+    u32::try_from(position).unwrap_or(u32::MAX)
 }
 
 fn modulus_words(modulus: &Modulus) -> [u64; 3] {
-    [modulus.value(), modulus.inverse(), modulus.square()]
+    [modulus.value(), modulus.inverse(), modulus.r_squared()]
 }
 
 /// The moduli and the series' coefficients modulo each of them, in the kernel's layout.
@@ -373,10 +403,10 @@ impl SeriesTable {
         Self { constants: SeriesConstants(counts), moduli: moduli.len(), rows }
     }
 
-    fn bytes_of(&self, cut: Cut) -> Vec<u8> {
+    fn bytes_of(&self, dispatch: SeriesDispatch) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(24 + self.rows.len());
-        bytes.extend(cut.first.to_le_bytes());
-        let words = [cut.terms, cut.terms_per_invocation, cut.pieces, index(self.moduli)];
+        bytes.extend(dispatch.first.to_le_bytes());
+        let words = [dispatch.terms, dispatch.terms_per_invocation, dispatch.pieces, index(self.moduli)];
         bytes.extend(words.iter().flat_map(|word| word.to_le_bytes()));
         bytes.extend(&self.rows);
         bytes
@@ -385,7 +415,7 @@ impl SeriesTable {
 
 /// The terms of one series dispatch, and their split across invocations.
 #[derive(Debug, Clone, Copy)]
-struct Cut {
+struct SeriesDispatch {
     first: u64,
     terms: u32,
     terms_per_invocation: u32,
@@ -393,12 +423,12 @@ struct Cut {
     moduli: u32,
 }
 
-impl Cut {
+impl SeriesDispatch {
     fn new(first: u64, terms_left: u64, moduli: usize, items: u32, workgroups_max: u32) -> Self {
         let moduli = index(moduli).max(1);
         let terms = (items / moduli).max(TERMS_PER_INVOCATION_MIN);
         let terms = u32::try_from(terms_left).unwrap_or(u32::MAX).min(terms);
-        let invocations = WORKGROUP_INVOCATIONS * WORKGROUPS_AIMED_AT.min(workgroups_max);
+        let invocations = WORKGROUP_INVOCATIONS * WORKGROUPS_TARGET.min(workgroups_max);
         let pieces = (invocations / moduli).clamp(1, terms.div_ceil(TERMS_PER_INVOCATION_MIN));
         let terms_per_invocation = terms.div_ceil(pieces);
         Self { first, terms, terms_per_invocation, pieces: terms.div_ceil(terms_per_invocation), moduli }
@@ -410,14 +440,14 @@ impl Cut {
 }
 
 /// Joins the pieces of one modulus in order.
-fn all_joined(words: &[u32], modulus: &Modulus) -> StretchResidues {
+fn join_pieces(words: &[u32], modulus: &Modulus) -> RangeResidues {
     words
         .par_chunks_exact(SUM_WORDS)
         .with_min_len(1024)
         .map(|words| {
             let (pairs, _) = words.as_chunks::<2>();
-            let at = |place: usize| pairs.get(place).copied().map_or(0, joined_pair);
-            StretchResidues { p: at(0), q: at(1), b: at(2), t: at(3) }
+            let at = |position: usize| pairs.get(position).copied().map_or(0, joined_pair);
+            RangeResidues { p: at(0), q: at(1), b: at(2), t: at(3) }
         })
-        .reduce(|| StretchResidues::EMPTY, |left, right| left.joined(right, modulus))
+        .reduce(|| RangeResidues::EMPTY, |left, right| left.merge(right, modulus))
 }

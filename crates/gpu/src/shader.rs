@@ -109,7 +109,7 @@ impl Shader {
             Self::ProductCarry => include_str!("../../../shaders/product_carry.wgsl"),
             Self::IntegerPeak => include_str!("../../../shaders/integer_peak.wgsl"),
         };
-        composed(text, variant)
+        expand_includes(text, variant)
     }
 }
 
@@ -136,7 +136,7 @@ fn shared(name: &str, variant: Variant) -> Option<&'static str> {
 
 /// Expands the includes. An unknown include stays a comment, so the tests and the compiler report its
 /// definitions as missing.
-fn composed(text: &str, variant: Variant) -> String {
+fn expand_includes(text: &str, variant: Variant) -> String {
     let mut module = String::with_capacity(2 * text.len());
     for line in text.lines() {
         match line.strip_prefix("//!include ").and_then(|name| shared(name.trim(), variant)) {

@@ -6,14 +6,14 @@
 //! reference with arbitrary-precision arithmetic.
 
 use super::{
-    device::{Constants, Device, KernelName},
+    device::{Constants, Device, KernelKey},
     fault::GpuError,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
 /// The input of one invocation. The field order matches the shader's input struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Operands {
+pub struct WordOperands {
     pub a: u64,
     pub b: u64,
     /// Must be odd.
@@ -28,7 +28,7 @@ pub struct Operands {
 
 /// The output of one invocation. The field order matches the shader's output struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Results {
+pub struct WordResults {
     /// In order: `a + b`, `a - b`, the low and high word of `a * b`, the low and high word of `a^2`, the
     /// wrapping `a * b`, `a` shifted left and right by `b mod 64`, and the inverse of the modulus modulo
     /// 2^64. Then, modulo the modulus: `c * d / 2^64`, `c^2 / 2^64`, `2 * c` and `2^exponent`.
@@ -44,7 +44,7 @@ pub const OPERANDS_WORDS: usize = 12;
 pub const RESULTS_WORDS: usize = 32;
 
 /// Returns operands that tend to expose bugs: range boundaries, long carry chains and moduli near 2^64.
-pub fn edge_cases() -> Vec<Operands> {
+pub fn edge_cases() -> Vec<WordOperands> {
     let edges = [
         0,
         1,
@@ -66,19 +66,19 @@ pub fn edge_cases() -> Vec<Operands> {
         0xfedc_ba98_7654_3210,
     ];
     let mut cases = Vec::new();
-    for (place, a) in edges.into_iter().enumerate() {
+    for (index, a) in edges.into_iter().enumerate() {
         for (other, b) in edges.into_iter().enumerate() {
-            let modulus = edges[(place + 2 * other) % edges.len()] | 1;
-            let exponent = 64 + u32::try_from(place * 7 + other).unwrap_or(0);
-            cases.push(Operands { a, b, modulus, c: a % modulus, d: b % modulus, exponent });
+            let modulus = edges[(index + 2 * other) % edges.len()] | 1;
+            let exponent = 64 + u32::try_from(index * 7 + other).unwrap_or(0);
+            cases.push(WordOperands { a, b, modulus, c: a % modulus, d: b % modulus, exponent });
         }
     }
     cases
 }
 
 /// The CPU reference of the kernel.
-pub fn word_arithmetic(operands: &Operands) -> Results {
-    let Operands { a, b, modulus, c, d, exponent } = *operands;
+pub fn word_arithmetic(operands: &WordOperands) -> WordResults {
+    let WordOperands { a, b, modulus, c, d, exponent } = *operands;
     let wide = |x: u64, y: u64| u128::from(x) * u128::from(y);
     let halves = |x: u128| [low(x), low(x >> 64)];
     let m = u128::from(modulus);
@@ -110,7 +110,7 @@ pub fn word_arithmetic(operands: &Operands) -> Results {
         low(2 * u128::from(c) % m),
         low(power),
     ];
-    Results { words, counts: [a.trailing_zeros(), 64 - a.leading_zeros(), order] }
+    WordResults { words, counts: [a.trailing_zeros(), 64 - a.leading_zeros(), order] }
 }
 
 fn low(x: u128) -> u64 {
@@ -135,7 +135,7 @@ fn over_radix(mut x: u128, m: u128) -> u64 {
 }
 
 /// Encodes the operands in the shader's layout.
-fn encoded(operands: &[Operands]) -> Vec<u8> {
+fn encoded(operands: &[WordOperands]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(operands.len() * OPERANDS_WORDS * 4);
     for item in operands {
         for word in [item.a, item.b, item.modulus, item.c, item.d] {
@@ -147,24 +147,24 @@ fn encoded(operands: &[Operands]) -> Vec<u8> {
     bytes
 }
 
-fn decoded(words: &[u32]) -> Results {
-    let pair = |place: usize| {
-        let at = |place: usize| u64::from(words.get(place).copied().unwrap_or_default());
-        at(2 * place) | at(2 * place + 1) << 32
+fn decoded(words: &[u32]) -> WordResults {
+    let pair = |index: usize| {
+        let at = |index: usize| u64::from(words.get(index).copied().unwrap_or_default());
+        at(2 * index) | at(2 * index + 1) << 32
     };
-    let count = |place: usize| words.get(28 + place).copied().unwrap_or_default();
-    Results { words: std::array::from_fn(pair), counts: std::array::from_fn(count) }
+    let count = |index: usize| words.get(28 + index).copied().unwrap_or_default();
+    WordResults { words: std::array::from_fn(pair), counts: std::array::from_fn(count) }
 }
 
 /// Runs the kernel.
-pub(super) fn on_gpu(device: &Device, operands: &[Operands]) -> Result<Vec<Results>, GpuError> {
+pub(super) fn on_gpu(device: &Device, operands: &[WordOperands]) -> Result<Vec<WordResults>, GpuError> {
     if operands.is_empty() {
         return Ok(Vec::new());
     }
-    let kernel = KernelName { shader: Shader::WordArithmetic, constants: Constants::None };
+    let kernel = KernelKey { shader: Shader::WordArithmetic, constants: Constants::None };
     let count = u32::try_from(operands.len()).unwrap_or(u32::MAX);
     let output_bytes = u64::from(count) * RESULTS_WORDS as u64 * 4;
     let workgroups = count.div_ceil(WORKGROUP_INVOCATIONS);
-    let words = device.land(device.launch(kernel, &encoded(operands), output_bytes, workgroups)?)?;
+    let words = device.read_output(device.launch(kernel, &encoded(operands), output_bytes, workgroups)?)?;
     Ok(words.chunks_exact(RESULTS_WORDS).map(decoded).collect())
 }

@@ -29,7 +29,7 @@ impl Group {
     pub(crate) fn candidacy(&self) -> Candidacy {
         let view = self.views().now();
         // Without a known leader, an election is already in progress.
-        if view.leads || view.leader.is_none() || self.leader_heard.borrow().elapsed() < LEASE {
+        if view.leads || view.leader.is_none() || self.leader_contact.borrow().elapsed() < LEASE {
             return Candidacy::HearsLeader;
         }
         Candidacy::Ready { last: self.storage.last(), member: self.member }
@@ -37,13 +37,13 @@ impl Group {
 
     /// Starts an election when the leader fails, and compacts the log. Runs until Raft stops.
     pub(crate) async fn watch_leader(self) {
-        let (mut views, mut heard) = (self.views(), self.leader_heard.subscribe());
+        let (mut views, mut heard) = (self.views(), self.leader_contact.subscribe());
         let watch = async {
             while heard.changed().await.is_ok() {
                 let lease_end = *heard.borrow_and_update() + LEASE;
                 sleep_until(lease_end).await;
                 let view = self.views().now();
-                if self.leader_heard.borrow().elapsed() >= LEASE
+                if self.leader_contact.borrow().elapsed() >= LEASE
                     && self.wins_pre_vote(&view).await
                     && self.views().now() == view
                 {
@@ -63,17 +63,20 @@ impl Group {
     async fn wins_pre_vote(&self, view: &View) -> bool {
         let voters = || view.members.iter().filter(|member| member.votes);
         let Some(leader) = voters().find(|member| Some(member.number) == view.leader) else { return false };
-        if view.leads || !self.standstill.goes() || voters().all(|member| member.number != self.member) {
+        if view.leads
+            || !self.upgrade_wait.is_applying()
+            || voters().all(|member| member.number != self.member)
+        {
             return false;
         }
         if let Ok(Some(_)) = timeout(LEADER_TIMEOUT, pre_vote(self.links.clone(), leader.clone())).await {
             return false;
         }
         let others = voters().filter(|member| ![self.member, leader.number].contains(&member.number));
-        let asked: JoinSet<_> = others
+        let requests: JoinSet<_> = others
             .map(|member| timeout(PRE_VOTE_TIMEOUT, pre_vote(self.links.clone(), member.clone())))
             .collect();
-        let answers: Vec<Candidacy> = asked.join_all().await.into_iter().flatten().flatten().collect();
+        let answers: Vec<Candidacy> = requests.join_all().await.into_iter().flatten().flatten().collect();
         let own = self.candidacy();
         own != Candidacy::HearsLeader
             && 2 * (answers.len() + 1) > voters().count()

@@ -15,7 +15,7 @@ use crate::{ELECTION_MS, Group};
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, and start their own
 /// elections at least `ELECTION_MS.start` after that. This delay lies between the two.
-const LEASE_OVER: Duration = Duration::from_millis(ELECTION_MS.end + 100);
+const LEASE_EXPIRED: Duration = Duration::from_millis(ELECTION_MS.end + 100);
 
 impl Group {
     /// Transfers the leadership to `successor`. `ask_to_campaign` must make the successor call
@@ -24,7 +24,7 @@ impl Group {
         Box::pin(async move {
             let handover = async {
                 let _no_proposals = self.proposals.write().await;
-                self.until_within(successor, 0).await.ok()?;
+                self.wait_lag_at_most(successor, 0).await.ok()?;
                 let _no_heartbeats = PausedHeartbeats::new(self);
                 ask_to_campaign.await;
                 self.raft.metrics().wait_for(|metrics| !metrics.state.is_leader()).await.ok().map(drop)
@@ -38,17 +38,17 @@ impl Group {
         Box::pin(async move {
             // Among three voters the old leader's vote is enough. A larger group also needs the votes of followers.
             let voters = self.views().now().members.iter().filter(|member| member.votes).count();
-            if voters > 3 && timeout(HANDOVER_TIMEOUT, self.until_lease_is_over()).await.is_err() {
+            if voters > 3 && timeout(HANDOVER_TIMEOUT, self.wait_lease_expired()).await.is_err() {
                 return;
             }
-            if self.views().now().term == term && self.standstill.goes() {
+            if self.views().now().term == term && self.upgrade_wait.is_applying() {
                 let _ = self.raft.trigger().elect().await;
             }
         })
     }
 
-    async fn until_lease_is_over(&self) {
-        let left = || LEASE_OVER.checked_sub(self.leader_heard.borrow().elapsed());
+    async fn wait_lease_expired(&self) {
+        let left = || LEASE_EXPIRED.checked_sub(self.leader_contact.borrow().elapsed());
         while let Some(left) = left() {
             sleep(left).await;
         }

@@ -2,7 +2,7 @@
 //! on disk.
 //!
 //! The implementation is [`openraft`], with its log in the [`journal`] and its messages on [`transport`]
-//! connections. Every member applies the same proposals to its [`State`] in the same order. Only the elected
+//! connections. Every member applies the same proposals to its [`ReplicatedState`] in the same order. Only the elected
 //! leader proposes, and the group tolerates the loss of any minority.
 //!
 //! | file | purpose |
@@ -10,10 +10,10 @@
 //! | `storage.rs` | stores votes and log entries |
 //! | `mark.rs` | detects a log that has lost acknowledged entries |
 //! | `unsynced.rs` | replicates entries while the leader's disk is still writing them |
-//! | `machine.rs` | applies committed proposals to the [`State`] and installs snapshots |
-//! | `standstill.rs` | pauses a member that meets a proposal of a newer version |
-//! | `decided.rs` | limits how often followers receive the commit index |
-//! | `draws.rs` | breaks split votes |
+//! | `machine.rs` | applies committed proposals to the [`ReplicatedState`] and installs snapshots |
+//! | `upgrade_wait.rs` | pauses a member that meets a proposal of a newer version |
+//! | `commit_throttle.rs` | limits how often followers receive the commit index |
+//! | `split_votes.rs` | breaks split votes |
 //! | `failover.rs` | selects one candidate after the leader fails |
 //! | `handover.rs` | transfers the leadership |
 //! | `old_log.rs` | reads the log of older versions |
@@ -22,8 +22,7 @@
 //! | `view.rs` | reports the members and the leader |
 #![forbid(unsafe_code)]
 
-mod decided;
-mod draws;
+mod commit_throttle;
 mod failover;
 mod handover;
 mod links;
@@ -31,9 +30,10 @@ mod machine;
 mod mark;
 mod network;
 mod old_log;
-mod standstill;
+mod split_votes;
 mod storage;
 mod unsynced;
+mod upgrade_wait;
 mod view;
 
 use std::{
@@ -58,18 +58,18 @@ use transport::{
 };
 use wire::identity::SecretKey;
 
-pub use decided::Heard;
-pub use draws::settle_draws;
-pub use network::{is_whole, read};
+pub use commit_throttle::CommitThrottle;
+pub use network::{is_contiguous, read_message};
 pub use old_log::read_old_log;
-pub use unsynced::{Syncing, Unsynced};
-pub use view::{Member, View, Views};
+pub use split_votes::break_split_votes;
+pub use unsynced::{LogWrite, Unsynced};
+pub use view::{Member, View, ViewWatch};
 
-use links::Links;
-use machine::Machine;
-use network::Network;
-use standstill::Standstill;
-use storage::Storage;
+use links::PeerConnections;
+use machine::RaftMachine;
+use network::RaftClientFactory;
+use storage::RaftLogStore;
+use upgrade_wait::UpgradeWait;
 
 /// The leader's heartbeat interval. Followers must also sync appended entries within this time.
 pub const HEARTBEAT_MS: u64 = 150;
@@ -77,27 +77,27 @@ pub const HEARTBEAT_MS: u64 = 150;
 /// It then waits a random time in this range before it starts an election.
 pub const ELECTION_MS: std::ops::Range<u64> = 250..350;
 /// A member that lacks at most this many log entries counts as caught up.
-const CLOSE: u64 = 64;
+const CAUGHT_UP_LAG: u64 = 64;
 /// The advice for a member whose log is lost.
-const ANEW: &str = "start it with an empty --state-dir and --join TOKEN";
+const REJOIN_ADVICE: &str = "start it with an empty --state-dir and --join TOKEN";
 /// The timeout for installing a snapshot.
 const CATCH_UP_MS: u64 = 24 * 3600 * 1000;
 
 openraft::declare_raft_types!(
     /// The type configuration for openraft.
     pub(crate) Types:
-        D = Change,
-        R = Taken,
+        D = RaftProposal,
+        R = WasApplied,
         NodeId = u64,
-        Node = Address,
+        Node = MemberAddress,
         SnapshotData = Position,
 );
 
-/// A proposal, encoded by the `State`.
+/// A proposal, encoded by the `ReplicatedState`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Change(Arc<serde_bytes::ByteBuf>);
+pub(crate) struct RaftProposal(Arc<serde_bytes::ByteBuf>);
 
-impl AsRef<[u8]> for Change {
+impl AsRef<[u8]> for RaftProposal {
     fn as_ref(&self) -> &[u8] {
         &self.0
     }
@@ -105,25 +105,25 @@ impl AsRef<[u8]> for Change {
 
 /// Whether a committed proposal was applied to the state, as opposed to skipped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub(crate) struct Taken(bool);
+pub(crate) struct WasApplied(bool);
 
 /// A member's address, as `host:port`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub(crate) struct Address(String);
+pub(crate) struct MemberAddress(String);
 
-/// The position of the state after a proposal, encoded by the `State`. It serves as the Raft snapshot.
+/// The position of the state after a proposal, encoded by the `ReplicatedState`. It serves as the Raft snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Position(#[serde(with = "serde_bytes")] Vec<u8>);
 
 /// The replicated state. Each member has its own copy and applies the same proposals.
-pub trait State: Send + Sync + 'static {
+pub trait ReplicatedState: Send + Sync + 'static {
     /// Applies committed proposals in order, and returns for each one whether it was applied. Proposals that
     /// are already applied or do not continue the state are skipped. The result need not be durable: after a
-    /// crash, the proposals since the last [`State::position`] are replayed.
+    /// crash, the proposals since the last [`ReplicatedState::position`] are replayed.
     ///
     /// # Errors
     /// Fails if a proposal cannot be applied.
-    fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, Untaken>>;
+    fn apply(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>>;
 
     /// Makes the state durable and returns its position.
     ///
@@ -141,7 +141,7 @@ pub trait State: Send + Sync + 'static {
 
 /// Why the state cannot apply a proposal. The message is for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Untaken {
+pub enum StateApplyError {
     /// A newer version wrote the proposal. The member retains it until the member is upgraded.
     #[error("{0}")]
     Newer(String),
@@ -152,11 +152,11 @@ pub enum Untaken {
 
 /// The configuration of a member.
 #[derive(Debug, Clone)]
-pub struct Setup {
+pub struct MemberConfig {
     /// Stores votes and log entries. Data of a different member is discarded.
     pub journal: journal::Journal,
     /// The log directory of older versions. The mark file is stored next to it.
-    pub folder: PathBuf,
+    pub old_log_dir: PathBuf,
     /// The member number, which is never reused.
     pub member: u64,
     /// The address at which peers reach this member, as `host:port`.
@@ -166,16 +166,16 @@ pub struct Setup {
     pub connection: ConnectionConfig,
     /// The number of log entries retained for lagging members. A member that lags further installs a
     /// snapshot.
-    pub changes_kept: u64,
+    pub entries_retained: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GroupError {
     #[error("this coordinator does not lead its group")]
-    NotLeading,
+    NotLeader,
     /// This member is the leader, but too few members respond to confirm it.
     #[error("no majority of the coordinators answers")]
-    Unheard,
+    NoQuorum,
     #[error("this coordinator has left service: {0}")]
     Stopped(String),
     /// A membership change is in progress.
@@ -189,14 +189,14 @@ pub enum GroupError {
 #[derive(Clone)]
 pub struct Group {
     raft: Raft<Types>,
-    storage: Storage,
-    links: Links,
-    standstill: Standstill,
+    storage: RaftLogStore,
+    links: PeerConnections,
+    upgrade_wait: UpgradeWait,
     member: u64,
     /// Proposals hold this lock shared, and a leadership transfer holds it exclusively.
     proposals: Arc<RwLock<()>>,
     /// When a leader's last message arrived.
-    leader_heard: watch::Sender<Instant>,
+    leader_contact: watch::Sender<Instant>,
     address: String,
 }
 
@@ -205,47 +205,53 @@ impl Group {
     ///
     /// # Errors
     /// [`GroupError::Stopped`] if the log or the state cannot be used.
-    pub fn open(setup: Setup, state: Box<dyn State>) -> BoxFuture<'static, Result<Self, GroupError>> {
+    pub fn open(
+        setup: MemberConfig,
+        state: Box<dyn ReplicatedState>,
+    ) -> BoxFuture<'static, Result<Self, GroupError>> {
         Box::pin(async move {
-            let Setup { journal, folder, member, address, key, connection, changes_kept } = setup;
+            let MemberConfig { journal, old_log_dir, member, address, key, connection, entries_retained } =
+                setup;
             let unsynced = Unsynced::of(member);
-            let storage = Storage::open(journal, member, &folder, unsynced.clone()).map_err(|error| {
-                GroupError::Stopped(format!(
-                    "its log in {} cannot be used: {error}; if it is damaged, {ANEW}",
-                    folder.display()
-                ))
-            })?;
-            if storage.has_lost_changes() {
+            let storage =
+                RaftLogStore::open(journal, member, &old_log_dir, unsynced.clone()).map_err(|error| {
+                    GroupError::Stopped(format!(
+                        "its log in {} cannot be used: {error}; if it is damaged, {REJOIN_ADVICE}",
+                        old_log_dir.display()
+                    ))
+                })?;
+            if storage.has_lost_entries() {
                 return Err(GroupError::Stopped(format!(
-                    "the journal has lost changes that others rely on; {ANEW}"
+                    "the journal has lost changes that others rely on; {REJOIN_ADVICE}"
                 )));
             }
-            let links = Links::new(key, connection);
-            let standstill = Standstill::default();
-            let machine = Machine::new(state, storage.clone(), standstill.clone()).await;
+            let links = PeerConnections::new(key, connection);
+            let upgrade_wait = UpgradeWait::default();
+            let machine = RaftMachine::new(state, storage.clone(), upgrade_wait.clone()).await;
             let machine = machine.map_err(GroupError::Stopped)?;
-            let network = Network::new(links.clone(), unsynced);
+            let network = RaftClientFactory::new(links.clone(), unsynced);
             let raft =
-                Raft::new(member, Arc::new(config(changes_kept)), network, storage.clone(), machine).await;
+                Raft::new(member, Arc::new(config(entries_retained)), network, storage.clone(), machine)
+                    .await;
             let raft = raft.map_err(|error| GroupError::Stopped(error.to_string()))?;
             if raft.metrics().borrow().membership_config.voter_ids().eq([member]) {
                 // The only voter need not wait for an election timeout.
                 let elected = raft.trigger().elect().await;
                 elected.map_err(|error| GroupError::Stopped(error.to_string()))?;
             }
-            let goes = standstill.clone();
-            task::spawn(settle_draws(raft.clone(), move || goes.goes()));
+            let applying = upgrade_wait.clone();
+            task::spawn(break_split_votes(raft.clone(), move || applying.is_applying()));
             let group = Self {
                 raft,
                 storage,
                 links,
-                standstill,
+                upgrade_wait,
                 member,
                 proposals: Arc::default(),
-                leader_heard: watch::Sender::new(Instant::now()),
+                leader_contact: watch::Sender::new(Instant::now()),
                 address,
             };
-            task::spawn(group.standstill.clone().watch(group.raft.clone(), group.views()));
+            task::spawn(group.upgrade_wait.clone().watch(group.raft.clone(), group.views()));
             task::spawn(group.clone().watch_leader());
             Ok(group)
         })
@@ -258,7 +264,7 @@ impl Group {
     /// [`GroupError::Stopped`] if Raft has stopped.
     pub fn found(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
-            let itself = BTreeMap::from([(self.member, Address(self.address.clone()))]);
+            let itself = BTreeMap::from([(self.member, MemberAddress(self.address.clone()))]);
             match self.raft.initialize(itself).await {
                 // Continue if already initialised, because a crash may have interrupted the steps below.
                 Ok(()) | Err(RaftError::APIError(_)) => {}
@@ -270,15 +276,16 @@ impl Group {
             if metrics.borrow().purged.is_some() {
                 return Ok(());
             }
-            let is_led =
+            let has_leader =
                 metrics.wait_for(|metrics| metrics.last_applied.is_some_and(|last| last.leader_id.term > 0));
-            is_led.await.map_err(|error| stopped(&error))?;
+            has_leader.await.map_err(|error| stopped(&error))?;
             self.raft.trigger().snapshot().await.map_err(|error| stopped(&error))?;
-            let kept = metrics.wait_for(|metrics| metrics.snapshot.is_some()).await;
-            let kept = kept.map_err(|error| stopped(&error))?.snapshot.map_or(0, |kept| kept.index);
-            self.raft.trigger().purge_log(kept).await.map_err(|error| stopped(&error))?;
-            let is_forgotten = metrics.wait_for(|metrics| metrics.purged.is_some());
-            is_forgotten.await.map(drop).map_err(|error| stopped(&error))
+            let snapshot = metrics.wait_for(|metrics| metrics.snapshot.is_some()).await;
+            let snapshot =
+                snapshot.map_err(|error| stopped(&error))?.snapshot.map_or(0, |snapshot| snapshot.index);
+            self.raft.trigger().purge_log(snapshot).await.map_err(|error| stopped(&error))?;
+            let purged = metrics.wait_for(|metrics| metrics.purged.is_some());
+            purged.await.map(drop).map_err(|error| stopped(&error))
         })
     }
 
@@ -286,14 +293,14 @@ impl Group {
     ///
     /// # Errors
     /// Fails if this member is not the leader, cannot reach a majority, or has stopped.
-    pub fn lead(&self) -> BoxFuture<'_, Result<(), GroupError>> {
+    pub fn confirm_leadership(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
             match self.raft.ensure_linearizable().await {
                 Ok(_) => Ok(()),
                 Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
-                    Err(GroupError::NotLeading)
+                    Err(GroupError::NotLeader)
                 }
-                Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => Err(GroupError::Unheard),
+                Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => Err(GroupError::NoQuorum),
                 Err(RaftError::Fatal(error)) => Err(GroupError::Stopped(error.to_string())),
             }
         })
@@ -306,8 +313,8 @@ impl Group {
     pub fn propose(&self, change: Vec<u8>) -> BoxFuture<'_, Result<bool, GroupError>> {
         Box::pin(async move {
             let _no_handover = self.proposals.read().await;
-            let written = self.raft.client_write(Change(Arc::new(change.into()))).await;
-            written.map(|written| written.data.0).map_err(not_written)
+            let written = self.raft.client_write(RaftProposal(Arc::new(change.into()))).await;
+            written.map(|written| written.data.0).map_err(write_error)
         })
     }
 
@@ -330,12 +337,12 @@ impl Group {
             }
             if known.is_none() {
                 self.raft
-                    .add_learner(member, Address(address.to_owned()), false)
+                    .add_learner(member, MemberAddress(address.to_owned()), false)
                     .await
-                    .map_err(not_written)?;
+                    .map_err(write_error)?;
             }
             if votes && !known.is_some_and(|known| known.votes) {
-                self.until_close(member).await?;
+                self.wait_caught_up(member).await?;
                 self.promote(member).await?;
             }
             let replaced = members.iter().filter(|known| known.address == address && known.number != member);
@@ -348,15 +355,20 @@ impl Group {
     /// # Errors
     /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn relocate(&self, member: u64, address: String) -> BoxFuture<'_, Result<(), GroupError>> {
-        Box::pin(self.change(ChangeMembers::SetNodes(BTreeMap::from([(member, Address(address))]))))
+        Box::pin(
+            self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(
+                member,
+                MemberAddress(address),
+            )]))),
+        )
     }
 
     /// Records that a message from `member` came from the address `seen`. If the recorded address is
     /// unreachable, this member dials `seen` too, because the group may need that member to elect the leader
     /// that records the move. Returns the new address once it is connected.
     #[must_use]
-    pub fn heard_from(&self, member: u64, seen: &str) -> Option<String> {
-        self.links.heard_from(member, seen)
+    pub fn observe_address(&self, member: u64, seen: &str) -> Option<String> {
+        self.links.observe_address(member, seen)
     }
 
     /// Makes a member a voter. The member must be reachable and caught up, because it counts towards the
@@ -365,18 +377,20 @@ impl Group {
     /// # Errors
     /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn promote(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
-        Box::pin(async move { self.change(ChangeMembers::AddVoterIds(BTreeSet::from([member]))).await })
+        Box::pin(
+            async move { self.change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([member]))).await },
+        )
     }
 
     /// Waits until a member has nearly the whole log. A lagging voter would delay commits.
     ///
     /// # Errors
-    /// [`GroupError::NotLeading`] if this member is not the leader.
-    pub fn until_close(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
-        self.until_within(member, CLOSE)
+    /// [`GroupError::NotLeader`] if this member is not the leader.
+    pub fn wait_caught_up(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
+        self.wait_lag_at_most(member, CAUGHT_UP_LAG)
     }
 
-    fn until_within(&self, member: u64, lag: u64) -> BoxFuture<'_, Result<(), GroupError>> {
+    fn wait_lag_at_most(&self, member: u64, lag: u64) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
             let mut metrics = self.raft.metrics();
             let is_settled = metrics.wait_for(|metrics| {
@@ -384,8 +398,8 @@ impl Group {
                 let matched = replication.get(&member).copied().flatten();
                 matched.is_some_and(|matched| matched.index + lag >= metrics.last_log_index.unwrap_or(0))
             });
-            let is_led = is_settled.await.is_ok_and(|metrics| metrics.replication.is_some());
-            if is_led { Ok(()) } else { Err(GroupError::NotLeading) }
+            let has_leader = is_settled.await.is_ok_and(|metrics| metrics.replication.is_some());
+            if has_leader { Ok(()) } else { Err(GroupError::NotLeader) }
         })
     }
 
@@ -397,9 +411,9 @@ impl Group {
         Box::pin(async move {
             let members = self.views().now().members;
             let dismissed: Vec<&Member> = members.iter().filter(|known| known.address == address).collect();
-            let is_there = !dismissed.is_empty();
+            let found = !dismissed.is_empty();
             self.dismiss_all(dismissed.into_iter()).await?;
-            Ok(is_there)
+            Ok(found)
         })
     }
 
@@ -408,40 +422,40 @@ impl Group {
         let numbers =
             |members: Vec<&Member>| members.iter().map(|member| member.number).collect::<BTreeSet<u64>>();
         if !voters.is_empty() {
-            self.change(ChangeMembers::RemoveVoters(numbers(voters))).await?;
+            self.change_membership(ChangeMembers::RemoveVoters(numbers(voters))).await?;
         }
         if !others.is_empty() {
-            self.change(ChangeMembers::RemoveNodes(numbers(others))).await?;
+            self.change_membership(ChangeMembers::RemoveNodes(numbers(others))).await?;
         }
         Ok(())
     }
 
-    async fn change(&self, change: ChangeMembers<u64, Address>) -> Result<(), GroupError> {
-        self.raft.change_membership(change, false).await.map_err(not_written).map(drop)
+    async fn change_membership(&self, change: ChangeMembers<u64, MemberAddress>) -> Result<(), GroupError> {
+        self.raft.change_membership(change, false).await.map_err(write_error).map(drop)
     }
 
     /// Subscribes to changes of the membership and the leader.
     #[must_use]
-    pub fn views(&self) -> Views {
-        Views::new(self.member, self.raft.server_metrics(), self.raft.metrics())
+    pub fn views(&self) -> ViewWatch {
+        ViewWatch::new(self.member, self.raft.server_metrics(), self.raft.metrics())
     }
 
     /// Handles an encoded Raft message from a peer and returns the encoded response.
     ///
     /// # Errors
     /// Fails if the message is invalid or addressed to another member, or if this member has stopped.
-    pub fn answer<'a>(&'a self, said: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
-        Box::pin(async move { network::answer(self, said).await })
+    pub fn handle_message<'a>(&'a self, message: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
+        Box::pin(async move { network::handle_message(self, message).await })
     }
 
     /// Returns the connection to a peer, if it is connected.
     #[must_use]
     pub fn connection(&self, member: &Member) -> Option<Connection> {
-        self.links.to(member.number, &member.address).borrow().clone()
+        self.links.watch(member.number, &member.address).borrow().clone()
     }
 
     /// Drops the connections to nodes that are not members.
-    pub fn tidy(&self) {
+    pub fn prune_connections(&self) {
         let members = self.views().now().members;
         self.links.retain(|number| members.iter().any(|member| member.number == number));
     }
@@ -455,35 +469,35 @@ impl Group {
     /// Shuts the member down and syncs its log.
     pub fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            self.standstill.end("it stops".to_owned());
+            self.upgrade_wait.stop("it stops".to_owned());
             // A failed shutdown also ends Raft.
             let _ = self.raft.shutdown().await;
             self.links.close();
             // The watcher holds the log open.
-            self.leader_heard.closed().await;
+            self.leader_contact.closed().await;
             let _ = self.storage.sync().await;
         })
     }
 }
 
-fn not_written(error: RaftError<u64, ClientWriteError<u64, Address>>) -> GroupError {
+fn write_error(error: RaftError<u64, ClientWriteError<u64, MemberAddress>>) -> GroupError {
     match error {
-        RaftError::APIError(ClientWriteError::ForwardToLeader(_)) => GroupError::NotLeading,
+        RaftError::APIError(ClientWriteError::ForwardToLeader(_)) => GroupError::NotLeader,
         RaftError::APIError(ClientWriteError::ChangeMembershipError(_)) => GroupError::Busy,
         RaftError::Fatal(error) => GroupError::Stopped(error.to_string()),
     }
 }
 
-fn config(changes_kept: u64) -> Config {
+fn config(entries_retained: u64) -> Config {
     Config {
         cluster_name: "quorate".to_owned(),
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS.start,
         election_timeout_max: ELECTION_MS.end,
         install_snapshot_timeout: CATCH_UP_MS,
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(changes_kept),
-        max_in_snapshot_log_to_keep: changes_kept,
-        replication_lag_threshold: 2 * changes_kept,
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(entries_retained),
+        max_in_snapshot_log_to_keep: entries_retained,
+        replication_lag_threshold: 2 * entries_retained,
         ..Config::default()
     }
 }

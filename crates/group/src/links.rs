@@ -9,7 +9,7 @@ use std::{
 
 use tokio::{sync::watch, task::AbortHandle};
 use tracing::debug;
-use transport::{Backoff, Connection, ConnectionConfig, Opening, Origin, connect_from};
+use transport::{Backoff, ClientEndpoints, Connection, ConnectionConfig, Opening, connect_from};
 use wire::{
     identity::SecretKey,
     limits::PROTOCOL_VERSION,
@@ -20,49 +20,49 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A member's connections to its peers.
 #[derive(Clone)]
-pub(crate) struct Links(Arc<Shared>);
+pub(crate) struct PeerConnections(Arc<PeerTable>);
 
-struct Shared {
+struct PeerTable {
     key: SecretKey,
     config: ConnectionConfig,
     /// Keyed by member number.
-    links: Mutex<BTreeMap<u64, Link>>,
+    links: Mutex<BTreeMap<u64, PeerConnection>>,
 }
 
-struct Link {
+struct PeerConnection {
     address: String,
     /// A link to the address that the peer last sent from. It is used while the main link is disconnected.
-    detour: Option<Box<Link>>,
+    fallback: Option<Box<PeerConnection>>,
     connection: watch::Receiver<Option<Connection>>,
     task: AbortHandle,
 }
 
-impl Link {
+impl PeerConnection {
     fn is_connected(&self) -> bool {
         self.connection.borrow().is_some()
     }
 
-    fn working_detour(&self) -> Option<&Self> {
-        self.detour.as_deref().filter(|detour| detour.is_connected() && !self.is_connected())
+    fn active_fallback(&self) -> Option<&Self> {
+        self.fallback.as_deref().filter(|fallback| fallback.is_connected() && !self.is_connected())
     }
 }
 
-impl Drop for Link {
+impl Drop for PeerConnection {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Links {
+impl PeerConnections {
     pub(crate) fn new(key: SecretKey, config: ConnectionConfig) -> Self {
-        Self(Arc::new(Shared { key, config, links: Mutex::default() }))
+        Self(Arc::new(PeerTable { key, config, links: Mutex::default() }))
     }
 
     /// Returns a watch on the connection to a member, and starts dialling if necessary.
-    pub(crate) fn to(&self, member: u64, address: &str) -> watch::Receiver<Option<Connection>> {
+    pub(crate) fn watch(&self, member: u64, address: &str) -> watch::Receiver<Option<Connection>> {
         let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(link) = links.get(&member).filter(|link| link.address == address) {
-            return link.working_detour().unwrap_or(link).connection.clone();
+            return link.active_fallback().unwrap_or(link).connection.clone();
         }
         let link = self.dial(address);
         let connection = link.connection.clone();
@@ -70,27 +70,27 @@ impl Links {
         connection
     }
 
-    fn dial(&self, address: &str) -> Link {
+    fn dial(&self, address: &str) -> PeerConnection {
         let (sender, connection) = watch::channel(None);
-        let dial = keep(self.0.key.clone(), self.0.config.clone(), address.to_owned(), sender);
-        Link {
+        let dial = stay_connected(self.0.key.clone(), self.0.config.clone(), address.to_owned(), sender);
+        PeerConnection {
             address: address.to_owned(),
             connection,
             task: tokio::spawn(dial).abort_handle(),
-            detour: None,
+            fallback: None,
         }
     }
 
-    /// See [`Group::heard_from`](crate::Group::heard_from).
-    pub(crate) fn heard_from(&self, member: u64, seen: &str) -> Option<String> {
+    /// See [`SimGroup::observe_address`](crate::Group::heard_from).
+    pub(crate) fn observe_address(&self, member: u64, seen: &str) -> Option<String> {
         let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
         let link = links.get_mut(&member)?;
         if link.is_connected() || link.address == seen {
-            link.detour = None;
-        } else if link.detour.as_ref().is_none_or(|detour| detour.address != seen) {
-            link.detour = Some(Box::new(self.dial(seen)));
+            link.fallback = None;
+        } else if link.fallback.as_ref().is_none_or(|fallback| fallback.address != seen) {
+            link.fallback = Some(Box::new(self.dial(seen)));
         }
-        link.working_detour().map(|detour| detour.address.clone())
+        link.active_fallback().map(|fallback| fallback.address.clone())
     }
 
     /// Drops the connections to members for which `belongs` returns `false`.
@@ -104,14 +104,14 @@ impl Links {
 }
 
 /// Connects to `address`, reconnects whenever the connection is lost, and publishes the current connection.
-async fn keep(
+async fn stay_connected(
     key: SecretKey,
     config: ConnectionConfig,
     address: String,
-    told: watch::Sender<Option<Connection>>,
+    current: watch::Sender<Option<Connection>>,
 ) {
     // A restarted member must hear the leader before its election timeout.
-    let (mut origin, mut backoff) = (Origin::default(), Backoff::between_ms(50, 100));
+    let (mut origin, mut backoff) = (ClientEndpoints::default(), Backoff::between_ms(50, 100));
     loop {
         // All members have the same key.
         match connect_from(&mut origin, &key, key.node_id(), &address, CONNECT_TIMEOUT, &config).await {
@@ -121,11 +121,11 @@ async fn keep(
                     credential: None,
                     introduction: Introduction::Coordinator,
                 };
-                if let Ok(_conversation) = connection.open_stream(&Opening::Control(hello)).await {
-                    told.send_replace(Some(connection.clone()));
+                if let Ok(_control) = connection.open_stream(&Opening::Control(hello)).await {
+                    current.send_replace(Some(connection.clone()));
                     let lost = connection.closed().await;
                     debug!(%address, %lost, "the connection to another coordinator is gone");
-                    told.send_replace(None);
+                    current.send_replace(None);
                 }
             }
             Err(error) => debug!(%address, %error, "another coordinator does not answer"),

@@ -13,134 +13,136 @@ use openraft::{
 };
 
 use crate::{
-    Address, Position, State, Taken, Types, Untaken,
-    standstill::Standstill,
-    storage::{Kept, Storage, unwritten},
+    MemberAddress, Position, ReplicatedState, StateApplyError, Types, WasApplied,
+    storage::{RaftLogStore, SnapshotRecord, log_write_error},
+    upgrade_wait::UpgradeWait,
 };
 
-pub(crate) struct Machine {
-    state: Box<dyn State>,
-    storage: Storage,
+pub(crate) struct RaftMachine {
+    state: Box<dyn ReplicatedState>,
+    storage: RaftLogStore,
     applied: Option<LogId<u64>>,
-    membership: StoredMembership<u64, Address>,
-    standstill: Standstill,
+    membership: StoredMembership<u64, MemberAddress>,
+    upgrade_wait: UpgradeWait,
 }
 
 /// Durably records that a snapshot is being installed, before Raft purges the log up to it. After a crash,
 /// the installation resumes.
-pub(crate) async fn note_due(
-    storage: &Storage,
-    meta: &SnapshotMeta<u64, Address>,
+pub(crate) async fn record_pending_snapshot(
+    storage: &RaftLogStore,
+    meta: &SnapshotMeta<u64, MemberAddress>,
     position: &Position,
 ) -> io::Result<()> {
     let (applied, membership) = (meta.last_log_id, meta.last_membership.clone());
-    let due = Kept { applied, membership, position: position.clone(), due: None };
-    let kept = storage.kept()?;
-    if kept.applied >= due.applied {
+    let due = SnapshotRecord { applied, membership, position: position.clone(), due: None };
+    let record = storage.stored_snapshot()?;
+    if record.applied >= due.applied {
         return Ok(());
     }
-    storage.keep(Kept { due: Some(Box::new(due)), ..kept }).await
+    storage.store_snapshot(SnapshotRecord { due: Some(Box::new(due)), ..record }).await
 }
 
-fn addresses(membership: &StoredMembership<u64, Address>) -> Vec<String> {
+fn addresses(membership: &StoredMembership<u64, MemberAddress>) -> Vec<String> {
     membership.nodes().map(|(_, address)| address.0.clone()).collect()
 }
 
-impl Machine {
+impl RaftMachine {
     /// Restores the last snapshot record. First completes an interrupted snapshot installation, without a
     /// time limit.
     pub(crate) async fn new(
-        mut state: Box<dyn State>,
-        storage: Storage,
-        standstill: Standstill,
+        mut state: Box<dyn ReplicatedState>,
+        storage: RaftLogStore,
+        upgrade_wait: UpgradeWait,
     ) -> Result<Self, String> {
-        let mut kept = storage.kept().map_err(|error| error.to_string())?;
-        if let Some(due) = kept.due.take() {
+        let mut record = storage.stored_snapshot().map_err(|error| error.to_string())?;
+        if let Some(due) = record.due.take() {
             state.catch_up(due.position.0.clone(), addresses(&due.membership)).await?;
-            kept = *due;
-            storage.keep(kept.clone()).await.map_err(|error| error.to_string())?;
+            record = *due;
+            storage.store_snapshot(record.clone()).await.map_err(|error| error.to_string())?;
         }
-        let Kept { applied, membership, .. } = kept;
-        Ok(Self { state, storage, applied, membership, standstill })
+        let SnapshotRecord { applied, membership, .. } = record;
+        Ok(Self { state, storage, applied, membership, upgrade_wait })
     }
 
-    /// Applies and drains the buffered proposals, and appends the results to `taken`.
-    async fn take(
+    /// Applies and drains the buffered proposals, and appends the results to `results`.
+    async fn apply_buffered(
         &mut self,
-        changes: &mut Vec<Bytes>,
-        taken: &mut Vec<Taken>,
+        proposals: &mut Vec<Bytes>,
+        results: &mut Vec<WasApplied>,
     ) -> Result<(), StorageError<u64>> {
-        if !changes.is_empty() {
-            let outcome = match self.state.take(std::mem::take(changes)).await {
+        if !proposals.is_empty() {
+            let outcome = match self.state.apply(std::mem::take(proposals)).await {
                 Ok(outcome) => outcome,
-                Err(Untaken::Newer(reason)) => return Err(stuck(self.standstill.stand(reason).await)),
-                Err(Untaken::Failed(reason)) => return Err(stuck(reason)),
+                Err(StateApplyError::Newer(reason)) => {
+                    return Err(state_error(self.upgrade_wait.pause(reason).await));
+                }
+                Err(StateApplyError::Failed(reason)) => return Err(state_error(reason)),
             };
-            taken.extend(outcome.into_iter().map(Taken));
+            results.extend(outcome.into_iter().map(WasApplied));
         }
         Ok(())
     }
 }
 
-fn stuck(reason: String) -> StorageError<u64> {
+fn state_error(reason: String) -> StorageError<u64> {
     StorageIOError::write_state_machine(AnyError::error(reason)).into()
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-fn unkept(error: io::Error) -> StorageError<u64> {
+fn snapshot_error(error: io::Error) -> StorageError<u64> {
     StorageIOError::write_snapshot(None, AnyError::error(&error)).into()
 }
 
-fn snapshot(kept: Kept) -> Snapshot<Types> {
-    let Kept { applied, membership, position, .. } = kept;
+fn snapshot(record: SnapshotRecord) -> Snapshot<Types> {
+    let SnapshotRecord { applied, membership, position, .. } = record;
     let snapshot_id = applied.map_or_else(String::new, |applied| applied.to_string());
     let meta = SnapshotMeta { last_log_id: applied, last_membership: membership, snapshot_id };
     Snapshot { meta, snapshot: Box::new(position) }
 }
 
-impl RaftStateMachine<Types> for Machine {
-    type SnapshotBuilder = Keeper;
+impl RaftStateMachine<Types> for RaftMachine {
+    type SnapshotBuilder = SnapshotWriter;
 
     async fn applied_state(
         &mut self,
-    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, Address>), StorageError<u64>> {
+    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, MemberAddress>), StorageError<u64>> {
         Ok((self.applied, self.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<Taken>, StorageError<u64>>
+    async fn apply<I>(&mut self, entries: I) -> Result<Vec<WasApplied>, StorageError<u64>>
     where
         I: IntoIterator<Item = Entry<Types>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry<Types>> = entries.into_iter().collect();
         if let Some(last) = entries.last() {
-            self.storage.until_synced(last.log_id.index).await.map_err(unwritten)?;
+            self.storage.until_synced(last.log_id.index).await.map_err(log_write_error)?;
         }
-        let (mut changes, mut taken) = (Vec::new(), Vec::new());
+        let (mut proposals, mut results) = (Vec::new(), Vec::new());
         for Entry { log_id, payload } in entries {
             match payload {
-                EntryPayload::Normal(change) => changes.push(Bytes::from_owner(change)),
+                EntryPayload::Normal(change) => proposals.push(Bytes::from_owner(change)),
                 EntryPayload::Blank => {
-                    self.take(&mut changes, &mut taken).await?;
-                    taken.push(Taken::default());
+                    self.apply_buffered(&mut proposals, &mut results).await?;
+                    results.push(WasApplied::default());
                 }
                 EntryPayload::Membership(membership) => {
-                    self.take(&mut changes, &mut taken).await?;
+                    self.apply_buffered(&mut proposals, &mut results).await?;
                     self.membership = StoredMembership::new(Some(log_id), membership);
-                    taken.push(Taken::default());
+                    results.push(WasApplied::default());
                 }
             }
             self.applied = Some(log_id);
         }
-        self.take(&mut changes, &mut taken).await?;
-        Ok(taken)
+        self.apply_buffered(&mut proposals, &mut results).await?;
+        Ok(results)
     }
 
-    async fn get_snapshot_builder(&mut self) -> Keeper {
+    async fn get_snapshot_builder(&mut self) -> SnapshotWriter {
         let position = self.state.position().await.map(Position);
         let (applied, membership) = (self.applied, self.membership.clone());
-        let kept = position.map(|position| Kept { applied, membership, position, due: None });
-        Keeper { storage: self.storage.clone(), kept }
+        let record = position.map(|position| SnapshotRecord { applied, membership, position, due: None });
+        SnapshotWriter { storage: self.storage.clone(), record }
     }
 
     async fn begin_receiving_snapshot(&mut self) -> Result<Box<Position>, StorageError<u64>> {
@@ -149,33 +151,33 @@ impl RaftStateMachine<Types> for Machine {
 
     async fn install_snapshot(
         &mut self,
-        meta: &SnapshotMeta<u64, Address>,
+        meta: &SnapshotMeta<u64, MemberAddress>,
         position: Box<Position>,
     ) -> Result<(), StorageError<u64>> {
         let members = addresses(&meta.last_membership);
-        self.state.catch_up(position.0.clone(), members).await.map_err(stuck)?;
+        self.state.catch_up(position.0.clone(), members).await.map_err(state_error)?;
         (self.applied, self.membership) = (meta.last_log_id, meta.last_membership.clone());
         let (applied, membership) = (self.applied, self.membership.clone());
-        let kept = Kept { applied, membership, position: *position, due: None };
-        self.storage.keep(kept).await.map_err(unkept)
+        let record = SnapshotRecord { applied, membership, position: *position, due: None };
+        self.storage.store_snapshot(record).await.map_err(snapshot_error)
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>, StorageError<u64>> {
-        let kept = self.storage.kept().map_err(unkept)?;
-        Ok(kept.applied.is_some().then(|| snapshot(kept)))
+        let record = self.storage.stored_snapshot().map_err(snapshot_error)?;
+        Ok(record.applied.is_some().then(|| snapshot(record)))
     }
 }
 
 /// Stores the snapshot record that was captured when Raft requested the builder.
-pub(crate) struct Keeper {
-    storage: Storage,
-    kept: Result<Kept, String>,
+pub(crate) struct SnapshotWriter {
+    storage: RaftLogStore,
+    record: Result<SnapshotRecord, String>,
 }
 
-impl RaftSnapshotBuilder<Types> for Keeper {
+impl RaftSnapshotBuilder<Types> for SnapshotWriter {
     async fn build_snapshot(&mut self) -> Result<Snapshot<Types>, StorageError<u64>> {
-        let kept = self.kept.clone().map_err(stuck)?;
-        self.storage.keep(kept.clone()).await.map_err(unkept)?;
-        Ok(snapshot(kept))
+        let record = self.record.clone().map_err(state_error)?;
+        self.storage.store_snapshot(record.clone()).await.map_err(snapshot_error)?;
+        Ok(snapshot(record))
     }
 }

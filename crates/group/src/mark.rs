@@ -14,38 +14,38 @@ use std::{
 use wire::merkle::leaf_digest;
 
 /// The term and index of a log entry.
-type Place = (u64, u64);
+type MarkedEntry = (u64, u64);
 
-const FORGOTTEN: Place = (0, 0);
+const CLEARED: MarkedEntry = (0, 0);
 
 #[derive(Debug)]
-pub(crate) struct Mark(File);
+pub(crate) struct AckMark(File);
 
-impl Mark {
+impl AckMark {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
         OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path).map(Self)
     }
 
     /// Returns the marked entry, or `None` if the mark is cleared or unreadable.
-    pub(crate) fn read(&self) -> Option<Place> {
+    pub(crate) fn read(&self) -> Option<MarkedEntry> {
         let mut bytes = [0; 48];
         self.0.read_exact_at(&mut bytes, 0).ok()?;
-        let (place, digest) = bytes.split_first_chunk::<16>()?;
+        let (entry, digest) = bytes.split_first_chunk::<16>()?;
         let number = |bytes: &[u8]| bytes.try_into().map(u64::from_le_bytes).ok();
-        let found = (number(&place[..8])?, number(&place[8..])?);
-        (found != FORGOTTEN && leaf_digest(place).0 == *digest).then_some(found)
+        let found = (number(&entry[..8])?, number(&entry[8..])?);
+        (found != CLEARED && leaf_digest(entry).0 == *digest).then_some(found)
     }
 
     /// Records that this member acknowledges all entries up to the given one.
-    pub(crate) fn note(&self, (term, index): Place) -> io::Result<()> {
+    pub(crate) fn write(&self, (term, index): MarkedEntry) -> io::Result<()> {
         let mut bytes = [term.to_le_bytes(), index.to_le_bytes()].concat();
         bytes.extend(leaf_digest(&bytes).0);
         self.0.write_all_at(&bytes, 0)
     }
 
     /// Clears the mark before a legitimate truncation of the log. Blocks on the disk.
-    pub(crate) fn forget(&self) -> io::Result<()> {
-        self.note(FORGOTTEN)?;
+    pub(crate) fn clear(&self) -> io::Result<()> {
+        self.write(CLEARED)?;
         self.0.sync_data()
     }
 }

@@ -19,41 +19,42 @@ use wire::{
 };
 
 use crate::{
-    Address, Group, GroupError, Heard, Member, Position, Types, Unsynced, links::Links, machine::note_due,
+    CommitThrottle, Group, GroupError, Member, MemberAddress, Position, Types, Unsynced,
+    links::PeerConnections, machine::record_pending_snapshot,
 };
 
 /// The size limit of a message, which holds several proposals or a single large one.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// An append of up to this size is expected to arrive within one heartbeat.
-const SHORT_BYTES: usize = 64 * 1024;
+const SMALL_APPEND_BYTES: usize = 64 * 1024;
 /// How long the transfer of a message may stall.
-const STALL: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The delay before retrying an unreachable member.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// A request and its addressee.
 #[derive(Serialize, Deserialize)]
-struct Said<S> {
+struct RaftEnvelope<S> {
     /// The number of the addressed member. A different member may have taken over the address.
     to: u64,
     what: S,
 }
 
 #[derive(Serialize, Deserialize)]
-enum Question {
+enum RaftRequest {
     Append(AppendEntriesRequest<Types>),
     Vote(VoteRequest<u64>),
     /// Installs a snapshot on a member that lacks purged entries.
     CatchUp {
         vote: Vote<u64>,
-        meta: SnapshotMeta<u64, Address>,
+        meta: SnapshotMeta<u64, MemberAddress>,
         position: Position,
     },
     PreVote,
 }
 
 #[derive(Serialize, Deserialize)]
-enum Answer {
+enum RaftResponse {
     Append(AppendEntriesResponse<u64>),
     Vote(VoteResponse<u64>),
     CatchUp(SnapshotResponse<u64>),
@@ -71,7 +72,7 @@ pub(crate) enum Candidacy {
 }
 
 #[derive(Debug, thiserror::Error)]
-enum Unanswered {
+enum RaftCallError {
     #[error(transparent)]
     Stream(#[from] StreamError),
     #[error(transparent)]
@@ -79,132 +80,142 @@ enum Unanswered {
     #[error("the request failed: {0}")]
     Refused(String),
     #[error("the response does not match the request")]
-    Other,
+    Mismatched,
     #[error("the entries that the member lacks were purged")]
-    Forgotten,
+    Purged,
 }
 
 /// Creates the Raft clients for peers.
-pub(crate) struct Network {
-    links: Links,
+pub(crate) struct RaftClientFactory {
+    links: PeerConnections,
     unsynced: Unsynced,
 }
 
-impl Network {
-    pub(crate) fn new(links: Links, unsynced: Unsynced) -> Self {
+impl RaftClientFactory {
+    pub(crate) fn new(links: PeerConnections, unsynced: Unsynced) -> Self {
         Self { links, unsynced }
     }
 }
 
-impl RaftNetworkFactory<Types> for Network {
-    type Network = Line;
+impl RaftNetworkFactory<Types> for RaftClientFactory {
+    type Network = RaftClient;
 
-    async fn new_client(&mut self, to: u64, address: &Address) -> Line {
-        let way = Way { links: self.links.clone(), to, address: address.clone() };
-        Line { heard: Heard::of(self.unsynced.clone()), sending: Sending { way, under_way: None } }
+    async fn new_client(&mut self, to: u64, address: &MemberAddress) -> RaftClient {
+        let route = PeerRoute { links: self.links.clone(), to, address: address.clone() };
+        RaftClient {
+            throttle: CommitThrottle::of(self.unsynced.clone()),
+            sender: AppendSender { route, in_flight: None },
+        }
     }
 }
 
 /// The Raft client for one peer.
-pub(crate) struct Line {
-    heard: Heard<Types>,
-    sending: Sending,
+pub(crate) struct RaftClient {
+    throttle: CommitThrottle<Types>,
+    sender: AppendSender,
 }
 
 /// Sends appends to one peer.
-struct Sending {
-    way: Way,
+struct AppendSender {
+    route: PeerRoute,
     /// The large append in flight, if any.
-    under_way: Option<LongAppend>,
+    in_flight: Option<LongAppend>,
 }
 
 #[derive(Clone)]
-struct Way {
-    links: Links,
+struct PeerRoute {
+    links: PeerConnections,
     to: u64,
-    address: Address,
+    address: MemberAddress,
 }
 
 /// An append that may outlast Raft's RPC timeout. The transfer continues while Raft retries the request.
 struct LongAppend {
     /// Identifies the request by its vote, its previous log id and its last log id.
-    what: (Vote<u64>, [Option<LogId<u64>>; 2]),
-    answer: JoinHandle<Result<Answer, Unanswered>>,
+    key: (Vote<u64>, [Option<LogId<u64>>; 2]),
+    response: JoinHandle<Result<RaftResponse, RaftCallError>>,
 }
 
 impl Drop for LongAppend {
     fn drop(&mut self) {
-        self.answer.abort();
+        self.response.abort();
     }
 }
 
-impl Sending {
+impl AppendSender {
     async fn append(
         &mut self,
         request: AppendEntriesRequest<Types>,
-    ) -> Result<AppendEntriesResponse<u64>, Failed> {
-        let answer = if is_long(&request) {
+    ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
+        let response = if is_long(&request) {
             self.append_long(request).await
         } else {
-            self.way.ask(Question::Append(request)).await
+            self.route.call(RaftRequest::Append(request)).await
         };
-        match answer {
-            Ok(Answer::Append(answer)) => Ok(answer),
-            Ok(_) => Err(NetworkError::new(&Unanswered::Other).into()),
+        match response {
+            Ok(RaftResponse::Append(response)) => Ok(response),
+            Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
     }
 
     /// Starts a large append, or waits for the same one if it is already in flight. Sends a heartbeat
     /// alongside it, so that the follower does not start an election.
-    async fn append_long(&mut self, request: AppendEntriesRequest<Types>) -> Result<Answer, Unanswered> {
+    async fn append_long(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+    ) -> Result<RaftResponse, RaftCallError> {
         let last = request.entries.last().map(|entry| entry.log_id);
-        let what = (request.vote, [request.prev_log_id, last]);
+        let key = (request.vote, [request.prev_log_id, last]);
         let heartbeat = AppendEntriesRequest { entries: Vec::new(), ..request.clone() };
-        if self.under_way.as_ref().is_none_or(|under_way| under_way.what != what) {
-            let way = self.way.clone();
-            let answer = tokio::spawn(async move { way.ask(Question::Append(request)).await });
-            self.under_way = Some(LongAppend { what, answer });
+        if self.in_flight.as_ref().is_none_or(|in_flight| in_flight.key != key) {
+            let route = self.route.clone();
+            let response = tokio::spawn(async move { route.call(RaftRequest::Append(request)).await });
+            self.in_flight = Some(LongAppend { key, response });
         }
-        let Some(under_way) = &mut self.under_way else { return Err(Unanswered::Other) };
-        let answer = tokio::select! {
-            answer = &mut under_way.answer => answer,
-            heard = self.way.ask(Question::Append(heartbeat)) => match heard {
-                Ok(Answer::Append(AppendEntriesResponse::Success)) => (&mut under_way.answer).await,
+        let Some(in_flight) = &mut self.in_flight else { return Err(RaftCallError::Mismatched) };
+        let response = tokio::select! {
+            response = &mut in_flight.response => response,
+            heard = self.route.call(RaftRequest::Append(heartbeat)) => match heard {
+                Ok(RaftResponse::Append(AppendEntriesResponse::Success)) => (&mut in_flight.response).await,
                 other => return other,
             },
         };
-        self.under_way = None;
-        answer.unwrap_or_else(|_| Err(Unanswered::Refused("the append was aborted".to_owned())))
+        self.in_flight = None;
+        response.unwrap_or_else(|_| Err(RaftCallError::Refused("the append was aborted".to_owned())))
     }
 }
 
-impl Way {
+impl PeerRoute {
     /// Waits for a connection and sends the request. The caller must apply a timeout.
-    async fn ask(&self, what: Question) -> Result<Answer, Unanswered> {
-        let mut connection = self.links.to(self.to, &self.address.0);
+    async fn call(&self, what: RaftRequest) -> Result<RaftResponse, RaftCallError> {
+        let mut connection = self.links.watch(self.to, &self.address.0);
         let connection = connection.wait_for(Option::is_some).await;
         let connection: Option<Connection> = connection.ok().and_then(|connection| connection.clone());
-        let connection = connection.ok_or_else(|| Unanswered::Refused("the connection was dropped".to_owned()))?;
-        let said = codec::encode(&Said { to: self.to, what });
-        let opening = Opening::Group(GroupRequest::Log { length_bytes: said.len() as u64 });
-        let mut stream = connection.ask(&opening, vec![Bytes::from(said)]).await?;
+        let connection =
+            connection.ok_or_else(|| RaftCallError::Refused("the connection was dropped".to_owned()))?;
+        let message = codec::encode(&RaftEnvelope { to: self.to, what });
+        let opening = Opening::Group(GroupRequest::Log { length_bytes: message.len() as u64 });
+        let mut stream = connection.send_request(&opening, vec![Bytes::from(message)]).await?;
         match stream.reader.require::<GroupResponse>().await? {
-            GroupResponse::Log(answer) => {
-                let answer = codec::decode("answer", &answer, answer.len());
-                Ok(answer.map_err(FrameError::from)?)
+            GroupResponse::Log(response) => {
+                let response = codec::decode("answer", &response, response.len());
+                Ok(response.map_err(FrameError::from)?)
             }
-            GroupResponse::Refused(reason) => Err(Unanswered::Refused(reason)),
-            _ => Err(Unanswered::Other),
+            GroupResponse::Refused(reason) => Err(RaftCallError::Refused(reason)),
+            _ => Err(RaftCallError::Mismatched),
         }
     }
 }
 
 /// Requests a member's candidacy. Returns `None` if the member is unreachable.
-pub(crate) async fn pre_vote(links: Links, member: Member) -> Option<Candidacy> {
-    match (Way { links, to: member.number, address: Address(member.address) }).ask(Question::PreVote).await {
-        Ok(Answer::PreVote(candidacy)) => Some(candidacy),
-        Err(Unanswered::Stream(_) | Unanswered::Frame(_)) => None,
+pub(crate) async fn pre_vote(links: PeerConnections, member: Member) -> Option<Candidacy> {
+    match (PeerRoute { links, to: member.number, address: MemberAddress(member.address) })
+        .call(RaftRequest::PreVote)
+        .await
+    {
+        Ok(RaftResponse::PreVote(candidacy)) => Some(candidacy),
+        Err(RaftCallError::Stream(_) | RaftCallError::Frame(_)) => None,
         // An older version refuses the request.
         _ => Some(Candidacy::HearsLeader),
     }
@@ -214,7 +225,7 @@ pub(crate) async fn pre_vote(links: Links, member: Member) -> Option<Candidacy> 
 /// send to a member that was unresponsive. A request with such a gap must not be sent. Failing it makes Raft
 /// restart from the entries that remain.
 #[must_use]
-pub fn is_whole<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bool {
+pub fn is_contiguous<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bool {
     let next = request.prev_log_id.as_ref().map_or(0, |before| before.index + 1);
     request.entries.first().is_none_or(|first| first.get_log_id().index == next)
 }
@@ -225,32 +236,32 @@ fn is_long(request: &AppendEntriesRequest<Types>) -> bool {
         EntryPayload::Normal(change) => change.0.len(),
         _ => 0,
     };
-    request.entries.iter().map(length).sum::<usize>() > SHORT_BYTES
+    request.entries.iter().map(length).sum::<usize>() > SMALL_APPEND_BYTES
 }
 
-type Failed = RPCError<u64, Address, RaftError<u64>>;
+type RaftRpcError = RPCError<u64, MemberAddress, RaftError<u64>>;
 
-impl RaftNetwork<Types> for Line {
+impl RaftNetwork<Types> for RaftClient {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, Failed> {
-        if !is_whole(&request) {
-            return Err(NetworkError::new(&Unanswered::Forgotten).into());
+    ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
+        if !is_contiguous(&request) {
+            return Err(NetworkError::new(&RaftCallError::Purged).into());
         }
-        let Self { heard, sending } = self;
-        heard.hear(request, async |request| sending.append(request).await).await
+        let Self { throttle, sender } = self;
+        throttle.append(request, async |request| sender.append(request).await).await
     }
 
     async fn vote(
         &mut self,
         request: VoteRequest<u64>,
         _option: RPCOption,
-    ) -> Result<VoteResponse<u64>, Failed> {
-        match self.sending.way.ask(Question::Vote(request)).await {
-            Ok(Answer::Vote(answer)) => Ok(answer),
-            Ok(_) => Err(NetworkError::new(&Unanswered::Other).into()),
+    ) -> Result<VoteResponse<u64>, RaftRpcError> {
+        match self.sender.route.call(RaftRequest::Vote(request)).await {
+            Ok(RaftResponse::Vote(response)) => Ok(response),
+            Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
     }
@@ -262,53 +273,59 @@ impl RaftNetwork<Types> for Line {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let catch_up = Question::CatchUp { vote, meta: snapshot.meta, position: *snapshot.snapshot };
-        let answer = tokio::select! {
-            answer = self.sending.way.ask(catch_up) => answer,
+        let catch_up = RaftRequest::CatchUp { vote, meta: snapshot.meta, position: *snapshot.snapshot };
+        let response = tokio::select! {
+            response = self.sender.route.call(catch_up) => response,
             closed = cancel => return Err(closed.into()),
         };
-        match answer {
-            Ok(Answer::CatchUp(answer)) => Ok(answer),
-            Ok(_) => Err(NetworkError::new(&Unanswered::Other).into()),
+        match response {
+            Ok(RaftResponse::CatchUp(response)) => Ok(response),
+            Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
     }
 
     fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(PAUSE))
+        Backoff::new(std::iter::repeat(RETRY_DELAY))
     }
 }
 
 /// Handles an encoded request from a peer and returns the encoded response.
-pub(crate) async fn answer(group: &Group, said: &[u8]) -> Result<Vec<u8>, GroupError> {
+pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<u8>, GroupError> {
     let (raft, storage, own) = (&group.raft, &group.storage, group.member);
     let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
-    let Said { to, what } = codec::decode("message", said, said.len()).map_err(|error| stopped(&error))?;
+    let RaftEnvelope { to, what } =
+        codec::decode("message", message, message.len()).map_err(|error| stopped(&error))?;
     if to != own {
         let reason = format!("the message is for member {to}, but this is member {own}");
         return Err(GroupError::Stopped(reason));
     }
-    let answer = match what {
-        Question::Append(request) => {
-            group.leader_heard.send_replace(Instant::now());
-            Answer::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
+    let response = match what {
+        RaftRequest::Append(request) => {
+            group.leader_contact.send_replace(Instant::now());
+            RaftResponse::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
         }
-        Question::PreVote => Answer::PreVote(group.candidacy()),
-        Question::Vote(request) => Answer::Vote(raft.vote(request).await.map_err(|error| stopped(&error))?),
-        Question::CatchUp { vote, meta, position } => {
-            note_due(storage, &meta, &position).await.map_err(|error| stopped(&error))?;
+        RaftRequest::PreVote => RaftResponse::PreVote(group.candidacy()),
+        RaftRequest::Vote(request) => {
+            RaftResponse::Vote(raft.vote(request).await.map_err(|error| stopped(&error))?)
+        }
+        RaftRequest::CatchUp { vote, meta, position } => {
+            record_pending_snapshot(storage, &meta, &position).await.map_err(|error| stopped(&error))?;
             let snapshot = Snapshot { meta, snapshot: Box::new(position) };
             let installed = raft.install_full_snapshot(vote, snapshot).await;
-            Answer::CatchUp(installed.map_err(|error| stopped(&error))?)
+            RaftResponse::CatchUp(installed.map_err(|error| stopped(&error))?)
         }
     };
-    Ok(codec::encode(&answer))
+    Ok(codec::encode(&response))
 }
 
 /// Reads the encoded Raft message that follows a peer's request header.
 ///
 /// # Errors
 /// Fails if the message stalls or exceeds the size limit.
-pub async fn read(reader: &mut transport::FrameReader, length_bytes: u64) -> Result<Vec<u8>, FrameError> {
-    reader.exact_bytes(length_bytes, MESSAGE_BYTES_MAX, STALL).await
+pub async fn read_message(
+    reader: &mut transport::FrameReader,
+    length_bytes: u64,
+) -> Result<Vec<u8>, FrameError> {
+    reader.exact_bytes(length_bytes, MESSAGE_BYTES_MAX, STALL_TIMEOUT).await
 }

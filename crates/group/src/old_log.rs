@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, mpsc::SyncSender},
 };
 
-use journal::{Operation, Payload};
+use journal::{JournalOp, Payload};
 use openraft::EntryPayload;
 use raft_log::{Config, RaftLog};
 use wire::codec;
@@ -37,8 +37,8 @@ impl raft_log::Types for Format {
 ///
 /// # Errors
 /// Fails if the log cannot be read or a temporary copy cannot be written.
-pub fn read_old_log(folder: &Path) -> io::Result<Vec<Operation>> {
-    let files = match fs::read_dir(folder) {
+pub fn read_old_log(dir: &Path) -> io::Result<Vec<JournalOp>> {
+    let files = match fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         files => files?,
     };
@@ -56,10 +56,10 @@ pub fn read_old_log(folder: &Path) -> io::Result<Vec<Operation>> {
     config.log_cache_capacity = Some(1024 * 1024);
     let log = RaftLog::<Format>::open(Arc::new(config))?;
     let (state, mut operations) = (log.log_state(), Vec::new());
-    operations.extend(state.vote().copied().map(Operation::Vote));
-    operations.extend(state.committed().copied().map(Operation::Commit));
-    operations.extend(state.purged().copied().map(Operation::Purge));
-    operations.extend(state.user_data.clone().map(|bytes| Operation::Snapshot(bytes.into())));
+    operations.extend(state.vote().copied().map(JournalOp::Vote));
+    operations.extend(state.committed().copied().map(JournalOp::Commit));
+    operations.extend(state.purged().copied().map(JournalOp::Purge));
+    operations.extend(state.user_data.clone().map(|bytes| JournalOp::Snapshot(bytes.into())));
     for found in log.read(0, u64::MAX) {
         let (id, bytes) = found?;
         let payload = match codec::decode::<EntryPayload<Types>>("change", &bytes, bytes.len())
@@ -68,7 +68,7 @@ pub fn read_old_log(folder: &Path) -> io::Result<Vec<Operation>> {
             EntryPayload::Normal(change) => Payload::Change(change.0),
             _ => Payload::Control(Arc::new(bytes.into())),
         };
-        operations.push(Operation::Append(id, payload));
+        operations.push(JournalOp::Append(id, payload));
     }
     Ok(operations)
 }
@@ -81,21 +81,21 @@ mod tests {
 
     #[test]
     fn the_vote_and_the_entries_of_an_old_log_are_read() {
-        let folder = tempfile::tempdir().unwrap();
-        let mut log = RaftLog::<Format>::open(Arc::new(Config::new(folder.path().display()))).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = RaftLog::<Format>::open(Arc::new(Config::new(dir.path().display()))).unwrap();
         let (blank, change) = (b"\xa5Blank".to_vec(), b"\x81\xa6Normal\xc4\x02hi".to_vec());
         log.save_vote((5, 3)).unwrap();
         log.append([((2, 0), blank.clone()), ((2, 1), blank.clone()), ((2, 2), change)]).unwrap();
         log.purge((2, 0)).unwrap();
-        let (told, synced) = std::sync::mpsc::sync_channel(1);
-        log.flush(true, Some(told)).unwrap();
+        let (sender, synced) = std::sync::mpsc::sync_channel(1);
+        log.flush(true, Some(sender)).unwrap();
         synced.recv().unwrap().unwrap();
         let expected = [
-            Operation::Vote((5, 3)),
-            Operation::Purge((2, 0)),
-            Operation::Append((2, 1), Payload::Control(Arc::new(blank.into()))),
-            Operation::Append((2, 2), Payload::Change(Arc::new(b"hi".to_vec().into()))),
+            JournalOp::Vote((5, 3)),
+            JournalOp::Purge((2, 0)),
+            JournalOp::Append((2, 1), Payload::Control(Arc::new(blank.into()))),
+            JournalOp::Append((2, 2), Payload::Change(Arc::new(b"hi".to_vec().into()))),
         ];
-        assert_eq!(read_old_log(folder.path()).unwrap(), expected);
+        assert_eq!(read_old_log(dir.path()).unwrap(), expected);
     }
 }

@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use journal::{Contents, Journal, Operation, Payload};
+use journal::{Journal, JournalContents, JournalOp, Payload};
 use openraft::{
     AnyError, CommittedLeaderId, Entry, EntryPayload, LogId, LogState, OptionalSend, Raft, RaftLogReader,
     StorageError, StorageIOError, StoredMembership, Vote,
@@ -21,30 +21,32 @@ use tokio::sync::{mpsc, oneshot, watch};
 use transport::task;
 use wire::codec;
 
-use crate::{Address, Change, Position, Syncing, Types, Unsynced, mark::Mark, old_log::read_old_log};
+use crate::{
+    LogWrite, MemberAddress, Position, RaftProposal, Types, Unsynced, mark::AckMark, old_log::read_old_log,
+};
 
-/// The file extension of the [`Mark`]. The rest of its path is that of the old log directory.
-const MARK: &str = "mark";
+/// The file extension of the [`AckMark`]. The rest of its path is that of the old log directory.
+const MARK_EXTENSION: &str = "mark";
 /// The bytes of applied entries that stay in memory for lagging members. A member that lags further copies
 /// the ledger.
-const HELD_BYTES: usize = 32 * 1024 * 1024;
+const RETAINED_BYTES: usize = 32 * 1024 * 1024;
 /// A member stops if its entries in memory exceed this size, which happens only while it cannot apply them.
 const HELD_BYTES_MAX: usize = 2 * 1024 * 1024 * 1024;
 /// The maximum number of requests that share one sync.
 const SYNC_QUEUE_MAX: usize = 1024;
 /// The approximate size limit of one append. Its entries must arrive and be synced before the next heartbeat.
-const TOGETHER_BYTES: usize = 64 * 1024;
+const APPEND_BYTES: usize = 64 * 1024;
 
 /// A request that waits for the next sync.
 enum Waiter {
     /// Appended entries, with the id of the last one.
-    Entries(Syncing<Types>, (u64, u64)),
+    Entries(LogWrite<Types>, (u64, u64)),
     Other(oneshot::Sender<io::Result<()>>),
 }
 
 fn sync_for_waiters(
     journal: &Journal,
-    mark: &Mark,
+    mark: &AckMark,
     mut queue: mpsc::Receiver<Waiter>,
     full: &watch::Sender<()>,
 ) {
@@ -55,8 +57,8 @@ fn sync_for_waiters(
             let synced =
                 synced.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()));
             match waiter {
-                Waiter::Entries(syncing, last) => syncing.end(synced.and_then(|()| mark.note(last))),
-                Waiter::Other(told) => told.send(synced).unwrap_or_default(),
+                Waiter::Entries(syncing, last) => syncing.complete(synced.and_then(|()| mark.write(last))),
+                Waiter::Other(reply) => reply.send(synced).unwrap_or_default(),
             }
         }
         if journal.wants_checkpoint() {
@@ -67,47 +69,49 @@ fn sync_for_waiters(
 
 /// The stored Raft snapshot: the last applied entry, the membership and the state's position.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Kept {
+pub(crate) struct SnapshotRecord {
     pub(crate) applied: Option<LogId<u64>>,
-    pub(crate) membership: StoredMembership<u64, Address>,
+    pub(crate) membership: StoredMembership<u64, MemberAddress>,
     pub(crate) position: Position,
     /// A snapshot whose installation is incomplete. It must be installed first, because the log up to it is
     /// purged.
-    pub(crate) due: Option<Box<Kept>>,
+    pub(crate) due: Option<Box<SnapshotRecord>>,
 }
 
 /// The Raft log of one member.
 #[derive(Clone)]
-pub(crate) struct Storage {
+pub(crate) struct RaftLogStore {
     journal: Journal,
     waiters: mpsc::Sender<Waiter>,
     /// Signals that the journal needs a checkpoint.
-    full: watch::Receiver<()>,
-    mark: Arc<Mark>,
+    checkpoint_due: watch::Receiver<()>,
+    mark: Arc<AckMark>,
     unsynced: Unsynced,
 }
 
-impl Storage {
-    /// Claims the journal for `member`, and migrates the log in `old_folder` into it if there is one.
+impl RaftLogStore {
+    /// Claims the journal for `member`, and migrates the log in `old_dir` into it if there is one.
     pub(crate) fn open(
         journal: Journal,
         member: u64,
-        old_folder: &Path,
+        old_dir: &Path,
         unsynced: Unsynced,
     ) -> io::Result<Self> {
-        let mark = Arc::new(Mark::open(&old_folder.with_extension(MARK))?);
-        if journal.look(|contents| contents.member) != Some(member) {
-            let old = read_old_log(old_folder)?;
-            journal.stage(|_| [Operation::Reset { member: Some(member) }].into_iter().chain(old));
-            let applied = journal.look(read_kept)?.applied;
-            journal.stage(|_| applied.map(|applied| Operation::Purge(from_log_id(&applied))));
+        let mark = Arc::new(AckMark::open(&old_dir.with_extension(MARK_EXTENSION))?);
+        if journal.with_contents(|contents| contents.member) != Some(member) {
+            let old = read_old_log(old_dir)?;
+            journal.stage(|_| [JournalOp::Reset { member: Some(member) }].into_iter().chain(old));
+            let applied = journal.with_contents(read_snapshot)?.applied;
+            journal.stage(|_| applied.map(|applied| JournalOp::Purge(from_log_id(&applied))));
             journal.sync()?;
         }
-        if old_folder.exists() {
-            fs::remove_dir_all(old_folder)?;
+        if old_dir.exists() {
+            fs::remove_dir_all(old_dir)?;
         }
-        let ((waiters, queue), (is_full, full)) = (mpsc::channel(SYNC_QUEUE_MAX), watch::channel(()));
-        let storage = Self { journal: journal.clone(), waiters, full, mark: Arc::clone(&mark), unsynced };
+        let ((waiters, queue), (is_full, checkpoint_due)) =
+            (mpsc::channel(SYNC_QUEUE_MAX), watch::channel(()));
+        let storage =
+            Self { journal: journal.clone(), waiters, checkpoint_due, mark: Arc::clone(&mark), unsynced };
         std::thread::Builder::new()
             .name("journal".to_owned())
             .spawn(move || sync_for_waiters(&journal, &mark, queue, &is_full))?;
@@ -116,11 +120,11 @@ impl Storage {
 
     /// Returns the term and index of the last entry.
     pub(crate) fn last(&self) -> Option<(u64, u64)> {
-        self.journal.look(Contents::last)
+        self.journal.with_contents(JournalContents::last)
     }
 
     /// Returns whether the log ends before an entry that this member has acknowledged.
-    pub(crate) fn has_lost_changes(&self) -> bool {
+    pub(crate) fn has_lost_entries(&self) -> bool {
         self.mark.read() > self.last()
     }
 
@@ -128,16 +132,16 @@ impl Storage {
     /// Raft stops.
     pub(crate) async fn compact(mut self, raft: &Raft<Types>) -> Option<()> {
         loop {
-            self.full.changed().await.ok()?;
+            self.checkpoint_due.changed().await.ok()?;
             if !self.journal.wants_checkpoint() {
                 continue;
             }
             raft.trigger().snapshot().await.ok()?;
-            let surplus = self.journal.look(|contents| {
+            let surplus = self.journal.with_contents(|contents| {
                 let mut left_bytes = contents.payload_bytes();
                 let surplus = contents.entries(0..u64::MAX).take_while(|(_, payload)| {
                     left_bytes -= payload.bytes().len();
-                    left_bytes > HELD_BYTES
+                    left_bytes > RETAINED_BYTES
                 });
                 surplus.last().map(|((_, index), _)| *index)
             });
@@ -159,42 +163,42 @@ impl Storage {
 
     /// Waits until everything that was staged is durable.
     pub(crate) async fn sync(&self) -> io::Result<()> {
-        let (told, synced) = oneshot::channel();
-        self.enqueue(Waiter::Other(told)).await?;
+        let (reply, synced) = oneshot::channel();
+        self.enqueue(Waiter::Other(reply)).await?;
         synced.await.map_err(io::Error::other)?
     }
 
     /// Durably stores a snapshot record, unless the stored one is newer. A pending snapshot beyond the
     /// resulting record stays pending, even if it was recorded concurrently.
-    pub(crate) async fn keep(&self, seen: Kept) -> io::Result<()> {
+    pub(crate) async fn store_snapshot(&self, seen: SnapshotRecord) -> io::Result<()> {
         self.journal.stage(|contents| {
             // Decoding cannot fail here, because it succeeded at startup.
-            let before = read_kept(contents).unwrap_or_default();
-            let (mut kept, mut other) =
+            let before = read_snapshot(contents).unwrap_or_default();
+            let (mut stored, mut other) =
                 if before.applied > seen.applied { (before, seen) } else { (seen, before) };
-            let dues = [other.due.take(), kept.due.take()].into_iter().flatten();
-            kept.due = dues.filter(|due| due.applied > kept.applied).max_by_key(|due| due.applied);
-            let checkpoint = kept.applied.map(|applied| Operation::Checkpoint(from_log_id(&applied)));
-            checkpoint.into_iter().chain([Operation::Snapshot(codec::encode(&kept).into())])
+            let dues = [other.due.take(), stored.due.take()].into_iter().flatten();
+            stored.due = dues.filter(|due| due.applied > stored.applied).max_by_key(|due| due.applied);
+            let checkpoint = stored.applied.map(|applied| JournalOp::Checkpoint(from_log_id(&applied)));
+            checkpoint.into_iter().chain([JournalOp::Snapshot(codec::encode(&stored).into())])
         });
         self.sync().await
     }
 
     /// Returns the stored snapshot record.
-    pub(crate) fn kept(&self) -> io::Result<Kept> {
-        self.journal.look(read_kept)
+    pub(crate) fn stored_snapshot(&self) -> io::Result<SnapshotRecord> {
+        self.journal.with_contents(read_snapshot)
     }
 
-    fn read(&self, first: u64, end: u64, together_bytes: usize) -> io::Result<Vec<Entry<Types>>> {
-        self.journal.look(|contents| {
+    fn read(&self, first: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry<Types>>> {
+        self.journal.with_contents(|contents| {
             let (mut entries, mut length_bytes) = (Vec::new(), 0);
             for (id, payload) in contents.entries(first..end) {
                 length_bytes += payload.bytes().len();
-                if length_bytes > together_bytes && !entries.is_empty() {
+                if length_bytes > limit_bytes && !entries.is_empty() {
                     break;
                 }
                 let payload = match payload {
-                    Payload::Change(bytes) => EntryPayload::Normal(Change(Arc::clone(bytes))),
+                    Payload::Change(bytes) => EntryPayload::Normal(RaftProposal(Arc::clone(bytes))),
                     Payload::Control(bytes) => {
                         codec::decode("entry of Raft", bytes, bytes.len()).map_err(io::Error::other)?
                     }
@@ -206,10 +210,10 @@ impl Storage {
     }
 }
 
-fn read_kept(contents: &Contents) -> io::Result<Kept> {
+fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRecord> {
     match &contents.snapshot {
         Some(bytes) => codec::decode("position", bytes, bytes.len()).map_err(io::Error::other),
-        None => Ok(Kept::default()),
+        None => Ok(SnapshotRecord::default()),
     }
 }
 
@@ -221,18 +225,18 @@ fn from_log_id(log_id: &LogId<u64>) -> (u64, u64) {
     (log_id.leader_id.term, log_id.index)
 }
 
-/// Flags a vote in the encoding of [`ballot`]. A vote without the flag has the legacy encoding, in which the
+/// Flags a vote in the encoding of [`encode_vote`]. A vote without the flag has the legacy encoding, in which the
 /// highest bit of the member number also meant "elected".
 const ORDERED: u64 = 1 << 63;
 
 /// Encodes a vote so that a later vote compares greater. The order is by term, and within a term: no
 /// candidate, a candidate, an elected leader.
-fn ballot(vote: &Vote<u64>) -> (u64, u64) {
+fn encode_vote(vote: &Vote<u64>) -> (u64, u64) {
     let candidate = vote.leader_id.voted_for.map_or(0, |member| member + 1);
     (ORDERED | vote.leader_id.term << 1 | u64::from(vote.committed), candidate)
 }
 
-fn to_vote((election, candidate): (u64, u64)) -> Vote<u64> {
+fn decode_vote((election, candidate): (u64, u64)) -> Vote<u64> {
     let is_ordered = election & ORDERED != 0;
     let term = if is_ordered { (election & !ORDERED) >> 1 } else { election };
     let mut vote = Vote::new(term, 0);
@@ -244,16 +248,16 @@ fn to_vote((election, candidate): (u64, u64)) -> Vote<u64> {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-pub(crate) fn unwritten(error: io::Error) -> StorageError<u64> {
+pub(crate) fn log_write_error(error: io::Error) -> StorageError<u64> {
     StorageIOError::write_logs(AnyError::error(&error)).into()
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-fn unread(error: io::Error) -> StorageError<u64> {
+fn log_read_error(error: io::Error) -> StorageError<u64> {
     StorageIOError::read_logs(AnyError::error(&error)).into()
 }
 
-impl RaftLogReader<Types> for Storage {
+impl RaftLogReader<Types> for RaftLogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
@@ -268,7 +272,7 @@ impl RaftLogReader<Types> for Storage {
             Bound::Excluded(end) => *end,
             Bound::Unbounded => u64::MAX,
         };
-        self.read(first, end, usize::MAX).map_err(unread)
+        self.read(first, end, usize::MAX).map_err(log_read_error)
     }
 
     async fn limited_get_log_entries(
@@ -276,16 +280,18 @@ impl RaftLogReader<Types> for Storage {
         first: u64,
         end: u64,
     ) -> Result<Vec<Entry<Types>>, StorageError<u64>> {
-        self.read(first, end, TOGETHER_BYTES).map_err(unread)
+        self.read(first, end, APPEND_BYTES).map_err(log_read_error)
     }
 }
 
-impl RaftLogStorage<Types> for Storage {
+impl RaftLogStorage<Types> for RaftLogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError<u64>> {
-        let [purged, last] =
-            self.journal.look(|contents| [contents.purged, contents.last()]).map(|id| id.map(to_log_id));
+        let [purged, last] = self
+            .journal
+            .with_contents(|contents| [contents.purged, contents.last()])
+            .map(|id| id.map(to_log_id));
         Ok(LogState { last_purged_log_id: purged, last_log_id: last })
     }
 
@@ -294,23 +300,26 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<(), StorageError<u64>> {
-        self.journal.stage(|_| [Operation::Vote(ballot(vote))]);
-        self.sync().await.map_err(unwritten)
+        self.journal.stage(|_| [JournalOp::Vote(encode_vote(vote))]);
+        self.sync().await.map_err(log_write_error)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
-        Ok(self.journal.look(|contents| contents.vote).map(|vote| self.unsynced.begin_with(to_vote(vote))))
+        Ok(self
+            .journal
+            .with_contents(|contents| contents.vote)
+            .map(|vote| self.unsynced.startup_vote(decode_vote(vote))))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
         let Some(committed) = committed else { return Ok(()) };
         // The commit index only speeds up a restart and may be stale, so it is written with the next sync.
-        self.journal.stage(|_| [Operation::Commit(from_log_id(&committed))]);
+        self.journal.stage(|_| [JournalOp::Commit(from_log_id(&committed))]);
         Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId<u64>>, StorageError<u64>> {
-        Ok(self.journal.look(|contents| contents.committed).map(to_log_id))
+        Ok(self.journal.with_contents(|contents| contents.committed).map(to_log_id))
     }
 
     async fn append<I>(&mut self, entries: I, flushed: LogFlushed<Types>) -> Result<(), StorageError<u64>>
@@ -323,8 +332,8 @@ impl RaftLogStorage<Types> for Storage {
             flushed.log_io_completed(Ok(()));
             return Ok(());
         };
-        if self.journal.look(Contents::payload_bytes) > HELD_BYTES_MAX {
-            return Err(unwritten(io::Error::other(
+        if self.journal.with_contents(JournalContents::payload_bytes) > HELD_BYTES_MAX {
+            return Err(log_write_error(io::Error::other(
                 "2 GiB of changes wait to be applied; install the leader's version here",
             )));
         }
@@ -333,26 +342,26 @@ impl RaftLogStorage<Types> for Storage {
                 EntryPayload::Normal(change) => Payload::Change(Arc::clone(&change.0)),
                 control => Payload::Control(Arc::new(codec::encode(control).into())),
             };
-            Operation::Append(from_log_id(&entry.log_id), payload)
+            JournalOp::Append(from_log_id(&entry.log_id), payload)
         };
         self.journal.stage(|_| entries.iter().map(append));
-        let vote = self.journal.look(|contents| contents.vote).map(to_vote);
+        let vote = self.journal.with_contents(|contents| contents.vote).map(decode_vote);
         let syncing = self.unsynced.begin(vote.as_ref(), &entries, flushed);
-        self.enqueue(Waiter::Entries(syncing, last)).await.map_err(unwritten)
+        self.enqueue(Waiter::Entries(syncing, last)).await.map_err(log_write_error)
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
         // Wait for syncs in flight, which would otherwise rewrite the mark after it is cleared.
-        self.sync().await.map_err(unwritten)?;
+        self.sync().await.map_err(log_write_error)?;
         let mark = Arc::clone(&self.mark);
-        let forgotten = task::spawn_blocking(move || mark.forget()).await;
-        forgotten.map_err(io::Error::other).flatten().map_err(unwritten)?;
-        self.journal.stage(|_| [Operation::Truncate(log_id.index)]);
+        let cleared = task::spawn_blocking(move || mark.clear()).await;
+        cleared.map_err(io::Error::other).flatten().map_err(log_write_error)?;
+        self.journal.stage(|_| [JournalOp::Truncate(log_id.index)]);
         Ok(())
     }
 
     async fn purge(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
-        self.journal.stage(|_| [Operation::Purge(from_log_id(&log_id))]);
+        self.journal.stage(|_| [JournalOp::Purge(from_log_id(&log_id))]);
         Ok(())
     }
 }
@@ -363,10 +372,10 @@ mod tests {
 
     const NUMBERS: [u64; 6] = [0, 1, (1 << 63) - 1, 1 << 63, (1 << 63) + 1, u64::MAX - 1];
 
-    fn open(folder: &Path) -> io::Result<Storage> {
-        let file = journal::DirectFile::open(&folder.join("journal"))?;
+    fn open(dir: &Path) -> io::Result<RaftLogStore> {
+        let file = journal::DirectFile::open(&dir.join("journal"))?;
         let recovered = journal::Recovered::read(&file)?;
-        Storage::open(Journal::resume(Box::new(file), recovered)?, 7, &folder.join("log"), Unsynced::of(7))
+        RaftLogStore::open(Journal::resume(Box::new(file), recovered)?, 7, &dir.join("log"), Unsynced::of(7))
     }
 
     fn elected(term: u64, member: u64) -> Vote<u64> {
@@ -374,20 +383,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn how_far_the_state_was_earlier_takes_nothing_back() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let storage = open(folder.path()).expect("a fresh directory");
-        let at = |index| Kept { applied: Some(to_log_id((1, index))), ..Kept::default() };
-        for (seen, kept) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
-            storage.keep(at(seen)).await.expect("a good disk");
-            assert_eq!(storage.kept().expect("readable"), at(kept));
+    async fn an_older_snapshot_does_not_replace_a_newer_one() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let storage = open(dir.path()).expect("a fresh directory");
+        let at = |index| SnapshotRecord { applied: Some(to_log_id((1, index))), ..SnapshotRecord::default() };
+        for (seen, stored) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
+            storage.store_snapshot(at(seen)).await.expect("a good disk");
+            assert_eq!(storage.stored_snapshot().expect("readable"), at(stored));
         }
     }
 
     #[tokio::test]
-    async fn whoever_lost_an_election_follows_who_won_it_whatever_their_numbers() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let mut storage = open(folder.path()).expect("a fresh directory");
+    async fn the_loser_of_an_election_follows_the_winner_for_any_member_numbers() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut storage = open(dir.path()).expect("a fresh directory");
         let mut term = 0;
         for loser in NUMBERS {
             for winner in NUMBERS {
@@ -399,19 +408,19 @@ mod tests {
             }
         }
         drop(storage);
-        let mut again = open(folder.path()).expect("the log reopens");
+        let mut again = open(dir.path()).expect("the log reopens");
         let last = elected(term, u64::MAX - 1);
         assert_eq!(again.read_vote().await.expect("readable"), Some(last));
     }
 
     #[tokio::test]
-    async fn a_vote_of_the_earlier_form_is_given_to_nobody_else_and_follows_whoever_leads() {
+    async fn a_legacy_vote_is_not_recast_and_yields_to_an_elected_leader() {
         for (term, member) in (1..).zip(NUMBERS) {
-            let folder = tempfile::tempdir().expect("a temporary directory");
-            let mut storage = open(folder.path()).expect("a fresh directory");
+            let dir = tempfile::tempdir().expect("a temporary directory");
+            let mut storage = open(dir.path()).expect("a fresh directory");
             // A vote for an elected leader in the legacy encoding.
             let earlier = (term, (member + 1) | 1 << 63);
-            storage.journal.stage(|_| [Operation::Vote(earlier)]);
+            storage.journal.stage(|_| [JournalOp::Vote(earlier)]);
             let read = storage.read_vote().await.expect("readable").expect("a vote is stored");
             assert!(read.leader_id.term == term && !read.committed, "{read}");
             assert!(elected(term, member) > read, "{read}");

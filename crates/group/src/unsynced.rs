@@ -13,51 +13,51 @@ use tokio::sync::watch;
 #[derive(Debug, Clone)]
 pub struct Unsynced {
     member: u64,
-    waiting: Arc<watch::Sender<Waiting>>,
+    in_flight: Arc<watch::Sender<WritesInFlight>>,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct WritesInFlight {
     /// The first index of each write in flight. Writes complete in order.
     firsts: Vec<u64>,
     /// The error of a failed write, after which all waits fail.
     failed: Option<String>,
 }
 
-/// A write in flight. [`Syncing::end`] notifies its waiters.
-pub struct Syncing<C: RaftTypeConfig>(Waits<C>);
+/// A write in flight. [`LogWrite::complete`] notifies its waiters.
+pub struct LogWrite<C: RaftTypeConfig>(WriteCompletion<C>);
 
-enum Waits<C: RaftTypeConfig> {
+enum WriteCompletion<C: RaftTypeConfig> {
     Raft(LogFlushed<C>),
-    Others(Promise),
+    Early(EarlyAck),
 }
 
 /// A write, starting at index `first`, that was already reported to Raft as complete.
-struct Promise {
+struct EarlyAck {
     unsynced: Unsynced,
     first: u64,
     outcome: io::Result<()>,
 }
 
-impl Drop for Promise {
+impl Drop for EarlyAck {
     fn drop(&mut self) {
-        self.unsynced.waiting.send_modify(|waiting| {
-            if let Some(place) = waiting.firsts.iter().position(|first| *first == self.first) {
-                waiting.firsts.remove(place);
+        self.unsynced.in_flight.send_modify(|in_flight| {
+            if let Some(slot) = in_flight.firsts.iter().position(|first| *first == self.first) {
+                in_flight.firsts.remove(slot);
             }
             if let Err(error) = &self.outcome {
-                waiting.failed.get_or_insert_with(|| error.to_string());
+                in_flight.failed.get_or_insert_with(|| error.to_string());
             }
         });
     }
 }
 
-impl<C: RaftTypeConfig> Syncing<C> {
+impl<C: RaftTypeConfig> LogWrite<C> {
     /// Reports the result of the write.
-    pub fn end(self, outcome: io::Result<()>) {
+    pub fn complete(self, outcome: io::Result<()>) {
         match self.0 {
-            Waits::Raft(flushed) => flushed.log_io_completed(outcome),
-            Waits::Others(mut promise) => promise.outcome = outcome,
+            WriteCompletion::Raft(flushed) => flushed.log_io_completed(outcome),
+            WriteCompletion::Early(mut ack) => ack.outcome = outcome,
         }
     }
 }
@@ -65,7 +65,7 @@ impl<C: RaftTypeConfig> Syncing<C> {
 impl Unsynced {
     #[must_use]
     pub fn of(member: u64) -> Self {
-        Self { member, waiting: Arc::new(watch::Sender::default()) }
+        Self { member, in_flight: Arc::new(watch::Sender::default()) }
     }
 
     fn leads(&self, vote: &Vote<u64>) -> bool {
@@ -76,7 +76,7 @@ impl Unsynced {
     /// entries of its term that its disk lost. Resuming that term would assign the same indices to different
     /// entries.
     #[must_use]
-    pub fn begin_with(&self, mut vote: Vote<u64>) -> Vote<u64> {
+    pub fn startup_vote(&self, mut vote: Vote<u64>) -> Vote<u64> {
         vote.committed &= !self.leads(&vote);
         vote
     }
@@ -89,20 +89,20 @@ impl Unsynced {
         vote: Option<&Vote<u64>>,
         entries: &[C::Entry],
         flushed: LogFlushed<C>,
-    ) -> Syncing<C> {
+    ) -> LogWrite<C> {
         let leads = vote.is_some_and(|vote| self.leads(vote));
         let first = entries.first().map(|entry| entry.get_log_id().index);
         let Some(first) = first.filter(|_| {
             leads
                 && entries.iter().all(|entry| entry.get_membership().is_none())
-                && self.waiting.borrow().failed.is_none()
+                && self.in_flight.borrow().failed.is_none()
         }) else {
-            return Syncing(Waits::Raft(flushed));
+            return LogWrite(WriteCompletion::Raft(flushed));
         };
-        self.waiting.send_modify(|waiting| waiting.firsts.push(first));
+        self.in_flight.send_modify(|in_flight| in_flight.firsts.push(first));
         flushed.log_io_completed(Ok(()));
         let outcome = Err(io::Error::other("the log writer has stopped"));
-        Syncing(Waits::Others(Promise { unsynced: self.clone(), first, outcome }))
+        LogWrite(WriteCompletion::Early(EarlyAck { unsynced: self.clone(), first, outcome }))
     }
 
     /// Waits until all entries up to index `last` are on disk.
@@ -110,9 +110,10 @@ impl Unsynced {
     /// # Errors
     /// Fails if a write has failed.
     pub async fn until_synced(&self, last: u64) -> io::Result<()> {
-        let mut waiting = self.waiting.subscribe();
-        let ended = waiting
-            .wait_for(|waiting| waiting.failed.is_some() || waiting.firsts.iter().all(|first| *first > last));
+        let mut in_flight = self.in_flight.subscribe();
+        let ended = in_flight.wait_for(|in_flight| {
+            in_flight.failed.is_some() || in_flight.firsts.iter().all(|first| *first > last)
+        });
         let ended = ended.await.map_err(io::Error::other)?;
         ended.failed.as_ref().map_or(Ok(()), |reason| Err(io::Error::other(reason.clone())))
     }

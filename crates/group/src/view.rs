@@ -3,7 +3,7 @@
 use openraft::{RaftMetrics, metrics::RaftServerMetrics};
 use tokio::sync::watch;
 
-use crate::Address;
+use crate::MemberAddress;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
@@ -42,17 +42,17 @@ impl View {
 
 /// A subscription to changes of the [`View`].
 #[derive(Clone)]
-pub struct Views {
+pub struct ViewWatch {
     own: u64,
-    server: watch::Receiver<RaftServerMetrics<u64, Address>>,
-    all: watch::Receiver<RaftMetrics<u64, Address>>,
+    server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
+    all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
 }
 
-impl Views {
+impl ViewWatch {
     pub(crate) fn new(
         own: u64,
-        server: watch::Receiver<RaftServerMetrics<u64, Address>>,
-        all: watch::Receiver<RaftMetrics<u64, Address>>,
+        server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
+        all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
     ) -> Self {
         Self { own, server, all }
     }
@@ -82,7 +82,7 @@ impl Views {
     /// Returns each member's number and its lag behind the leader, in log entries. The list is empty unless
     /// the local member is the leader.
     #[must_use]
-    pub fn behind(&self) -> Vec<(u64, u64)> {
+    pub fn lags(&self) -> Vec<(u64, u64)> {
         let all = self.all.borrow();
         let last = all.last_log_index.unwrap_or(0);
         let replication = all.replication.iter().flatten();

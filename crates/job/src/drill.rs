@@ -1,15 +1,15 @@
 //! Defines drills, in which a worker misbehaves on purpose. `worker --misbehave` runs one to show how the
 //! cluster outvotes and corrects a worker. The simulator uses them for its faulty workers.
 //!
-//! Each entry of [`DRILLS`] gives a drill's syntax and the [`Conduct`] it selects.
+//! Each entry of [`DRILLS`] gives a drill's syntax and the [`DrillBehaviour`] it selects.
 
 use std::{fmt, str::FromStr, time::Duration};
 
-use wire::{formula::Formula, names::TaskId};
+use wire::{formula::Formula, ids::TaskId};
 
 /// How a worker handles its leases.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Conduct {
+pub struct DrillBehaviour {
     pub lies: Lies,
     /// Whether the worker accepts leases but never returns a ballot.
     pub is_silent: bool,
@@ -33,7 +33,7 @@ pub enum Lies {
     After(u64),
     /// Every outcome of this formula, identically on all workers with this drill. Models a bug in the program
     /// or a library.
-    By(Formula),
+    WithFormula(Formula),
 }
 
 /// A simulated hardware fault, visible to other nodes only through its effects.
@@ -48,7 +48,7 @@ pub enum MachineFault {
     Memory,
 }
 
-impl Conduct {
+impl DrillBehaviour {
     pub const HONEST: Self = Self {
         lies: Lies::Never,
         is_silent: false,
@@ -66,9 +66,9 @@ impl Conduct {
         Self { fault: Some(fault), ..Self::HONEST }
     }
 
-    /// Returns whether the worker falsifies `task`, computed with `formula` after `others` earlier tasks.
+    /// Returns whether the worker falsifies `task`, computed with `formula` after `earlier` earlier tasks.
     #[must_use]
-    pub fn lies_about(&self, task: &TaskId, formula: Formula, others: u64) -> bool {
+    pub fn lies_about(&self, task: &TaskId, formula: Formula, earlier: u64) -> bool {
         match self.lies {
             Lies::Never => false,
             Lies::Always => true,
@@ -76,8 +76,8 @@ impl Conduct {
                 let draw = u16::from_le_bytes([task.0.0[0], task.0.0[1]]);
                 f64::from(draw) < share * 65_536.0
             }
-            Lies::After(right) => others >= right,
-            Lies::By(wrong) => wrong == formula,
+            Lies::After(right) => earlier >= right,
+            Lies::WithFormula(wrong) => wrong == formula,
         }
     }
 }
@@ -86,85 +86,91 @@ pub struct Drill {
     /// The syntax, with a placeholder for the argument.
     pub form: &'static str,
     /// Describes a worker that runs the drill, such as "is slow".
-    pub told: &'static str,
+    pub description: &'static str,
     /// A valid example, which the simulator uses.
     pub example: &'static str,
     /// Parses the argument, which is empty if omitted. Returns `None` if it is invalid.
-    conduct: fn(&str) -> Option<Conduct>,
+    parse: fn(&str) -> Option<DrillBehaviour>,
 }
 
 pub const DRILLS: [Drill; 11] = [
     Drill {
         form: "wrong-always",
-        told: "lies alone",
+        description: "lies alone",
         example: "wrong-always",
-        conduct: |none| none.is_empty().then_some(Conduct::lying(Lies::Always)),
+        parse: |none| none.is_empty().then_some(DrillBehaviour::lying(Lies::Always)),
     },
     Drill {
         form: "wrong-sometimes=P with P from 0 to 1",
-        told: "lies sometimes",
+        description: "lies sometimes",
         example: "wrong-sometimes=0.25",
-        conduct: |share| {
+        parse: |share| {
             let share = share.parse().ok().filter(|share| (0.0..=1.0).contains(share))?;
-            Some(Conduct::lying(Lies::Sometimes(share)))
+            Some(DrillBehaviour::lying(Lies::Sometimes(share)))
         },
     },
     Drill {
         form: "wrong-after=N",
-        told: "lies once it is trusted",
+        description: "lies once it is trusted",
         example: "wrong-after=100",
-        conduct: |right| Some(Conduct::lying(Lies::After(right.parse().ok()?))),
+        parse: |right| Some(DrillBehaviour::lying(Lies::After(right.parse().ok()?))),
     },
     Drill {
         form: "wrong-formula=NAME",
-        told: "lies by one formula",
+        description: "lies by one formula",
         example: "wrong-formula=chudnovsky",
-        conduct: |name| {
+        parse: |name| {
             let known = Formula::ALL.into_iter().find(|formula| formula.name() == name)?;
-            Some(Conduct::lying(Lies::By(known)))
+            Some(DrillBehaviour::lying(Lies::WithFormula(known)))
         },
     },
     Drill {
         form: "silent",
-        told: "is silent",
+        description: "is silent",
         example: "silent",
-        conduct: |none| none.is_empty().then_some(Conduct { is_silent: true, ..Conduct::HONEST }),
+        parse: |none| none.is_empty().then_some(DrillBehaviour { is_silent: true, ..DrillBehaviour::HONEST }),
     },
     Drill {
         form: "slow=DURATION (slow=5s)",
-        told: "is slow",
+        description: "is slow",
         example: "slow=5s",
-        conduct: |delay| Some(Conduct { delay: humantime::parse_duration(delay).ok()?, ..Conduct::HONEST }),
+        parse: |delay| {
+            Some(DrillBehaviour { delay: humantime::parse_duration(delay).ok()?, ..DrillBehaviour::HONEST })
+        },
     },
     Drill {
         form: "equivocate",
-        told: "equivocates",
+        description: "equivocates",
         example: "equivocate",
-        conduct: |none| none.is_empty().then_some(Conduct { equivocates: true, ..Conduct::HONEST }),
+        parse: |none| {
+            none.is_empty().then_some(DrillBehaviour { equivocates: true, ..DrillBehaviour::HONEST })
+        },
     },
     Drill {
         form: "gpu-bit-flip",
-        told: "has a GPU that flips a bit",
+        description: "has a GPU that flips a bit",
         example: "gpu-bit-flip",
-        conduct: |none| none.is_empty().then_some(Conduct::broken(MachineFault::GpuBitFlip)),
+        parse: |none| none.is_empty().then_some(DrillBehaviour::broken(MachineFault::GpuBitFlip)),
     },
     Drill {
         form: "gpu-lost",
-        told: "loses its GPU",
+        description: "loses its GPU",
         example: "gpu-lost",
-        conduct: |none| none.is_empty().then_some(Conduct::broken(MachineFault::GpuLost)),
+        parse: |none| none.is_empty().then_some(DrillBehaviour::broken(MachineFault::GpuLost)),
     },
     Drill {
         form: "lying-auditor",
-        told: "audits falsely",
+        description: "audits falsely",
         example: "lying-auditor",
-        conduct: |none| none.is_empty().then_some(Conduct { inverts_audits: true, ..Conduct::HONEST }),
+        parse: |none| {
+            none.is_empty().then_some(DrillBehaviour { inverts_audits: true, ..DrillBehaviour::HONEST })
+        },
     },
     Drill {
         form: "broken-memory",
-        told: "has broken memory",
+        description: "has broken memory",
         example: "broken-memory",
-        conduct: |none| none.is_empty().then_some(Conduct::broken(MachineFault::Memory)),
+        parse: |none| none.is_empty().then_some(DrillBehaviour::broken(MachineFault::Memory)),
     },
 ];
 
@@ -175,24 +181,24 @@ impl Drill {
 
     /// Returns the conduct that `example` selects.
     #[must_use]
-    pub fn by_example(&self) -> Conduct {
+    pub fn example_behaviour(&self) -> DrillBehaviour {
         // A test checks that every example parses.
-        self.example.parse::<Misbehaviour>().map_or(Conduct::HONEST, |drill| drill.conduct)
+        self.example.parse::<Misbehaviour>().map_or(DrillBehaviour::HONEST, |drill| drill.behaviour)
     }
 }
 
 /// Lists the syntax of all drills, for messages.
 #[must_use]
 pub fn forms() -> String {
-    let [others @ .., last] = DRILLS.map(|drill| drill.form);
-    format!("{} and {last}", others.join(", "))
+    let [earlier @ .., last] = DRILLS.map(|drill| drill.form);
+    format!("{} and {last}", earlier.join(", "))
 }
 
 /// A parsed drill with its argument.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Misbehaviour {
     text: String,
-    pub conduct: Conduct,
+    pub behaviour: DrillBehaviour,
 }
 
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -207,7 +213,7 @@ const RETIRED: [(&str, &str); 3] = [
 ];
 
 fn replacement(text: &str) -> Option<&'static str> {
-    RETIRED.into_iter().find_map(|(retired, today)| (retired == text).then_some(today))
+    RETIRED.into_iter().find_map(|(retired, current)| (retired == text).then_some(current))
 }
 
 impl Misbehaviour {
@@ -215,7 +221,7 @@ impl Misbehaviour {
     #[must_use]
     pub fn retirement_warning(&self) -> Option<String> {
         replacement(&self.text)
-            .map(|today| format!("the drill `{self}` is retired: `{today}` runs in its place"))
+            .map(|current| format!("the drill `{self}` is retired: `{current}` runs in its place"))
     }
 }
 
@@ -223,12 +229,12 @@ impl FromStr for Misbehaviour {
     type Err = UnknownMisbehaviour;
 
     fn from_str(text: &str) -> Result<Self, UnknownMisbehaviour> {
-        let today = replacement(text).unwrap_or(text);
-        let (name, argument) = today.split_once('=').unwrap_or((today, ""));
+        let current = replacement(text).unwrap_or(text);
+        let (name, argument) = current.split_once('=').unwrap_or((current, ""));
         let drill = DRILLS.into_iter().find(|drill| drill.name() == name);
-        let conduct = drill.and_then(|drill| (drill.conduct)(argument));
-        conduct
-            .map(|conduct| Self { text: text.to_owned(), conduct })
+        let behaviour = drill.and_then(|drill| (drill.parse)(argument));
+        behaviour
+            .map(|behaviour| Self { text: text.to_owned(), behaviour })
             .ok_or_else(|| UnknownMisbehaviour(text.to_owned()))
     }
 }
@@ -244,11 +250,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_drill_is_known_by_its_example_and_does_something() {
+    fn every_example_parses_and_misbehaves() {
         for drill in &DRILLS {
             let asked: Misbehaviour = drill.example.parse().expect("a known drill");
             assert_eq!(asked.to_string(), drill.example);
-            assert_ne!(asked.conduct, Conduct::HONEST, "{}", drill.form);
+            assert_ne!(asked.behaviour, DrillBehaviour::HONEST, "{}", drill.form);
         }
     }
 

@@ -15,7 +15,7 @@ use crate::kinds::expressions::{decode_all_true, encode_all_true};
 
 impl Outcome {
     /// The prefix of an encoded `Digits` outcome.
-    const DIGITS_NAME: &[u8] = b"\x81\xa6Digits";
+    const DIGITS_PREFIX: &[u8] = b"\x81\xa6Digits";
 
     /// Returns the canonical encoding.
     #[must_use]
@@ -25,14 +25,14 @@ impl Outcome {
         {
             return bytes;
         }
-        codec::encode_with_room(self, self.kind().room_bytes())
+        codec::encode_with_capacity(self, self.kind().capacity_hint())
     }
 
     /// Returns the canonical encoding. Digits reuse their allocation if it has spare capacity for the header.
     #[must_use]
     pub fn into_bytes(self) -> Vec<u8> {
         let Self::Digits(text) = self else { return self.to_bytes() };
-        let mut header = Self::DIGITS_NAME.to_vec();
+        let mut header = Self::DIGITS_PREFIX.to_vec();
         let Ok(length) = u32::try_from(text.len()) else { return Self::Digits(text).to_bytes() };
         let [_, _, high, low] = length.to_be_bytes();
         // The canonical encoding uses the shortest string header.
@@ -61,7 +61,7 @@ impl Outcome {
     /// Borrows the digits from a canonically encoded `Digits` outcome. Returns `None` for any other bytes.
     #[must_use]
     pub fn digits_in(bytes: &[u8]) -> Option<&str> {
-        let text = bytes.strip_prefix(Self::DIGITS_NAME)?;
+        let text = bytes.strip_prefix(Self::DIGITS_PREFIX)?;
         // The canonical encoding uses the shortest string header.
         let (length, least, text) = match text {
             [short @ 0xa0..=0xbf, text @ ..] => (u32::from(*short - 0xa0), 0, text),
@@ -79,7 +79,7 @@ impl Outcome {
     ///
     /// # Errors
     /// [`DecodeError`] if the bytes are not an outcome.
-    pub fn to_show(bytes: &[u8], limit_bytes: usize) -> Result<Self, DecodeError> {
+    pub fn decode_for_display(bytes: &[u8], limit_bytes: usize) -> Result<Self, DecodeError> {
         match decode_all_true(bytes) {
             Some(answers) if bytes.len() <= limit_bytes => Ok(Self::Answers(answers)),
             _ => codec::decode("outcome", bytes, limit_bytes),
@@ -175,8 +175,8 @@ mod tests {
             }
             bytes.truncate(bytes.len().saturating_sub(cut));
             let plain = codec::decode::<Outcome>("outcome", &bytes, bytes.len());
-            prop_assert_eq!(Outcome::to_show(&bytes, bytes.len()), plain);
-            prop_assert!(bytes.is_empty() || Outcome::to_show(&bytes, bytes.len() - 1).is_err());
+            prop_assert_eq!(Outcome::decode_for_display(&bytes, bytes.len()), plain);
+            prop_assert!(bytes.is_empty() || Outcome::decode_for_display(&bytes, bytes.len() - 1).is_err());
         }
     }
 
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_outcome_of_truths_is_one_of_those_that_are_read_at_once() {
+    fn a_long_all_true_outcome_takes_the_fast_path() {
         let bytes = |kind| Outcome::Answers(vec![answer(kind, 7); 16]).to_bytes();
         assert!(decode_all_true(&bytes(9)).is_some() && decode_all_true(&bytes(0)).is_none());
     }

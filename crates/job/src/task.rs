@@ -8,14 +8,14 @@ use wire::{
     codec::{self, DecodeError},
     domain::Engine,
     formula::Formula,
+    ids::TaskId,
     limits::TASK_BYTES_MAX,
-    names::TaskId,
 };
 
-use crate::{answers::Version, policy::Ways};
+use crate::{answers::Version, policy::TaskCapabilities};
 pub use crate::{
     kinds::{Task, Weight},
-    policy::Audits,
+    policy::AuditMethod,
 };
 
 impl Task {
@@ -39,7 +39,7 @@ impl Task {
     ///
     /// # Errors
     /// [`DecodeError`] if the bytes are not a task.
-    pub fn from_bytes_with_their_id(bytes: &[u8]) -> Result<Self, DecodeError> {
+    pub fn from_hashed_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         codec::decode("task", bytes, TASK_BYTES_MAX)
     }
 
@@ -61,32 +61,32 @@ impl Task {
     }
 
     #[must_use]
-    pub fn audits(&self) -> Audits {
+    pub fn audits(&self) -> AuditMethod {
         self.kind().audits()
     }
 
     /// The version of the answer rules. A worker must support it to compute the task.
     #[must_use]
-    pub fn answers(&self) -> Version {
-        self.kind().answers()
+    pub fn answer_version(&self) -> Version {
+        self.kind().answer_version()
     }
 
     /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
     #[must_use]
-    pub fn today(&self) -> Option<Self> {
-        self.kind().today()
+    pub fn upgraded(&self) -> Option<Self> {
+        self.kind().upgraded()
     }
 
     /// The version of the sandbox rules, or 0 if the task runs no user program. A worker must support it to
     /// compute the task.
     #[must_use]
-    pub fn rules(&self) -> u32 {
-        self.kind().rules()
+    pub fn sandbox_rules(&self) -> u32 {
+        self.kind().sandbox_rules()
     }
 
     #[must_use]
-    pub fn ways(&self) -> Ways {
-        Ways::of(self.formulas(), self.engines(), self.audits())
+    pub fn capabilities(&self) -> TaskCapabilities {
+        TaskCapabilities::of(self.formulas(), self.engines(), self.audits())
     }
 
     /// The number of decimals requested, or `None` if this is not a decimals task.
@@ -97,8 +97,8 @@ impl Task {
 
     /// Returns the task for only the first `decimals` decimals, or `None` if this is not a decimals task.
     #[must_use]
-    pub fn beginning(&self, decimals: u64) -> Option<Self> {
-        self.kind().beginning(decimals)
+    pub fn prefix(&self, decimals: u64) -> Option<Self> {
+        self.kind().prefix(decimals)
     }
 
     /// The maximum size of a correct outcome. A larger outcome is wrong without a vote.
@@ -122,7 +122,7 @@ impl Task {
     /// Returns whether the task is one of many and quick to recompute, so that its outcome need not be
     /// retained for long.
     #[must_use]
-    pub fn is_one_of_many(&self) -> bool {
-        self.kind().is_one_of_many()
+    pub fn is_cheap_to_recompute(&self) -> bool {
+        self.kind().is_cheap_to_recompute()
     }
 }

@@ -29,7 +29,7 @@ pub struct AnswerCounts {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Class {
+pub(crate) enum AnswerClass {
     True,
     False,
     Agrees,
@@ -46,15 +46,15 @@ impl AnswerCounts {
         self.true_count + self.false_count + open + self.values + self.refused + self.undecided
     }
 
-    fn add(&mut self, class: Class) {
+    fn add(&mut self, class: AnswerClass) {
         *match class {
-            Class::True => &mut self.true_count,
-            Class::False => &mut self.false_count,
-            Class::Agrees => &mut self.agrees,
-            Class::ProbablePrime => &mut self.probable_primes,
-            Class::Value => &mut self.values,
-            Class::Refused => &mut self.refused,
-            Class::Undecided => &mut self.undecided,
+            AnswerClass::True => &mut self.true_count,
+            AnswerClass::False => &mut self.false_count,
+            AnswerClass::Agrees => &mut self.agrees,
+            AnswerClass::ProbablePrime => &mut self.probable_primes,
+            AnswerClass::Value => &mut self.values,
+            AnswerClass::Refused => &mut self.refused,
+            AnswerClass::Undecided => &mut self.undecided,
         } += 1;
     }
 }
@@ -72,33 +72,33 @@ impl fmt::Display for AnswerCounts {
             (self.refused, "refused"),
             (self.undecided, "undecided"),
         ];
-        let there = named.iter().filter(|(count, _)| *count > 0);
-        let parts: Vec<String> = there.map(|(count, name)| format!("{count} {name}")).collect();
+        let nonzero = named.iter().filter(|(count, _)| *count > 0);
+        let parts: Vec<String> = nonzero.map(|(count, name)| format!("{count} {name}")).collect();
         f.write_str(&parts.join(", "))
     }
 }
 
 /// Writes a job's value to `out` and updates `counts`.
-pub(crate) struct Value<'o> {
+pub(crate) struct ValueWriter<'o> {
     pub(crate) out: &'o mut dyn Write,
     pub(crate) counts: &'o mut AnswerCounts,
 }
 
-impl Value<'_> {
-    pub(crate) fn bytes(&mut self, class: Class, bytes: &[u8]) -> io::Result<()> {
+impl ValueWriter<'_> {
+    pub(crate) fn bytes(&mut self, class: AnswerClass, bytes: &[u8]) -> io::Result<()> {
         self.counts.add(class);
         self.out.write_all(bytes)
     }
 
     /// Writes an accepted refusal in place of the value.
     pub(crate) fn refused(&mut self, reason: &dyn fmt::Display) -> io::Result<()> {
-        self.counts.add(Class::Refused);
+        self.counts.add(AnswerClass::Refused);
         writeln!(self.out, "refused: {reason}")
     }
 
     /// Writes that the job has no value, with the reason if known.
     pub(crate) fn undecided(&mut self, reason: Option<&dyn fmt::Display>) -> io::Result<()> {
-        self.counts.add(Class::Undecided);
+        self.counts.add(AnswerClass::Undecided);
         match reason {
             Some(reason) => writeln!(self.out, "{UNDECIDED}: {reason}"),
             None => writeln!(self.out, "{UNDECIDED}"),
@@ -108,19 +108,19 @@ impl Value<'_> {
     /// Writes the line of one expression. A missing answer counts as undecided.
     pub(crate) fn line(
         &mut self,
-        answer: Option<(Class, &dyn fmt::Display)>,
+        answer: Option<(AnswerClass, &dyn fmt::Display)>,
         expression: &str,
     ) -> io::Result<()> {
-        let (class, answer) = answer.unwrap_or((Class::Undecided, &UNDECIDED));
+        let (class, answer) = answer.unwrap_or((AnswerClass::Undecided, &UNDECIDED));
         self.counts.add(class);
-        let mut line = OneLine { out: self.out, written: Ok(()) };
-        // Any I/O error is stored in `written`.
+        let mut line = OneLine { out: self.out, result: Ok(()) };
+        // Any I/O error is stored in `result`.
         let _ = write!(line, "{answer}");
-        line.written?;
+        line.result?;
         self.out.write_all(b"\t")?;
-        let mut line = OneLine { out: self.out, written: Ok(()) };
+        let mut line = OneLine { out: self.out, result: Ok(()) };
         let _ = line.write_str(expression);
-        line.written?;
+        line.result?;
         self.out.write_all(b"\n")
     }
 }
@@ -128,7 +128,7 @@ impl Value<'_> {
 /// Replaces control characters with spaces, so that a string cannot break lines or columns.
 struct OneLine<'o> {
     out: &'o mut dyn Write,
-    written: io::Result<()>,
+    result: io::Result<()>,
 }
 
 impl OneLine<'_> {
@@ -145,7 +145,7 @@ impl OneLine<'_> {
 
 impl fmt::Write for OneLine<'_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        self.written = self.write(text);
-        if self.written.is_ok() { Ok(()) } else { Err(fmt::Error) }
+        self.result = self.write(text);
+        if self.result.is_ok() { Ok(()) } else { Err(fmt::Error) }
     }
 }

@@ -24,7 +24,7 @@ impl Payload {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Operation {
+pub enum JournalOp {
     /// Drops all contents, and assigns the journal to a group member or (with `None`) to a standalone
     /// coordinator.
     Reset {
@@ -44,7 +44,7 @@ pub enum Operation {
     Snapshot(ByteBuf),
 }
 
-impl Operation {
+impl JournalOp {
     /// Estimates the encoded size.
     pub(crate) fn length_bytes(&self) -> usize {
         64 + if let Self::Append(_, payload) = self { payload.bytes().len() } else { 0 }
@@ -52,7 +52,7 @@ impl Operation {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Contents {
+pub struct JournalContents {
     /// The member that owns this Raft log. If `None`, every entry counts as committed.
     pub member: Option<u64>,
     pub vote: Option<(u64, u64)>,
@@ -64,51 +64,51 @@ pub struct Contents {
     payload_bytes: usize,
 }
 
-impl Contents {
-    pub(crate) fn apply(&mut self, operation: Operation) {
+impl JournalContents {
+    pub(crate) fn apply(&mut self, operation: JournalOp) {
         match operation {
-            Operation::Reset { member } => *self = Self { member, ..Self::default() },
-            Operation::Append(id, payload) => {
+            JournalOp::Reset { member } => *self = Self { member, ..Self::default() },
+            JournalOp::Append(id, payload) => {
                 self.payload_bytes += payload.bytes().len();
                 self.entries.push_back((id, payload));
             }
-            Operation::Truncate(index) => self.drop_entries(index..u64::MAX),
-            Operation::Purge(id) => {
+            JournalOp::Truncate(index) => self.drop_entries(index..u64::MAX),
+            JournalOp::Purge(id) => {
                 self.drop_entries(0..id.1 + 1);
                 self.purged = self.purged.max(Some(id));
             }
-            Operation::Checkpoint(id) => self.checkpoint = self.checkpoint.max(Some(id)),
-            Operation::Vote(vote) => self.vote = Some(vote),
-            Operation::Commit(id) => self.committed = Some(id),
-            Operation::Snapshot(bytes) => self.snapshot = Some(bytes),
+            JournalOp::Checkpoint(id) => self.checkpoint = self.checkpoint.max(Some(id)),
+            JournalOp::Vote(vote) => self.vote = Some(vote),
+            JournalOp::Commit(id) => self.committed = Some(id),
+            JournalOp::Snapshot(bytes) => self.snapshot = Some(bytes),
         }
     }
 
-    fn places(&self, indices: Range<u64>) -> Range<usize> {
-        let place = |bound| self.entries.partition_point(|((_, index), _)| *index < bound);
-        place(indices.start.min(indices.end))..place(indices.end)
+    fn slots(&self, indices: Range<u64>) -> Range<usize> {
+        let slot = |bound| self.entries.partition_point(|((_, index), _)| *index < bound);
+        slot(indices.start.min(indices.end))..slot(indices.end)
     }
 
     fn drop_entries(&mut self, indices: Range<u64>) {
         self.payload_bytes -=
-            self.entries.drain(self.places(indices)).map(|(_, payload)| payload.bytes().len()).sum::<usize>();
+            self.entries.drain(self.slots(indices)).map(|(_, payload)| payload.bytes().len()).sum::<usize>();
     }
 
     /// Returns the operations that rebuild these contents, without the entries up to the checkpoint.
-    pub(crate) fn since_checkpoint(&self) -> Vec<Operation> {
+    pub(crate) fn since_checkpoint(&self) -> Vec<JournalOp> {
         let purged = self.purged.max(self.checkpoint);
-        let mut operations = vec![Operation::Reset { member: self.member }];
-        operations.extend(self.vote.map(Operation::Vote));
-        operations.extend(self.committed.map(Operation::Commit));
-        operations.extend(self.snapshot.clone().map(Operation::Snapshot));
-        operations.extend(purged.map(Operation::Purge));
+        let mut operations = vec![JournalOp::Reset { member: self.member }];
+        operations.extend(self.vote.map(JournalOp::Vote));
+        operations.extend(self.committed.map(JournalOp::Commit));
+        operations.extend(self.snapshot.clone().map(JournalOp::Snapshot));
+        operations.extend(purged.map(JournalOp::Purge));
         let entries = self.entries(purged.map_or(0, |(_, index)| index + 1)..u64::MAX);
-        operations.extend(entries.map(|(id, payload)| Operation::Append(*id, payload.clone())));
+        operations.extend(entries.map(|(id, payload)| JournalOp::Append(*id, payload.clone())));
         operations
     }
 
     pub fn entries(&self, indices: Range<u64>) -> impl DoubleEndedIterator<Item = &(EntryId, Payload)> {
-        self.entries.range(self.places(indices))
+        self.entries.range(self.slots(indices))
     }
 
     /// Returns the ledger changes, whether or not they are committed.

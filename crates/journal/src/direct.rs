@@ -23,22 +23,22 @@ const DIRECT_BYTES_MAX: usize = 64 * 1024;
 #[derive(Debug)]
 pub struct DirectFile {
     file: FileBackend,
-    state: Mutex<State>,
+    state: Mutex<DirectState>,
 }
 
 #[derive(Debug)]
-struct State {
+struct DirectState {
     /// `None` if the file system does not support direct writes.
-    direct: Option<Direct>,
+    direct: Option<DirectWriter>,
     /// Whether a buffered write has happened since the last sync.
     is_unsynced: bool,
 }
 
 /// A second descriptor of the file, opened for direct writes, and a buffer with space to align one write.
 #[derive(Debug)]
-struct Direct {
+struct DirectWriter {
     file: File,
-    room: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
 impl DirectFile {
@@ -50,11 +50,12 @@ impl DirectFile {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let file = FileBackend::new(file).map_err(io::Error::other)?;
         let direct = open_direct(path).ok();
-        let direct = direct.map(|file| Direct { file, room: vec![0; DIRECT_BYTES_MAX + BLOCK_BYTES] });
-        Ok(Self { file, state: Mutex::new(State { direct, is_unsynced: false }) })
+        let direct =
+            direct.map(|file| DirectWriter { file, buffer: vec![0; DIRECT_BYTES_MAX + BLOCK_BYTES] });
+        Ok(Self { file, state: Mutex::new(DirectState { direct, is_unsynced: false }) })
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, DirectState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -73,18 +74,18 @@ fn open_direct(_: &Path) -> io::Result<File> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-impl Direct {
+impl DirectWriter {
     /// Writes whole blocks durably.
     #[cfg(target_os = "linux")]
     fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         use std::os::unix::fs::FileExt;
 
-        let start = self.room.as_ptr().align_offset(BLOCK_BYTES);
-        let Some(room) = self.room.get_mut(start..start.saturating_add(bytes.len())) else {
+        let start = self.buffer.as_ptr().align_offset(BLOCK_BYTES);
+        let Some(aligned) = self.buffer.get_mut(start..start.saturating_add(bytes.len())) else {
             return Err(io::ErrorKind::InvalidInput.into());
         };
-        room.copy_from_slice(bytes);
-        self.file.write_all_at(room, offset)
+        aligned.copy_from_slice(bytes);
+        self.file.write_all_at(aligned, offset)
     }
 
     #[cfg(not(target_os = "linux"))]
@@ -94,7 +95,7 @@ impl Direct {
 }
 
 /// Returns whether the error means that direct writes are unsupported, as opposed to an I/O failure.
-fn is_refusal(error: &io::Error) -> bool {
+fn is_unsupported(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
 }
 
@@ -124,10 +125,10 @@ impl StorageBackend for DirectFile {
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.state();
         let is_short = bytes.len() <= DIRECT_BYTES_MAX;
-        let is_whole = bytes.len().is_multiple_of(BLOCK_BYTES) && offset.is_multiple_of(BLOCK_BYTES as u64);
-        if let Some(direct) = state.direct.as_mut().filter(|_| is_short && is_whole) {
+        let is_aligned = bytes.len().is_multiple_of(BLOCK_BYTES) && offset.is_multiple_of(BLOCK_BYTES as u64);
+        if let Some(direct) = state.direct.as_mut().filter(|_| is_short && is_aligned) {
             match direct.write(offset, bytes) {
-                Err(error) if is_refusal(&error) => state.direct = None,
+                Err(error) if is_unsupported(&error) => state.direct = None,
                 written => return written,
             }
         }
@@ -145,9 +146,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_written_is_read_again_whichever_way_it_went() {
-        let folder = tempfile::tempdir().expect("a directory");
-        let path = folder.path().join("journal");
+    fn direct_and_buffered_writes_are_both_read_back() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("journal");
         let file = DirectFile::open(&path).expect("opens");
         let mut expected = vec![7; 256 * 1024];
         file.set_len(expected.len() as u64).expect("grows");
@@ -166,12 +167,12 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_refuses_direct_writes_is_written_in_the_usual_way() {
-        let folder = tempfile::tempdir().expect("a directory");
-        let path = folder.path().join("journal");
+    fn unsupported_direct_writes_fall_back_to_buffered_ones() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("journal");
         let file = DirectFile::open(&path).expect("opens");
         // An empty buffer makes the direct write fail as it does on a disk with larger blocks.
-        let direct = Direct { file: File::open(&path).expect("opens"), room: Vec::new() };
+        let direct = DirectWriter { file: File::open(&path).expect("opens"), buffer: Vec::new() };
         file.state().direct = Some(direct);
         file.write(0, &[5; BLOCK_BYTES]).expect("the fallback writes");
         assert!(file.state().direct.is_none() && file.state().is_unsynced);

@@ -21,7 +21,7 @@ pub(crate) const BLOCK_BYTES: usize = 4096;
 const STRIPE_BYTES: usize = 512 * 1024;
 const HEADER_BYTES: usize = 64;
 /// A file that grew beyond this size during a burst is truncated back to it.
-const USUAL_BYTES_MAX: usize = 16 * 1024 * 1024;
+const SHRINK_TO_BYTES: usize = 16 * 1024 * 1024;
 
 /// The position of the next record.
 #[derive(Debug, Clone, Copy)]
@@ -166,9 +166,9 @@ impl JournalFile {
         }
         self.file.sync_data()?;
         self.cursor.offset += length;
-        if is_first && 2 * length <= USUAL_BYTES_MAX && self.length > USUAL_BYTES_MAX {
-            self.file.set_len(USUAL_BYTES_MAX as u64)?;
-            self.length = USUAL_BYTES_MAX;
+        if is_first && 2 * length <= SHRINK_TO_BYTES && self.length > SHRINK_TO_BYTES {
+            self.file.set_len(SHRINK_TO_BYTES as u64)?;
+            self.length = SHRINK_TO_BYTES;
         }
         Ok(length as u64)
     }

@@ -20,17 +20,17 @@ use wire::codec;
 
 use self::file::{Cursor, JournalFile};
 pub use self::{
-    contents::{Contents, EntryId, Operation, Payload},
+    contents::{EntryId, JournalContents, JournalOp, Payload},
     direct::DirectFile,
 };
 
-/// After this many bytes, the caller should make its database durable and stage an [`Operation::Checkpoint`].
+/// After this many bytes, the caller should make its database durable and stage an [`JournalOp::Checkpoint`].
 const CHECKPOINT_BYTES: u64 = 4 * 1024 * 1024 - 256 * 1024;
 
 /// A journal that has been read from its file but is not yet open for writing.
 #[derive(Debug, Default)]
 pub struct Recovered {
-    pub contents: Contents,
+    pub contents: JournalContents,
     cursor: Option<Cursor>,
 }
 
@@ -41,9 +41,9 @@ impl Recovered {
     /// Fails if the file cannot be read, and with [`io::ErrorKind::InvalidData`] if it is damaged before its
     /// last record.
     pub fn read(file: &dyn StorageBackend) -> io::Result<Self> {
-        let mut contents = Contents::default();
+        let mut contents = JournalContents::default();
         let cursor = file::read(file, |body| {
-            let operations: Vec<Operation> = codec::decode("journal record", body, body.len())
+            let operations: Vec<JournalOp> = codec::decode("journal record", body, body.len())
                 .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
             for operation in operations {
                 contents.apply(operation);
@@ -73,16 +73,16 @@ struct Locks {
 
 #[derive(Debug)]
 struct Staged {
-    contents: Contents,
+    contents: JournalContents,
     /// The operations for the next record. `None` if that record starts a new generation, and so holds the
     /// full contents.
-    operations: Option<Vec<Operation>>,
+    operations: Option<Vec<JournalOp>>,
     bytes_since_checkpoint: u64,
 }
 
 impl Staged {
-    fn stage(&mut self, operation: Operation) {
-        if matches!(operation, Operation::Checkpoint(_) | Operation::Reset { .. }) {
+    fn stage(&mut self, operation: JournalOp) {
+        if matches!(operation, JournalOp::Checkpoint(_) | JournalOp::Reset { .. }) {
             (self.operations, self.bytes_since_checkpoint) = (None, 0);
         }
         if let Some(operations) = &mut self.operations {
@@ -108,13 +108,13 @@ impl Journal {
     }
 
     /// Calls the closure with the contents, including staged operations.
-    pub fn look<T>(&self, look: impl FnOnce(&Contents) -> T) -> T {
-        look(&self.staged().contents)
+    pub fn with_contents<T>(&self, read: impl FnOnce(&JournalContents) -> T) -> T {
+        read(&self.staged().contents)
     }
 
     /// Applies the operations that `decide` returns. The next [`Journal::sync`] makes them durable
     /// atomically.
-    pub fn stage<I: IntoIterator<Item = Operation>>(&self, decide: impl FnOnce(&Contents) -> I) {
+    pub fn stage<I: IntoIterator<Item = JournalOp>>(&self, decide: impl FnOnce(&JournalContents) -> I) {
         let mut staged = self.staged();
         for operation in decide(&staged.contents) {
             staged.stage(operation);
@@ -139,8 +139,10 @@ impl Journal {
             }
         };
         if !operations.is_empty() {
-            let body =
-                codec::encode_with_room(&operations, operations.iter().map(Operation::length_bytes).sum());
+            let body = codec::encode_with_capacity(
+                &operations,
+                operations.iter().map(JournalOp::length_bytes).sum(),
+            );
             let written_bytes = file.write(&body, is_first).inspect_err(|_| *guard = None)?;
             self.staged().bytes_since_checkpoint += written_bytes;
         }
@@ -154,9 +156,9 @@ impl Journal {
     /// Stops all writing, and empties the file if its contents are not needed.
     pub fn close(&self) {
         let file = self.0.file.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(file) =
-            file.filter(|_| self.look(|contents| contents.member.is_none() && contents.payload_bytes() == 0))
-        {
+        if let Some(file) = file.filter(|_| {
+            self.with_contents(|contents| contents.member.is_none() && contents.payload_bytes() == 0)
+        }) {
             // If erasing fails, the next start skips the changes that are already applied.
             let _ = file.erase();
         }

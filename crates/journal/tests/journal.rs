@@ -5,14 +5,14 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-use journal::{Contents, Journal, Operation, Payload, Recovered};
+use journal::{Journal, JournalContents, JournalOp, Payload, Recovered};
 use redb::StorageBackend;
 
 const BLOCK: usize = 4096;
 
 #[derive(Debug, Default)]
 struct Image {
-    shown: Vec<u8>,
+    cached: Vec<u8>,
     durable: Vec<u8>,
     dirty: Vec<usize>,
     /// If set, the next sync fails and persists only the dirty blocks whose bit is set in this mask.
@@ -20,9 +20,9 @@ struct Image {
 }
 
 #[derive(Debug, Clone, Default)]
-struct Disk(Arc<Mutex<Image>>);
+struct FaultyDisk(Arc<Mutex<Image>>);
 
-impl Disk {
+impl FaultyDisk {
     fn image(&self) -> MutexGuard<'_, Image> {
         self.0.lock().expect("no test panics with the lock")
     }
@@ -34,7 +34,7 @@ impl Disk {
 
     fn lose_power(&self) {
         let mut image = self.image();
-        (image.shown, image.dirty) = (image.durable.clone(), Vec::new());
+        (image.cached, image.dirty) = (image.durable.clone(), Vec::new());
     }
 }
 
@@ -42,58 +42,58 @@ fn small(number: u64) -> usize {
     usize::try_from(number).expect("a small number")
 }
 
-impl StorageBackend for Disk {
+impl StorageBackend for FaultyDisk {
     fn len(&self) -> io::Result<u64> {
-        Ok(self.image().shown.len() as u64)
+        Ok(self.image().cached.len() as u64)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        out.copy_from_slice(&self.image().shown[small(offset)..][..out.len()]);
+        out.copy_from_slice(&self.image().cached[small(offset)..][..out.len()]);
         Ok(())
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
         let mut image = self.image();
-        image.shown.resize(small(length), 0);
+        image.cached.resize(small(length), 0);
         image.durable.resize(small(length), 0);
         Ok(())
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let Image { shown, durable, dirty, fails } = &mut *self.image();
+        let Image { cached, durable, dirty, fails } = &mut *self.image();
         for at in dirty.drain(..).filter(|at| fails.is_none_or(|saved| saved >> (at / BLOCK % 64) & 1 == 1)) {
-            durable[at..at + BLOCK].copy_from_slice(&shown[at..at + BLOCK]);
+            durable[at..at + BLOCK].copy_from_slice(&cached[at..at + BLOCK]);
         }
         fails.take().map_or(Ok(()), |_| Err(io::Error::other("the disk has failed")))
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let (mut image, range) = (self.image(), small(offset)..small(offset) + bytes.len());
-        image.shown[range.clone()].copy_from_slice(bytes);
+        image.cached[range.clone()].copy_from_slice(bytes);
         image.dirty.extend(range.step_by(BLOCK));
         Ok(())
     }
 }
 
-fn append(term: u64, index: u64, bytes: Vec<u8>) -> Operation {
-    Operation::Append((term, index), Payload::Change(Arc::new(bytes.into())))
+fn append(term: u64, index: u64, bytes: Vec<u8>) -> JournalOp {
+    JournalOp::Append((term, index), Payload::Change(Arc::new(bytes.into())))
 }
 
-fn commit(journal: &Journal, operation: Operation) {
+fn commit(journal: &Journal, operation: JournalOp) {
     journal.stage(|_| [operation]);
     journal.sync().expect("a good disk");
 }
 
 /// The data that must survive: the vote, the checkpoint, and the term and length of each later entry.
 #[derive(Debug, Clone, Default, PartialEq)]
-struct Model {
+struct JournalModel {
     term: u64,
     first: u64,
     entries: Vec<(u64, usize)>,
 }
 
-impl Model {
-    fn of(contents: &Contents) -> Self {
+impl JournalModel {
+    fn of(contents: &JournalContents) -> Self {
         let entries = contents
             .entries(0..u64::MAX)
             .map(|((term, _), payload)| (*term, payload.bytes().len()))
@@ -105,24 +105,24 @@ impl Model {
         }
     }
 
-    fn step(&mut self, lot: u64) -> Operation {
+    fn step(&mut self, random: u64) -> JournalOp {
         let count = self.entries.len() as u64;
-        match lot % 8 {
+        match random % 8 {
             0 => {
                 self.term += 1;
-                Operation::Vote((self.term, 1))
+                JournalOp::Vote((self.term, 1))
             }
             1 if count > 0 => {
                 self.entries.pop();
-                Operation::Truncate(self.first + count - 1)
+                JournalOp::Truncate(self.first + count - 1)
             }
             2 if count > 1 => {
                 let (term, _) = self.entries.drain(..small(count - 1)).next_back().expect("an entry");
                 self.first += count - 1;
-                Operation::Checkpoint((term, self.first - 1))
+                JournalOp::Checkpoint((term, self.first - 1))
             }
             kind => {
-                let length = small(lot / 8 % if kind == 3 { 600_000 } else { 9_000 });
+                let length = small(random / 8 % if kind == 3 { 600_000 } else { 9_000 });
                 self.entries.push((self.term, length));
                 append(self.term, self.first + count, vec![7; length])
             }
@@ -132,11 +132,11 @@ impl Model {
 
 #[test]
 fn failed_syncs_and_power_cuts_lose_nothing_that_was_synced_and_leave_no_half_record() {
-    let mut lots = (0_u64..).map(|seed| {
+    let mut rng = (0_u64..).map(|seed| {
         u64::from_le_bytes(*blake3::hash(&seed.to_le_bytes()).as_bytes().first_chunk().expect("32 bytes"))
     });
-    let mut draw = || lots.next().expect("the sequence is infinite");
-    let (disk, mut synced, mut lost) = (Disk::default(), Model::default(), 0);
+    let mut draw = || rng.next().expect("the sequence is infinite");
+    let (disk, mut synced, mut lost) = (FaultyDisk::default(), JournalModel::default(), 0);
     let mut journal = disk.open();
     for round in 0..150 {
         for _ in 0..draw() % 5 {
@@ -150,7 +150,7 @@ fn failed_syncs_and_power_cuts_lose_nothing_that_was_synced_and_leave_no_half_re
             disk.lose_power();
         }
         journal = disk.open();
-        let found = journal.look(Model::of);
+        let found = journal.with_contents(JournalModel::of);
         assert!(found == synced || found == staged, "round {round}: {found:?} after {synced:?}");
         lost += u32::from(found != staged);
         synced = found;
@@ -160,16 +160,16 @@ fn failed_syncs_and_power_cuts_lose_nothing_that_was_synced_and_leave_no_half_re
 
 #[test]
 fn a_flipped_bit_before_the_last_record_is_reported() {
-    let disk = Disk::default();
+    let disk = FaultyDisk::default();
     let journal = disk.open();
     commit(&journal, append(1, 0, b"checkpointed".to_vec()));
-    journal.stage(|_| [Operation::Checkpoint((1, 0))]);
+    journal.stage(|_| [JournalOp::Checkpoint((1, 0))]);
     for (index, text) in (1..).zip(["first", "other", "final"]) {
         commit(&journal, append(1, index, text.into()));
     }
     for text in [b"first", b"other"] {
-        let at = disk.image().shown.windows(5).position(|bytes| bytes == text).expect("the entry");
-        disk.image().shown[at] ^= 1;
+        let at = disk.image().cached.windows(5).position(|bytes| bytes == text).expect("the entry");
+        disk.image().cached[at] ^= 1;
         assert_eq!(Recovered::read(&disk).expect_err("damaged").kind(), io::ErrorKind::InvalidData);
         disk.lose_power();
     }
@@ -178,17 +178,17 @@ fn a_flipped_bit_before_the_last_record_is_reported() {
 #[test]
 fn checkpoints_bound_the_file_and_only_a_members_journal_outlives_a_stop() {
     for member in [None, Some(7)] {
-        let disk = Disk::default();
+        let disk = FaultyDisk::default();
         let journal = disk.open();
-        commit(&journal, Operation::Reset { member });
+        commit(&journal, JournalOp::Reset { member });
         for index in 0..100 {
             commit(&journal, append(1, index, vec![1; 200_000]));
             if journal.wants_checkpoint() || index == 99 {
-                journal.stage(|_| [Operation::Checkpoint((1, index)), Operation::Purge((1, index))]);
+                journal.stage(|_| [JournalOp::Checkpoint((1, index)), JournalOp::Purge((1, index))]);
             }
         }
-        assert!(disk.image().shown.len() <= 8 * 1024 * 1024);
+        assert!(disk.image().cached.len() <= 8 * 1024 * 1024);
         journal.close();
-        assert_eq!(disk.open().look(Contents::last), member.map(|_| (1, 99)));
+        assert_eq!(disk.open().with_contents(JournalContents::last), member.map(|_| (1, 99)));
     }
 }

@@ -43,11 +43,11 @@ impl FromStr for Address {
             Some((host, port)) if !port.ends_with(']') => (host, Some(port)),
             _ => (text, None),
         };
-        let is_part = |part: &str| {
-            let may_stand = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
-            !part.is_empty() && part.len() <= LABEL_BYTES_MAX && part.chars().all(may_stand)
+        let is_label = |part: &str| {
+            let is_allowed = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
+            !part.is_empty() && part.len() <= LABEL_BYTES_MAX && part.chars().all(is_allowed)
         };
-        let is_name = host.len() <= HOST_BYTES_MAX && host.trim_end_matches('.').split('.').all(is_part);
+        let is_name = host.len() <= HOST_BYTES_MAX && host.trim_end_matches('.').split('.').all(is_label);
         let in_brackets = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
         if !is_name && in_brackets.is_none_or(|host| !matches!(host.parse(), Ok(IpAddr::V6(_)))) {
             return Err(AddressError::Host(text.to_owned()));
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_keeps_its_port_or_takes_one() {
+    fn an_address_keeps_its_port_or_gets_the_default() {
         for (text, complete) in [
             ("big.example.org:1", "big.example.org:1"),
             (" big.example.org\n", "big.example.org:7676"),
@@ -111,8 +111,8 @@ mod tests {
     }
 
     #[test]
-    fn what_no_worker_could_reach_is_refused_with_a_remedy() {
-        for (text, says) in [
+    fn invalid_addresses_are_refused_with_a_remedy() {
+        for (text, expected) in [
             ("http://big:7676", "without `//`"),
             ("big:7676/", "HOST:PORT"),
             ("big one:7676", "`big one:7676` is not a host name"),
@@ -126,7 +126,7 @@ mod tests {
             ("big", "`big` has no port; write it after the host, as in big:7676"),
         ] {
             let error = parse_address(text).expect_err(text).to_string();
-            assert!(error.contains(says), "{text}: {error}");
+            assert!(error.contains(expected), "{text}: {error}");
         }
     }
 }

@@ -8,7 +8,7 @@ use clap::Args;
 /// The TLS files. Either all three are set or none.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Certificates of your organisation")]
-pub struct Certificates {
+pub struct TlsArgs {
     /// This node's certificate, followed by any intermediate certificates (PEM). Either all nodes of a
     /// cluster have one or none does
     #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
@@ -24,23 +24,23 @@ pub struct Certificates {
 /// Only some of the three TLS files are set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("--tls-cert, --tls-key and --tls-ca belong together, and {0} is missing")]
-pub struct IncompleteCertificates(&'static str);
+pub struct IncompleteTlsArgs(&'static str);
 
-impl Certificates {
+impl TlsArgs {
     /// Returns the paths of the certificate, the key and the CA file, or `None` if none is set.
     ///
     /// # Errors
-    /// [`IncompleteCertificates`] if only some are set.
-    pub fn files(&self) -> Result<Option<[PathBuf; 3]>, IncompleteCertificates> {
+    /// [`IncompleteTlsArgs`] if only some are set.
+    pub fn files(&self) -> Result<Option<[PathBuf; 3]>, IncompleteTlsArgs> {
         let Self { tls_cert, tls_key, tls_ca } = self;
         if tls_cert.is_none() && tls_key.is_none() && tls_ca.is_none() {
             return Ok(None);
         }
-        let needed = |file: &Option<PathBuf>, flag| file.clone().ok_or(IncompleteCertificates(flag));
+        let required = |file: &Option<PathBuf>, flag| file.clone().ok_or(IncompleteTlsArgs(flag));
         Ok(Some([
-            needed(tls_cert, "--tls-cert")?,
-            needed(tls_key, "--tls-key")?,
-            needed(tls_ca, "--tls-ca")?,
+            required(tls_cert, "--tls-cert")?,
+            required(tls_key, "--tls-key")?,
+            required(tls_ca, "--tls-ca")?,
         ]))
     }
 }

@@ -11,9 +11,9 @@ use etcetera::{
 /// Returns the state directory of `coordinator`, `worker` or `client`, such as
 /// `~/.local/state/quorate/worker`. Falls back to `.quorate/worker` if the user has no home directory.
 pub fn state(part: &str) -> PathBuf {
-    let all = choose_native_strategy().ok();
-    let all = all.map(|user| user.state_dir().unwrap_or_else(|| user.data_dir()).join("quorate"));
-    all.unwrap_or_else(|| PathBuf::from(".quorate")).join(part)
+    let base = choose_native_strategy().ok();
+    let base = base.map(|user| user.state_dir().unwrap_or_else(|| user.data_dir()).join("quorate"));
+    base.unwrap_or_else(|| PathBuf::from(".quorate")).join(part)
 }
 
 /// Returns the user's configuration file, such as `~/.config/quorate/config.toml`, or `None` if the user has
@@ -21,15 +21,19 @@ pub fn state(part: &str) -> PathBuf {
 pub(crate) fn config_file() -> Option<PathBuf> {
     let (native, xdg) = (choose_native_strategy().ok()?, choose_base_strategy().ok()?);
     // On macOS, search `~/Library/Preferences`, `~/Library/Application Support` and `~/.config`.
-    let beside = cfg!(target_os = "macos").then(|| [native.data_dir(), xdg.config_dir()]);
-    Some(first_config_file(native.config_dir(), beside.into_iter().flatten()))
+    let fallbacks = cfg!(target_os = "macos").then(|| [native.data_dir(), xdg.config_dir()]);
+    Some(first_config_file(native.config_dir(), fallbacks.into_iter().flatten()))
 }
 
-/// Returns the first configuration file that exists, or else the path under `usual`.
-fn first_config_file(usual: PathBuf, others: impl Iterator<Item = PathBuf>) -> PathBuf {
+/// Returns the first configuration file that exists, or else the path under `preferred`.
+fn first_config_file(preferred: PathBuf, others: impl Iterator<Item = PathBuf>) -> PathBuf {
     let file = |folder: PathBuf| folder.join("quorate").join("config.toml");
-    let usual = file(usual);
-    if usual.exists() { usual } else { others.map(file).find(|path| path.exists()).unwrap_or(usual) }
+    let preferred = file(preferred);
+    if preferred.exists() {
+        preferred
+    } else {
+        others.map(file).find(|path| path.exists()).unwrap_or(preferred)
+    }
 }
 
 /// Puts temporary files in `/var/tmp`, unless `TMPDIR` is set or that directory is not writable. They can
@@ -52,7 +56,7 @@ pub fn sign_in_file() -> PathBuf {
 
 /// Expands a leading `~` to the home directory, because no shell does so in a configuration file or after
 /// `=`. Write `./~` for a directory with that name.
-pub(crate) fn expanded(path: PathBuf) -> PathBuf {
+pub(crate) fn expand_home(path: PathBuf) -> PathBuf {
     match path.strip_prefix("~") {
         Ok(rest) => etcetera::home_dir().map_or_else(|_| path.clone(), |home| home.join(rest)),
         Err(_) => path,
@@ -64,12 +68,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_folder_with_a_configuration_file_counts() {
+    fn the_first_existing_configuration_file_wins() {
         let home = tempfile::tempdir().expect("a temporary folder");
-        let [usual, other] = ["Preferences", "Application Support"].map(|name| home.path().join(name));
-        let found = || first_config_file(usual.clone(), [other.clone()].into_iter());
-        assert!(found().starts_with(&usual));
-        for folder in [&other, &usual] {
+        let [preferred, other] = ["Preferences", "Application Support"].map(|name| home.path().join(name));
+        let found = || first_config_file(preferred.clone(), [other.clone()].into_iter());
+        assert!(found().starts_with(&preferred));
+        for folder in [&other, &preferred] {
             std::fs::create_dir_all(folder.join("quorate")).expect("a folder");
             std::fs::write(folder.join("quorate/config.toml"), "").expect("a file");
             assert!(found().starts_with(folder));

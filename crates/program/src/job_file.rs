@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use job::{Beside, Contents, JobFileErrors, JobSpec, expressions, plan::Plan};
+use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, expressions, plan::Plan};
 use wire::{
     limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX},
     v1::RETIRED_KEYS,
@@ -28,13 +28,10 @@ pub struct CheckedJob {
 pub enum UnusableJob {
     /// A file is missing or cannot be opened.
     #[error("cannot read {}: {source}", path.display())]
-    Unreadable {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Unreadable { path: PathBuf, source: io::Error },
     /// The job is invalid. Holds the rendered errors, which name the file.
     #[error("{0}")]
-    Wrong(String),
+    Invalid(String),
 }
 
 impl CheckedJob {
@@ -43,26 +40,26 @@ impl CheckedJob {
     /// # Errors
     /// [`UnusableJob`] if a file cannot be read or the job is invalid.
     pub fn read(path: &Path) -> Result<Self, UnusableJob> {
-        let beside = path.parent().unwrap_or(Path::new(""));
-        let may_be_list =
-            path.extension().is_none_or(|ending| !ending.eq_ignore_ascii_case("toml")) && path.is_file();
+        let directory = path.parent().unwrap_or(Path::new(""));
+        let may_be_list = path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml"))
+            && path.is_file();
         let limit_bytes = if may_be_list { EXPRESSION_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
-        let text = told(path, text_file::read(path, limit_bytes))?;
+        let text = with_path(path, text_file::read(path, limit_bytes))?;
         if may_be_list && expressions::is_list(&text) {
-            return Self::of_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
+            return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
         }
-        Self::check(&text, &path.display().to_string(), |wanted| read_beside(beside, wanted))
+        Self::check(&text, &path.display().to_string(), |attachment| read_attachment(directory, attachment))
     }
 
     /// Builds a job that checks a bare list of expressions with the default policy.
     ///
     /// # Errors
     /// As [`CheckedJob::read`].
-    pub fn of_list(mut list: String, file_name: &str) -> Result<Self, UnusableJob> {
-        let text = expressions::job_of_list(file_name);
+    pub fn from_list(mut list: String, file_name: &str) -> Result<Self, UnusableJob> {
+        let text = expressions::job_for_list(file_name);
         let indented = text.trim_end().replace('\n', "\n  ");
         crate::eprintln!("note: this is a list of expressions; it is read as the job file\n  {indented}");
-        Self::check(&text, file_name, |_| Ok(Contents::Text(std::mem::take(&mut list))))
+        Self::check(&text, file_name, |_| Ok(AttachmentData::Text(std::mem::take(&mut list))))
     }
 
     /// Parses and plans a job. `shown` is the file name for messages, and `read` loads the attachments.
@@ -72,9 +69,10 @@ impl CheckedJob {
     pub fn check(
         text: &str,
         shown: &str,
-        read: impl FnMut(Beside<'_>) -> Result<Contents, UnusableJob>,
+        read: impl FnMut(Attachment<'_>) -> Result<AttachmentData, UnusableJob>,
     ) -> Result<Self, UnusableJob> {
-        let wrong = |errors: JobFileErrors| UnusableJob::Wrong(errors.render(shown).trim_end().to_owned());
+        let invalid =
+            |errors: JobFileErrors| UnusableJob::Invalid(errors.render(shown).trim_end().to_owned());
         let parse = |text: &str| match JobSpec::parse(text) {
             Ok(spec) => Ok((text.to_owned(), spec, None)),
             Err(errors) => {
@@ -82,16 +80,17 @@ impl CheckedJob {
                 JobSpec::parse(&text).map(|spec| (text, spec, Some(note)))
             }
         };
-        let (text, spec, respelled) = text_file::parsed(text, parse).map_err(wrong)?;
+        let (text, spec, respelled) = text_file::parse_leniently(text, parse).map_err(invalid)?;
         let may_be_retired = RETIRED_KEYS.iter().any(|key| text.contains(key));
         if may_be_retired
-            && let Some(warning) = JobSpec::parse_recorded(&text).map_err(wrong)?.policy.retirement_warning()
+            && let Some(warning) =
+                JobSpec::parse_recorded(&text).map_err(invalid)?.policy.retirement_warning()
         {
             crate::eprintln!("warning: {warning}");
         }
-        let files = spec.beside().into_iter().map(read).collect::<Result<_, _>>()?;
-        let typed = spec.typed(files).map_err(wrong)?;
-        let plan = Plan::new(&spec, typed.file.clone()).map_err(wrong)?;
+        let files = spec.attachments().into_iter().map(read).collect::<Result<_, _>>()?;
+        let typed = spec.normalize(files).map_err(invalid)?;
+        let plan = Plan::new(&spec, typed.file.clone()).map_err(invalid)?;
         for note in respelled.into_iter().chain(typed.notes) {
             crate::eprintln!("note: {note}");
         }
@@ -103,22 +102,23 @@ impl CheckedJob {
 ///
 /// # Errors
 /// As [`CheckedJob::read`].
-pub fn read_beside(folder: &Path, wanted: Beside<'_>) -> Result<Contents, UnusableJob> {
-    match wanted {
-        Beside::Text(name) => {
+pub fn read_attachment(folder: &Path, attachment: Attachment<'_>) -> Result<AttachmentData, UnusableJob> {
+    match attachment {
+        Attachment::Text(name) => {
             let path = folder.join(name);
-            told(&path, text_file::read(&path, EXPRESSION_FILE_BYTES_MAX)).map(Contents::Text)
+            with_path(&path, text_file::read(&path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Text)
         }
-        Beside::Bytes(name) => {
+        Attachment::Bytes(name) => {
             let path = folder.join(name);
-            told(&path, text_file::bytes_of(&path, EXPRESSION_FILE_BYTES_MAX)).map(Contents::Bytes)
+            with_path(&path, text_file::read_bytes(&path, EXPRESSION_FILE_BYTES_MAX))
+                .map(AttachmentData::Bytes)
         }
-        Beside::Folder(name) => read_folder(&folder.join(name)).map(Contents::Folder),
+        Attachment::Directory(name) => read_directory(&folder.join(name)).map(AttachmentData::Directory),
     }
 }
 
 /// Reads the files of a directory in name order, skipping dot files and `Thumbs.db`.
-fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
+fn read_directory(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     let unreadable = |source| UnusableJob::Unreadable { path: folder.to_owned(), source };
     let found = fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>).map_err(unreadable)?;
     let mut names: Vec<_> = found.into_iter().map(|entry| entry.file_name()).collect();
@@ -130,14 +130,14 @@ fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     let limit = EXPRESSION_FILE_BYTES_MAX / 4 * 3;
     if bytes > limit {
         let folder = folder.display();
-        return Err(UnusableJob::Wrong(format!(
+        return Err(UnusableJob::Invalid(format!(
             "the files in {folder} have {bytes} bytes and the limit is {limit}; split them among several jobs"
         )));
     }
     let (mut files, mut left) = (Vec::new(), EXPRESSION_FILE_BYTES_MAX);
     for name in names {
         let path = folder.join(name);
-        let bytes = told(&path, text_file::bytes_of(&path, left))?;
+        let bytes = with_path(&path, text_file::read_bytes(&path, left))?;
         left -= bytes.len() as u64;
         files.push(bytes);
     }
@@ -148,12 +148,12 @@ fn read_folder(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
 ///
 /// # Errors
 /// [`UnusableJob`] if `read` is an error.
-pub fn told<T>(path: &Path, read: Result<T, ReadError>) -> Result<T, UnusableJob> {
+pub fn with_path<T>(path: &Path, read: Result<T, ReadError>) -> Result<T, UnusableJob> {
     read.map_err(|error| match error {
         ReadError::System(source) => UnusableJob::Unreadable { path: path.to_owned(), source },
         ReadError::TooLong { .. } => {
-            UnusableJob::Wrong(format!("{} {error}; split it into several jobs", path.display()))
+            UnusableJob::Invalid(format!("{} {error}; split it into several jobs", path.display()))
         }
-        ReadError::NotText(error) => UnusableJob::Wrong(format!("{} {error}", path.display())),
+        ReadError::NotText(error) => UnusableJob::Invalid(format!("{} {error}", path.display())),
     })
 }

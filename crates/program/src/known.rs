@@ -42,11 +42,11 @@ pub struct KnownCoordinators {
 #[error(
     "the coordinator {} has a ledger of {} entries, which does not continue the one of {} entries that it had before: an old \
      copy of its state was probably started, and later results are missing; ask its operator",
-    seen.coordinator.short(), told.tree.size, seen.tree.size
+    seen.coordinator.short(), received.tree.size, seen.tree.size
 )]
 pub struct OlderLedger {
     seen: Head,
-    told: Head,
+    received: Head,
 }
 
 impl KnownCoordinators {
@@ -71,38 +71,38 @@ impl KnownCoordinators {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn note(&self, coordinator: KnownCoordinator) -> io::Result<()> {
+    pub fn record(&self, coordinator: KnownCoordinator) -> io::Result<()> {
         let before: Vec<KnownCoordinator> = self.read(COORDINATORS_FILE);
         if before.first() == Some(&coordinator) {
             return Ok(());
         }
         let key = coordinator.key;
-        let mut now = vec![coordinator];
-        now.extend(before.into_iter().filter(|known| known.key != key).take(COORDINATORS_MAX - 1));
-        self.write(COORDINATORS_FILE, &now)?.sync_data()
+        let mut updated = vec![coordinator];
+        updated.extend(before.into_iter().filter(|known| known.key != key).take(COORDINATORS_MAX - 1));
+        self.write(COORDINATORS_FILE, &updated)?.sync_data()
     }
 
-    /// Compares the head `told`, sent by the coordinator with `key`, with the latest head stored for that
+    /// Compares the head `received`, sent by the coordinator with `key`, with the latest head stored for that
     /// coordinator. Stores a newer head, and returns [`OlderLedger`] for one that conflicts.
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn compare(&self, key: NodeId, told: &SignedHead) -> io::Result<Option<OlderLedger>> {
-        if told.head.coordinator != key || !told.is_authentic() {
+    pub fn check_head(&self, key: NodeId, received: &SignedHead) -> io::Result<Option<OlderLedger>> {
+        if received.head.coordinator != key || !received.is_authentic() {
             return Ok(None);
         }
         let mut heads: Vec<SignedHead> = self.read(HEADS_FILE);
-        let place = heads.iter().position(|signed| signed.head.coordinator == key);
-        if let Some(seen) = place.map(|place| heads[place].head) {
-            if seen.tree == told.head.tree {
+        let index = heads.iter().position(|signed| signed.head.coordinator == key);
+        if let Some(seen) = index.map(|index| heads[index].head) {
+            if seen.tree == received.head.tree {
                 return Ok(None);
             }
-            if told.head.tree.size <= seen.tree.size {
-                return Ok(Some(OlderLedger { seen, told: told.head }));
+            if received.head.tree.size <= seen.tree.size {
+                return Ok(Some(OlderLedger { seen, received: received.head }));
             }
         }
-        place.map(|place| heads.remove(place));
-        heads.insert(0, *told);
+        index.map(|index| heads.remove(index));
+        heads.insert(0, *received);
         heads.truncate(COORDINATORS_MAX);
         self.write(HEADS_FILE, &heads)?;
         Ok(None)
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn the_coordinator_that_let_a_node_in_last_is_known_again() {
+    fn the_most_recent_coordinator_is_remembered() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let known = KnownCoordinators::in_folder(folder.path());
         assert_eq!(known.last(), None);
@@ -147,29 +147,32 @@ mod tests {
             key: key(number).node_id(),
         };
         for next in [coordinator(1, 1), coordinator(2, 1), coordinator(1, 1), coordinator(1, 2)] {
-            known.note(next.clone()).expect("writable");
+            known.record(next.clone()).expect("writable");
             assert!(known.knows(next.key) && !known.knows(key(3).node_id()));
             assert_eq!(known.last(), Some(next));
         }
         std::fs::write(folder.path().join(COORDINATORS_FILE), "[{").expect("writable");
         assert_eq!(known.last(), None, "a corrupt file counts as empty");
-        known.note(coordinator(2, 1)).expect("and is replaced");
+        known.record(coordinator(2, 1)).expect("and is replaced");
         assert_eq!(known.last(), Some(coordinator(2, 1)));
     }
 
     #[test]
-    fn a_ledger_that_is_shorter_or_another_one_is_told_until_it_is_longer() {
+    fn a_shorter_or_forked_ledger_is_reported_until_it_is_longer() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let (known, signer) = (KnownCoordinators::in_folder(folder.path()), key(1));
-        let compare = |signed| known.compare(signer.node_id(), &signed).expect("writable");
+        let compare = |signed| known.check_head(signer.node_id(), &signed).expect("writable");
         assert_eq!(compare(head(&signer, 50, 1)), None);
         assert_eq!(compare(head(&signer, 50, 1)), None);
         for (size, root) in [(20, 2), (50, 2), (20, 2)] {
-            let told = compare(head(&signer, size, root)).expect("it is reported each time").to_string();
-            assert!(told.contains(&format!("of {size} entries")) && told.contains("of 50 entries"), "{told}");
+            let received = compare(head(&signer, size, root)).expect("it is reported each time").to_string();
+            assert!(
+                received.contains(&format!("of {size} entries")) && received.contains("of 50 entries"),
+                "{received}"
+            );
         }
         let other = key(2);
-        let others = known.compare(other.node_id(), &head(&other, 5, 1)).expect("writable");
+        let others = known.check_head(other.node_id(), &head(&other, 5, 1)).expect("writable");
         assert_eq!(others, None, "each coordinator has a ledger of its own");
         assert_eq!(compare(head(&signer, 51, 3)), None);
         assert!(compare(head(&signer, 50, 1)).is_some());

@@ -6,31 +6,31 @@
 //!
 //! [`output`] handles printing, [`exit`] lists the exit codes, and [`secret`] reads tokens and redacts them
 //! in messages. [`text_file`] and [`job_file`] read the user's files. The other shared items are [`folders`],
-//! [`known`], [`parse_name`], [`Address`], [`Certificates`] and [`interrupted`].
+//! [`known`], [`parse_name`], [`Address`], [`TlsArgs`] and [`interrupted`].
 #![forbid(unsafe_code)]
 
 mod address;
 mod certificates;
+mod config_file;
 pub mod exit;
-mod file;
 pub mod folders;
 pub mod job_file;
 pub mod known;
 mod logging;
 mod name;
 pub mod output;
+mod print_config;
 pub mod secret;
 mod settings;
 mod signal;
 mod start;
-mod table;
 pub mod text_file;
 
 pub use address::{Address, AddressError, parse_address};
-pub use certificates::{Certificates, IncompleteCertificates};
+pub use certificates::{IncompleteTlsArgs, TlsArgs};
 pub use name::parse_name;
 pub use signal::{Signal, interrupted, next_signal};
-pub use start::{Program, run};
+pub use start::{ProgramInfo, run};
 
 /// The commented default configuration file, which lists every setting of both programs with its default.
 pub const DEFAULT_CONFIG: &str = include_str!("config.toml");

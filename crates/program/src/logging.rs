@@ -5,7 +5,7 @@ use std::io::IsTerminal;
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
 /// The valid log targets: the project's crates and the dependencies that log.
-const PARTS: [&str; 22] = [
+const LOG_TARGETS: [&str; 22] = [
     "coordinator",
     "worker",
     "transport",
@@ -58,19 +58,19 @@ fn parse_directive(text: &str) -> Result<String, String> {
         let text = text.trim();
         if text.eq_ignore_ascii_case("warning") { "warn".to_owned() } else { text.to_owned() }
     };
-    let (part, directive) = match text.split_once('=') {
-        Some((part, text)) => (part.trim(), format!("{}={}", part.trim(), level(text))),
+    let (target, directive) = match text.split_once('=') {
+        Some((target, text)) => (target.trim(), format!("{}={}", target.trim(), level(text))),
         None if level(text).parse::<LevelFilter>().is_ok() => return Ok(level(text)),
         None => (text.trim(), text.trim().to_owned()),
     };
-    let package = part.split("::").next().unwrap_or_default();
-    if PARTS.iter().any(|known| known.starts_with(package)) {
+    let package = target.split("::").next().unwrap_or_default();
+    if LOG_TARGETS.iter().any(|known| known.starts_with(package)) {
         return Ok(directive);
     }
     Err(format!(
-        "`{part}` is not a log level or target; levels are off, error, warn, info, debug and trace, and \
+        "`{target}` is not a log level or target; levels are off, error, warn, info, debug and trace, and \
          targets are {}",
-        PARTS.join(", ")
+        LOG_TARGETS.join(", ")
     ))
 }
 
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_filter_is_what_its_words_say_and_no_word_hides_everything() {
+    fn filters_are_normalized_and_unknown_targets_are_refused() {
         for (text, filter) in [
             ("warning", "warn"),
             ("WARN", "WARN"),
@@ -106,10 +106,10 @@ mod tests {
         }
         for text in ["warnings", "verbose", "wroker=debug"] {
             let word = text.split('=').next().unwrap_or_default();
-            let told = parse_filter(text).expect_err(text);
+            let message = parse_filter(text).expect_err(text);
             assert!(
-                told.contains(&format!("`{word}` is not a log level")) && told.contains("coordinator"),
-                "{told}"
+                message.contains(&format!("`{word}` is not a log level")) && message.contains("coordinator"),
+                "{message}"
             );
         }
         assert!(parse_filter("worker=loud").expect_err("no level").contains("not a log filter"));

@@ -18,7 +18,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_fits_on_a_line_and_says_its_limit_where_it_does_not() {
+    fn an_invalid_name_is_refused_with_the_limit() {
         assert_eq!(parse_name("Ada's lab").as_deref(), Ok("Ada's lab"));
         assert!(parse_name(&"a".repeat(NAME_BYTES_MAX)).is_ok());
         for bad in [String::new(), "a\nb".to_owned(), "a".repeat(NAME_BYTES_MAX + 1)] {

@@ -12,14 +12,14 @@ use std::{
 use crate::{exit, secret};
 
 /// Set when a write to standard output first fails. Later output is discarded.
-static ENDED: OnceLock<Ended> = OnceLock::new();
+static FAILURE: OnceLock<StdoutFailure> = OnceLock::new();
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Ended {
+enum StdoutFailure {
     /// The reader closed the pipe.
-    Unread,
+    BrokenPipe,
     /// Any other error, such as a full disk.
-    Failed,
+    Other,
 }
 
 /// Like `std::print!`, but does not panic if the write fails.
@@ -43,35 +43,39 @@ macro_rules! eprintln {
 
 /// Implements the `print!` and `println!` macros.
 pub fn print(text: fmt::Arguments<'_>) {
-    if is_read() {
-        note(io::stdout().write_fmt(text));
+    if is_open() {
+        record_write(io::stdout().write_fmt(text));
     }
 }
 
 /// Implements the `eprintln!` macro.
 pub fn tell(text: fmt::Arguments<'_>) {
     let line = format!("{text}\n");
-    let _ = io::stderr().write_all(secret::hidden(&line).as_bytes());
+    let _ = io::stderr().write_all(secret::redact(&line).as_bytes());
 }
 
 /// Returns whether standard output still accepts output. A command that prints indefinitely must check this
 /// and stop.
-pub fn is_read() -> bool {
-    ENDED.get().is_none()
+pub fn is_open() -> bool {
+    FAILURE.get().is_none()
 }
 
 /// Flushes standard output and returns `code`, or [`exit::FILES`] if a write failed other than by a closed
 /// pipe.
 pub fn finish(code: ExitCode) -> ExitCode {
-    note(io::stdout().flush());
-    if ENDED.get() == Some(&Ended::Failed) { ExitCode::from(exit::FILES) } else { code }
+    record_write(io::stdout().flush());
+    if FAILURE.get() == Some(&StdoutFailure::Other) { ExitCode::from(exit::FILES) } else { code }
 }
 
 /// Records the first failed write, and reports it unless the cause is a closed pipe.
-pub fn note(printed: io::Result<()>) {
+pub fn record_write(printed: io::Result<()>) {
     let Err(error) = printed else { return };
-    let why = if error.kind() == io::ErrorKind::BrokenPipe { Ended::Unread } else { Ended::Failed };
-    if ENDED.set(why).is_ok() && why == Ended::Failed {
+    let why = if error.kind() == io::ErrorKind::BrokenPipe {
+        StdoutFailure::BrokenPipe
+    } else {
+        StdoutFailure::Other
+    };
+    if FAILURE.set(why).is_ok() && why == StdoutFailure::Other {
         crate::eprintln!("error: cannot write to standard output: {error}; what was printed is incomplete");
     }
 }

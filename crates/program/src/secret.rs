@@ -11,13 +11,13 @@ use wire::limits::{NAME_BYTES_MAX, TOKEN_CHARS_MAX};
 
 use crate::{
     folders,
-    text_file::{self, ReadError, text_of},
+    text_file::{self, ReadError, decode},
 };
 
 /// The maximum size of a token file: two bytes per character for UTF-16, plus a byte order mark and a line
 /// ending.
 const FILE_BYTES_MAX: u64 = 2 * TOKEN_CHARS_MAX as u64 + 16;
-const BEGINNING: &str = "quorate1.";
+const TOKEN_PREFIX: &str = "quorate1.";
 /// The number of characters shown of a secret: enough to distinguish two tokens.
 const SHOWN_CHARS: usize = 12;
 /// Characters that users and shells may put around a token.
@@ -27,18 +27,12 @@ const QUOTES: [char; 8] = ['"', '\'', '`', '“', '”', '‘', '’', '\u{feff}
 pub enum SecretError {
     /// The file or standard input cannot be read.
     #[error("cannot read the token from {}: {source}", path.display())]
-    Unreadable {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Unreadable { path: PathBuf, source: io::Error },
     #[error(
         "{} does not hold a token: {reason}; write into it only the line that `coordinator token` printed",
         path.display()
     )]
-    NoToken {
-        path: PathBuf,
-        reason: &'static str,
-    },
+    NoToken { path: PathBuf, reason: &'static str },
 }
 
 /// Resolves `given`: `@FILE` is the file's text, `-` is one line of standard input, and anything else is
@@ -48,17 +42,17 @@ pub enum SecretError {
 /// # Errors
 /// [`SecretError`] if the file or standard input is unreadable, empty, too long or not text.
 pub fn read(given: &str) -> Result<String, SecretError> {
-    let given = bare(given);
+    let given = unquote(given);
     let (path, bytes) = if given == "-" {
         (PathBuf::from("standard input"), read_line())
     } else if let Some(name) = given.strip_prefix('@') {
-        let path = folders::expanded(PathBuf::from(name));
-        let bytes = text_file::bytes_of(&path, FILE_BYTES_MAX);
+        let path = folders::expand_home(PathBuf::from(name));
+        let bytes = text_file::read_bytes(&path, FILE_BYTES_MAX);
         (path, bytes)
     } else {
-        return Ok(whole(given));
+        return Ok(rejoin_token(given));
     };
-    let text = match bytes.and_then(text_of) {
+    let text = match bytes.and_then(decode) {
         Ok(text) => text,
         Err(ReadError::System(source)) => return Err(SecretError::Unreadable { path, source }),
         Err(ReadError::TooLong { .. }) => {
@@ -66,9 +60,9 @@ pub fn read(given: &str) -> Result<String, SecretError> {
         }
         Err(ReadError::NotText(_)) => return Err(SecretError::NoToken { path, reason: "it is not text" }),
     };
-    match bare(&text) {
+    match unquote(&text) {
         "" => Err(SecretError::NoToken { path, reason: "it is empty" }),
-        text => Ok(whole(text)),
+        text => Ok(rejoin_token(text)),
     }
 }
 
@@ -83,46 +77,46 @@ fn read_line() -> Result<Vec<u8>, ReadError> {
     Ok(bytes)
 }
 
-fn bare(text: &str) -> &str {
+fn unquote(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || QUOTES.contains(&c))
 }
 
 /// If `text` is a token, removes everything but its visible ASCII characters. The token's checksum detects
 /// any other damage.
-fn whole(text: &str) -> String {
-    let is_token = text.to_ascii_lowercase().starts_with(BEGINNING);
+fn rejoin_token(text: &str) -> String {
+    let is_token = text.to_ascii_lowercase().starts_with(TOKEN_PREFIX);
     if is_token { text.chars().filter(char::is_ascii_graphic).collect() } else { text.to_owned() }
 }
 
 /// Returns a short prefix of a secret, followed by `…`.
-pub(crate) fn beginning(secret: &str) -> String {
+pub(crate) fn abbreviate(secret: &str) -> String {
     let shown = (secret.chars().count() / 4).min(SHOWN_CHARS);
     secret.chars().take(shown).chain(['…']).collect()
 }
 
 /// Replaces every token in `text` with its short prefix, including mistyped tokens.
-pub fn hidden(text: &str) -> Cow<'_, str> {
+pub fn redact(text: &str) -> Cow<'_, str> {
     let is_end = |c: char| c.is_whitespace() || QUOTES.contains(&c);
-    if !text.split(is_end).any(|word| secret_from(word).is_some()) {
+    if !text.split(is_end).any(|word| token_start(word).is_some()) {
         return Cow::Borrowed(text);
     }
-    let mut hidden = String::with_capacity(text.len());
+    let mut redacted = String::with_capacity(text.len());
     for word in text.split_inclusive(is_end) {
         let (word, end) = word.split_at(word.trim_end_matches(is_end).len());
-        match secret_from(word) {
-            Some(start) => hidden.extend([&word[..start], &beginning(&word[start..])]),
-            None => hidden.push_str(word),
+        match token_start(word) {
+            Some(start) => redacted.extend([&word[..start], &abbreviate(&word[start..])]),
+            None => redacted.push_str(word),
         }
-        hidden.push_str(end);
+        redacted.push_str(end);
     }
-    Cow::Owned(hidden)
+    Cow::Owned(redacted)
 }
 
 /// Returns the offset at which a token starts in `word`. A token with a missing or mistyped prefix is
 /// recognized by being long and almost entirely base32, unlike a path, a digest or an expression.
-fn secret_from(word: &str) -> Option<usize> {
+fn token_start(word: &str) -> Option<usize> {
     // ASCII lowercasing preserves byte offsets.
-    if let Some(start) = word.to_ascii_lowercase().find(BEGINNING) {
+    if let Some(start) = word.to_ascii_lowercase().find(TOKEN_PREFIX) {
         return (word.len() - start > 2 * SHOWN_CHARS).then_some(start);
     }
     let is_digit = |byte: &u8| matches!(byte, b'2'..=b'7');
@@ -160,17 +154,17 @@ mod tests {
             utf16(&line, u16::to_le_bytes),
             utf16(&line, u16::to_be_bytes),
         ] {
-            let text = text_of(bytes.clone()).expect("it is text");
-            assert_eq!(bare(&text), token, "{bytes:?}");
+            let text = decode(bytes.clone()).expect("it is text");
+            assert_eq!(unquote(&text), token, "{bytes:?}");
             // Also test the first line alone, as `read_line` would return it.
             let end = bytes.iter().position(|byte| *byte == b'\n').map_or(bytes.len(), |end| end + 1);
-            assert_eq!(bare(&text_of(bytes[..end].to_vec()).expect("it is text")), token, "{bytes:?}");
+            assert_eq!(unquote(&decode(bytes[..end].to_vec()).expect("it is text")), token, "{bytes:?}");
         }
-        assert!(text_of(b"\xff\xff".to_vec()).is_err());
+        assert!(decode(b"\xff\xff".to_vec()).is_err());
     }
 
     #[test]
-    fn a_token_that_was_broken_into_lines_is_whole_again() {
+    fn a_wrapped_token_is_rejoined() {
         let token = token();
         let broken = format!("\"{}\n {}\u{a0}\r\n{}\"\n", &token[..50], &token[50..90], &token[90..]);
         assert_eq!(read(&broken).expect("it is a token"), token);
@@ -178,11 +172,11 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_hidden_wherever_it_stands_and_however_it_was_mistyped() {
+    fn tokens_are_redacted_in_any_position_even_if_mistyped() {
         let token = token();
         let body = &token["quorate1.".len()..];
         let typos = token.replacen("gzd", "g0d", 2).replacen("wq", "é-", 1);
-        for told in [
+        for message in [
             format!("unexpected argument '{token}' found"),
             format!("--join={token}: no"),
             format!("the coordinator at \"{token}\""),
@@ -191,27 +185,27 @@ mod tests {
             format!("bad: q{}", &token[2..]),
             format!("bad: {}", token.to_uppercase()),
         ] {
-            let hidden = hidden(&told);
-            assert!(hidden.len() < 80 && hidden.contains('…'), "{hidden}");
+            let redacted = redact(&message);
+            assert!(redacted.len() < 80 && redacted.contains('…'), "{redacted}");
         }
-        assert_eq!(hidden(&format!("'{token}' is bad\n")), "'quorate1.mfr…' is bad\n");
+        assert_eq!(redact(&format!("'{token}' is bad\n")), "'quorate1.mfr…' is bad\n");
     }
 
     #[test]
-    fn what_is_no_token_stays_as_it_is() {
+    fn other_text_is_not_redacted() {
         let (digest, digits) = ("0123456789abcdef".repeat(4), "3".repeat(200));
         let path = format!("/srv/{}/state", "quorate2/worker".repeat(9));
         for text in
             ["quorate1.…", "with `quorate1.`; print", &digest, &digits, &path, "sqrt(2)*sqrt(3)==sqrt(6)"]
         {
-            assert_eq!(hidden(text), text);
+            assert_eq!(redact(text), text);
         }
     }
 
     proptest! {
         #[test]
         fn no_text_makes_the_redaction_panic(text in any::<String>()) {
-            let _ = hidden(&text);
+            let _ = redact(&text);
         }
     }
 }

@@ -14,7 +14,7 @@ pub(crate) struct Setting {
 
 /// The TOML type of a setting in the configuration file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum SettingType {
     Text,
     Number,
     Switch,
@@ -37,7 +37,7 @@ fn gather(command: &Command, settings: &mut Vec<Setting>) {
             settings.push(Setting { arg: arg.clone() });
         }
     }
-    command.get_subcommands().for_each(|below| gather(below, settings));
+    command.get_subcommands().for_each(|subcommand| gather(subcommand, settings));
 }
 
 impl Setting {
@@ -60,11 +60,11 @@ impl Setting {
         match self.arg.get_default_values().first() {
             Some(value) => Some(value.to_string_lossy().into_owned()),
             // Clap sets the default of a switch only when it parses the command line.
-            None => (self.kind() == Kind::Switch).then(|| "false".to_owned()),
+            None => (self.kind() == SettingType::Switch).then(|| "false".to_owned()),
         }
     }
 
-    pub(crate) fn kind(&self) -> Kind {
+    pub(crate) fn kind(&self) -> SettingType {
         let is = |id: TypeId| self.arg.get_value_parser().type_id() == id;
         let numbers = [
             TypeId::of::<num::NonZeroUsize>(),
@@ -77,9 +77,9 @@ impl Setting {
             TypeId::of::<u8>(),
         ];
         match () {
-            () if !self.arg.get_action().takes_values() => Kind::Switch,
-            () if numbers.into_iter().any(is) => Kind::Number,
-            () => Kind::Text,
+            () if !self.arg.get_action().takes_values() => SettingType::Switch,
+            () if numbers.into_iter().any(is) => SettingType::Number,
+            () => SettingType::Text,
         }
     }
 
@@ -87,17 +87,17 @@ impl Setting {
     ///
     /// An argument whose environment value is hidden in the help may hold a secret. An address, `-` and
     /// `@FILE` are not secret.
-    pub(crate) fn shown(&self, value: &str) -> String {
-        let is_told = value == "-" || value.starts_with('@') || parse_address(value).is_ok();
-        if self.arg.is_hide_env_values_set() && !is_told {
-            return secret::beginning(value);
+    pub(crate) fn display_value(&self, value: &str) -> String {
+        let is_public = value == "-" || value.starts_with('@') || parse_address(value).is_ok();
+        if self.arg.is_hide_env_values_set() && !is_public {
+            return secret::abbreviate(value);
         }
-        secret::hidden(value).into_owned()
+        secret::redact(value).into_owned()
     }
 
     /// Validates a value. An error holds the reason and a suggestion.
     pub(crate) fn check(&self, value: &str) -> Result<(), (String, String)> {
-        if self.kind() == Kind::Switch {
+        if self.kind() == SettingType::Switch {
             return Ok(());
         }
         // Clap cannot run one argument's parser directly, so build a command with only this argument.
@@ -125,15 +125,15 @@ pub(crate) fn with_defaults(command: Command, values: &BTreeMap<String, String>)
         Some(value) if arg.get_env().is_some() => arg.default_value(value.clone()),
         _ => arg,
     });
-    replaced.mut_subcommands(|below| with_defaults(below, values))
+    replaced.mut_subcommands(|subcommand| with_defaults(subcommand, values))
 }
 
 /// Makes the command ignore empty environment variables, except for `config`, where an empty value disables
 /// the file.
-pub(crate) fn without_empty(command: Command) -> Command {
-    let heard = command.mut_args(|arg| {
+pub(crate) fn ignore_empty_env(command: Command) -> Command {
+    let updated = command.mut_args(|arg| {
         let is_empty = arg.get_env().and_then(std::env::var_os).is_some_and(|value| value.is_empty());
         if is_empty && arg.get_id() != "config" { arg.env(None) } else { arg }
     });
-    heard.mut_subcommands(without_empty)
+    updated.mut_subcommands(ignore_empty_env)
 }

@@ -10,29 +10,29 @@ use clap::{
 };
 
 use crate::{
-    DEFAULT_CONFIG, exit,
-    file::{self, FileError, Place},
-    folders,
+    DEFAULT_CONFIG,
+    config_file::{self, ConfigLocation, FileError},
+    exit, folders,
     logging::{self, LogFormat},
-    output, secret, settings, table,
+    output, print_config, secret, settings,
 };
 
 /// The static description of a program.
 #[derive(Debug, Clone, Copy)]
-pub struct Program {
+pub struct ProgramInfo {
     /// The program's table in the configuration file: `coordinator` or `worker`.
     pub table: &'static str,
     /// The default log filter.
     pub log: &'static str,
     /// Returns the machine-dependent default for a setting's key.
-    pub computed: fn(&str) -> Option<String>,
+    pub computed_default: fn(&str) -> Option<String>,
 }
 
 // The arguments common to both programs. Not a doc comment, because clap would print that as the program's
 // description.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Settings and logs")]
-struct Shared {
+struct CommonArgs {
     /// The configuration file, or an empty string for none [default: quorate/config.toml in the user's
     /// configuration folder]
     #[arg(long, global = true, env = "QUORATE_CONFIG", value_name = "FILE")]
@@ -66,12 +66,12 @@ impl StartError {
     fn report(self) -> ExitCode {
         ExitCode::from(match self {
             Self::Usage(help) if !help.use_stderr() => {
-                output::note(help.print());
+                output::record_write(help.print());
                 exit::DONE
             }
             Self::Usage(error) => {
                 // Clap echoes the input, which may contain a misplaced token.
-                match secret::hidden(&error.render().to_string()) {
+                match secret::redact(&error.render().to_string()) {
                     // If standard error is closed, the error cannot be reported.
                     Cow::Borrowed(_) => drop(error.print()),
                     Cow::Owned(hidden) => crate::eprintln!("{}", hidden.trim_end()),
@@ -86,11 +86,11 @@ impl StartError {
     }
 }
 
-impl Program {
+impl ProgramInfo {
     /// Builds the complete clap command from the program's own arguments `A` and the common ones.
     pub fn command<A: CommandFactory>(&self) -> Command {
-        let command = Shared::augment_args(A::command()).after_help(exit::help());
-        with_home(command.mut_arg("log", |arg| arg.default_value(self.log)))
+        let command = CommonArgs::augment_args(A::command()).after_help(exit::help());
+        with_home_expansion(command.mut_arg("log", |arg| arg.default_value(self.log)))
     }
 
     /// Generates the shell completion script.
@@ -101,22 +101,22 @@ impl Program {
     }
 }
 
-/// Makes every path argument expand a leading `~`. See [`folders::expanded`].
-fn with_home(command: Command) -> Command {
+/// Makes every path argument expand a leading `~`. See [`folders::expand_home`].
+fn with_home_expansion(command: Command) -> Command {
     let command = command.mut_args(|arg| {
         if arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
-            arg.value_parser(PathBufValueParser::new().map(folders::expanded))
+            arg.value_parser(PathBufValueParser::new().map(folders::expand_home))
         } else {
             arg
         }
     });
-    command.mut_subcommands(with_home)
+    command.mut_subcommands(with_home_expansion)
 }
 
 /// Reads the command line, the environment and the configuration file, starts logging and calls `run` with
 /// the arguments. Skips `run` if the user only asked to print the configuration. Returns the exit code.
 pub fn run<A: CommandFactory + FromArgMatches>(
-    program: &Program,
+    program: &ProgramInfo,
     run: impl FnOnce(A) -> ExitCode,
 ) -> ExitCode {
     folders::keep_temporary_files_on_disk();
@@ -129,36 +129,36 @@ pub fn run<A: CommandFactory + FromArgMatches>(
 }
 
 fn start<A: CommandFactory + FromArgMatches>(
-    program: &Program,
+    program: &ProgramInfo,
     arguments: &[OsString],
 ) -> Result<Option<A>, StartError> {
     let command = program.command::<A>();
     // Printing the configuration needs no subcommand or required arguments.
-    let relaxed = relaxed(settings::without_empty(command.clone()));
+    let relaxed = relaxed(settings::ignore_empty_env(command.clone()));
     if let Ok(matches) = relaxed.try_get_matches_from(arguments) {
-        let shared = Shared::from_arg_matches(&matches)?;
-        if shared.print_default_config {
+        let common = CommonArgs::from_arg_matches(&matches)?;
+        if common.print_default_config {
             crate::print!("{DEFAULT_CONFIG}");
             return Ok(None);
         }
-        if shared.print_config {
-            print(program, &command, &matches, shared.config)?;
+        if common.print_config {
+            print_config(program, &command, &matches, common.config)?;
             return Ok(None);
         }
     }
     // Report usage errors and print help before reading the file.
-    let matches = settings::without_empty(command.clone()).try_get_matches_from(arguments);
+    let matches = settings::ignore_empty_env(command.clone()).try_get_matches_from(arguments);
     let matches = matches.map_err(|error| with_synonym(error, &command))?;
-    let place = place(Shared::from_arg_matches(&matches)?.config);
-    let matches = match file::read(&place, program.table, &settings::of(&command))? {
+    let location = config_location(CommonArgs::from_arg_matches(&matches)?.config);
+    let matches = match config_file::read(&location, program.table, &settings::of(&command))? {
         Some(file) => {
             let command = settings::with_defaults(command, &file.values);
-            settings::without_empty(command).try_get_matches_from(arguments)?
+            settings::ignore_empty_env(command).try_get_matches_from(arguments)?
         }
         None => matches,
     };
-    let shared = Shared::from_arg_matches(&matches)?;
-    logging::start(&shared.log, shared.log_format);
+    let common = CommonArgs::from_arg_matches(&matches)?;
+    logging::start(&common.log, common.log_format);
     Ok(Some(A::from_arg_matches(&matches)?))
 }
 
@@ -190,29 +190,33 @@ fn relaxed(command: Command) -> Command {
         .mut_subcommands(relaxed)
 }
 
-fn place(named: Option<OsString>) -> Place {
+fn config_location(named: Option<OsString>) -> ConfigLocation {
     match named {
-        Some(name) if name.is_empty() => Place::Nowhere,
-        Some(name) => Place::Named(folders::expanded(PathBuf::from(name))),
-        None => folders::config_file().map_or(Place::Nowhere, Place::Usual),
+        Some(name) if name.is_empty() => ConfigLocation::Disabled,
+        Some(name) => ConfigLocation::Explicit(folders::expand_home(PathBuf::from(name))),
+        None => folders::config_file().map_or(ConfigLocation::Disabled, ConfigLocation::Standard),
     }
 }
 
-fn print(
-    program: &Program,
+fn print_config(
+    program: &ProgramInfo,
     command: &Command,
     matches: &clap::ArgMatches,
     named: Option<OsString>,
 ) -> Result<(), FileError> {
-    let (settings, place) = (settings::of(command), place(named));
-    let file = file::read(&place, program.table, &settings)?;
-    let (path, told) = match (&place, &file) {
-        (Place::Named(path) | Place::Usual(path), Some(_)) => (Some(path), path.display().to_string()),
-        (Place::Named(path) | Place::Usual(path), None) => (None, format!("{} (not there)", path.display())),
-        (Place::Nowhere, _) => (None, "(none)".to_owned()),
+    let (settings, location) = (settings::of(command), config_location(named));
+    let file = config_file::read(&location, program.table, &settings)?;
+    let (path, label) = match (&location, &file) {
+        (ConfigLocation::Explicit(path) | ConfigLocation::Standard(path), Some(_)) => {
+            (Some(path), path.display().to_string())
+        }
+        (ConfigLocation::Explicit(path) | ConfigLocation::Standard(path), None) => {
+            (None, format!("{} (not there)", path.display()))
+        }
+        (ConfigLocation::Disabled, _) => (None, "(none)".to_owned()),
     };
     let both = path.map(PathBuf::as_path).zip(file.as_ref());
-    let table = table::render(&settings, matches, both, program.computed);
-    crate::print!("configuration file: {told}\n\n{table}");
+    let table = print_config::render(&settings, matches, both, program.computed_default);
+    crate::print!("configuration file: {label}\n\n{table}");
     Ok(())
 }

@@ -49,7 +49,7 @@ pub enum NotText {
 /// # Errors
 /// [`ReadError`] if the file is unreadable, too long or not text.
 pub fn read(path: &Path, limit: u64) -> Result<String, ReadError> {
-    text_of(bytes_of(path, limit)?)
+    decode(read_bytes(path, limit)?)
 }
 
 /// Like [`read`], for a stream of unknown size.
@@ -57,22 +57,22 @@ pub fn read(path: &Path, limit: u64) -> Result<String, ReadError> {
 /// # Errors
 /// As [`read`]. Reading stops once the limit is exceeded.
 pub fn read_from(input: impl Read, limit: u64) -> Result<String, ReadError> {
-    text_of(bytes_from(input, limit)?)
+    decode(bytes_from(input, limit)?)
 }
 
 /// Calls `parse` on `text`. If that fails, normalizes Unicode whitespace and tries again.
 ///
 /// # Errors
 /// Any error from `parse`.
-pub(crate) fn parsed<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -> Result<T, E> {
+pub(crate) fn parse_leniently<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -> Result<T, E> {
     parse(text).or_else(|error| {
-        let plain = typed::plain(text);
+        let plain = typed::normalize(text);
         if plain == text { Err(error) } else { parse(&plain) }
     })
 }
 
 /// Reads a file of at most `limit` bytes.
-pub(crate) fn bytes_of(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> {
+pub(crate) fn read_bytes(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> {
     let found = fs::metadata(path)?;
     if found.is_dir() {
         return Err(io::Error::new(io::ErrorKind::IsADirectory, "it is a folder; name the file in it").into());
@@ -91,7 +91,7 @@ fn bytes_from(input: impl Read, limit: u64) -> Result<Vec<u8>, ReadError> {
 
 /// Decodes UTF-8, or UTF-16 with a byte order mark as PowerShell's `>` writes it. Strips the mark and
 /// converts `\r\n` and `\r` to `\n`.
-pub(crate) fn text_of(bytes: Vec<u8>) -> Result<String, ReadError> {
+pub(crate) fn decode(bytes: Vec<u8>) -> Result<String, ReadError> {
     let wide = |unit: fn([u8; 2]) -> u16| {
         // Ignore a trailing odd byte, which remains when UTF-16 is read up to a `\n` byte.
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_the_same_however_it_was_saved() {
+    fn all_encodings_and_line_endings_decode_alike() {
         let text = "# café\n2 + 2 == 4\n\n3 + 3 == 6\n";
         let wide = |bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
             format!("\u{feff}{text}").encode_utf16().flat_map(bytes).collect()
@@ -139,20 +139,20 @@ mod tests {
             wide(u16::to_le_bytes),
             wide(u16::to_be_bytes),
         ] {
-            assert_eq!(text_of(bytes.clone()).expect("it is text"), text, "{bytes:?}");
+            assert_eq!(decode(bytes.clone()).expect("it is text"), text, "{bytes:?}");
         }
     }
 
     #[test]
-    fn what_is_no_text_says_where_and_what_to_do() {
-        for (bytes, says) in [
+    fn invalid_text_is_reported_with_position_and_remedy() {
+        for (bytes, expected) in [
             (&b"1 == 1\r\n# caf\xe9\n"[..], "line 2, after `# caf`"),
             (b"# caf\xe9\n", "line 1, after `# caf`); save it as UTF-8"),
             (b"2\0+\x002\0\n\0", "UTF-16"),
             (b"\xff\xfe\0\x002\0\0\0", "UTF-32"),
         ] {
-            let told = text_of(bytes.to_vec()).expect_err("it is no text").to_string();
-            assert!(told.contains(says), "{told}");
+            let message = decode(bytes.to_vec()).expect_err("it is no text").to_string();
+            assert!(message.contains(expected), "{message}");
         }
     }
 
@@ -162,8 +162,8 @@ mod tests {
         let path = folder.path().join("long");
         // A sparse file of 1 TiB, which would take hours to read.
         File::create(&path).and_then(|file| file.set_len(1 << 40)).expect("writable");
-        let told = read(&path, 1000).expect_err("it is too long").to_string();
-        assert_eq!(told, "has 1099511627776 bytes and the limit is 1000");
+        let message = read(&path, 1000).expect_err("it is too long").to_string();
+        assert_eq!(message, "has 1099511627776 bytes and the limit is 1000");
         assert!(matches!(
             read_from(io::repeat(b'1'), 1000),
             Err(ReadError::TooLong { bytes: None, limit: 1000 })

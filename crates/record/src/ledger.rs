@@ -11,7 +11,7 @@ use job::{
     JobFileErrors, JobSpec,
     answers::Version,
     plan::Plan,
-    policy::{Policy, Ways},
+    policy::{Policy, TaskCapabilities},
 };
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 use wire::{
@@ -20,16 +20,16 @@ use wire::{
     digest::Digest,
     domain::Engine,
     identity::NodeId,
+    ids::{JobId, TaskId},
     limits::LEDGER_ENTRY_BYTES_MAX,
     message::EngineIntroduction,
-    names::{JobId, TaskId},
     status::JobState,
     v1::{BrokenSeal, LocatedFault, Tested},
 };
 
 use crate::{
     agreed::Agreed,
-    rule::Bar,
+    rule::AcceptanceRule,
     standing::Quarantined,
     verdict::{Certificate, Verdict},
 };
@@ -38,14 +38,14 @@ use crate::{
 pub const LEDGER_VERSION: u32 = 1;
 
 /// A backward step of at least this size is taken to correct a wrong clock.
-const SET_RIGHT_MS: u64 = 24 * 60 * 60 * 1000;
+const CLOCK_CORRECTION_MS_MIN: u64 = 24 * 60 * 60 * 1000;
 
 /// Returns whether an entry dated `at_ms` may follow one dated `earlier_ms`. Small backward steps are clock
 /// adjustments and must not appear in the ledger. A large one is allowed, because it corrects a clock that
 /// was far ahead.
 #[must_use]
 pub fn may_follow(earlier_ms: u64, at_ms: u64) -> bool {
-    at_ms >= earlier_ms || earlier_ms - at_ms >= SET_RIGHT_MS
+    at_ms >= earlier_ms || earlier_ms - at_ms >= CLOCK_CORRECTION_MS_MIN
 }
 
 /// One leaf of the ledger's Merkle tree.
@@ -126,14 +126,14 @@ pub enum Record {
         job: JobId,
         index: u64,
         worker: NodeId,
-        topic: Topic,
+        topic: NoteTopic,
         text: String,
     },
 }
 
 /// The subject of a [`Record::Noted`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Topic {
+pub enum NoteTopic {
     /// Where the worker's outcome differs from the accepted one.
     Difference,
     /// Why the worker could not compute the task.
@@ -183,7 +183,7 @@ impl Submitted {
 
     /// Returns whether the job id matches the text, the file and the nonce.
     #[must_use]
-    pub fn is_sound(&self) -> bool {
+    pub fn has_valid_id(&self) -> bool {
         self.job == JobId::of_submission(&self.text, self.file, self.nonce)
     }
 
@@ -193,7 +193,7 @@ impl Submitted {
     /// [`JobFileErrors`] if the job file is invalid or the expression file is missing.
     pub fn plan(&self, file: Option<Arc<str>>) -> Result<(JobSpec, Plan), JobFileErrors> {
         let spec = JobSpec::parse_recorded(&self.text)?;
-        let plan = Plan::of_version(&spec, file, self.answers)?;
+        let plan = Plan::with_version(&spec, file, self.answers)?;
         Ok((spec, plan))
     }
 }
@@ -222,27 +222,27 @@ pub struct Decided {
     /// Set if the policy depends on how many formulas or engines could compute the task. The canonical
     /// encoding omits `None`, which also matches the records of earlier versions.
     #[serde(default)]
-    pub ways: Option<WaysThen>,
+    pub ways: Option<RecordedWays>,
 }
 
 /// The numbers of formulas and engines that could compute a task when it was decided. Later versions may have
 /// more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WaysThen {
+pub struct RecordedWays {
     pub formulas: usize,
     pub engines: usize,
 }
 
-impl WaysThen {
+impl RecordedWays {
     /// Returns whether the current version has more formulas or more engines.
     #[must_use]
-    pub fn are_fewer_than(self, today: Ways) -> bool {
+    pub fn are_fewer_than(self, today: TaskCapabilities) -> bool {
         self.formulas < today.formulas || self.engines < today.engines
     }
 }
 
-impl From<Ways> for WaysThen {
-    fn from(Ways { formulas, engines, .. }: Ways) -> Self {
+impl From<TaskCapabilities> for RecordedWays {
+    fn from(TaskCapabilities { formulas, engines, .. }: TaskCapabilities) -> Self {
         Self { formulas, engines }
     }
 }
@@ -263,9 +263,9 @@ impl Decided {
     /// Returns the rule that a digest had to meet under the job's policy. `today` is the current version's
     /// count of formulas and engines, which is used if the record has none.
     #[must_use]
-    pub fn bar(&self, policy: &Policy, today: Ways) -> Bar {
-        let WaysThen { formulas, engines } = self.ways.unwrap_or_else(|| today.into());
-        Bar::new(policy, self.quorum, Ways { formulas, engines, ..today })
+    pub fn acceptance_rule(&self, policy: &Policy, today: TaskCapabilities) -> AcceptanceRule {
+        let RecordedWays { formulas, engines } = self.ways.unwrap_or_else(|| today.into());
+        AcceptanceRule::new(policy, self.quorum, TaskCapabilities { formulas, engines, ..today })
     }
 }
 
@@ -302,7 +302,7 @@ impl Entry {
     pub fn to_bytes(&self) -> Vec<u8> {
         // A ballot with its path takes about 600 bytes.
         let ballots = if let Record::Decided(decided) = &self.record { decided.ballots.len() } else { 1 };
-        codec::encode_with_room(self, 128 + 640 * ballots)
+        codec::encode_with_capacity(self, 128 + 640 * ballots)
     }
 
     /// # Errors

@@ -6,9 +6,9 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use job::{policy::Policy, programs::RefusedRun};
 use serde::{Deserialize, Serialize};
-use wire::{audited::Audited, domain::FailureDomain, names::JobId, status::JobState};
+use wire::{audited::Audited, domain::FailureDomain, ids::JobId, status::JobState};
 
-use crate::state::{Members, Notes, TaskSet};
+use crate::state::{JobNotes, Members, TaskSet};
 
 /// The content of `report.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -141,7 +141,7 @@ pub struct ReportContext {
     pub over_ms: u64,
     /// Includes at least the workers that voted.
     pub members: Arc<Members>,
-    pub notes: Notes,
+    pub notes: JobNotes,
     /// When and why the value was removed.
     pub removed: Option<String>,
     pub outcomes: OutcomeFindings,
@@ -153,7 +153,8 @@ pub struct OutcomeFindings {
     /// The accepted tasks whose outcome no node has.
     pub lost: TaskSet,
     /// For each undecided task, where its two leading outcomes first differ.
-    pub partings: BTreeMap<u64, String>,
+    #[serde(rename = "partings")]
+    pub differences: BTreeMap<u64, String>,
     pub refused_runs: u64,
     pub first_refused: Vec<RefusedRun>,
 }

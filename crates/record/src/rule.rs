@@ -5,18 +5,18 @@
 //! plus the outstanding ballots, and their failure domains differ as the policy requires. If the policy
 //! requires audits, the digest must also pass them. Audits replace the majority once they have disqualified a
 //! prover, or if one worker computes alone: a minority that passes then beats a majority that fails.
-//! [`Hearing`] counts the audits.
+//! [`AuditTally`] counts the audits.
 
 use std::collections::BTreeSet;
 
-use job::policy::{AuditRule, Policy, Ways};
+use job::policy::{AuditRule, Policy, TaskCapabilities};
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId};
 
-use crate::audit::Hearing;
+use crate::audit::AuditTally;
 
 /// The conditions that a digest must meet to be accepted for one task.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Bar {
+pub struct AcceptanceRule {
     /// The number of distinct workers that must sign the digest.
     pub quorum: u32,
     /// The number of ballots by which the digest must lead if there is dissent. It is 1 unless a retired
@@ -38,18 +38,18 @@ pub enum Shortfall {
     #[error("{agreeing} ballots agree and {others} do not, and the job's policy asks for a larger lead")]
     NoLead { agreeing: u32, others: u32 },
     #[error("the ballots that agree show {values} of the {needed} values of {axis} that the policy asks for")]
-    Alike { axis: Axis, values: u32, needed: u32 },
+    NotDiverse { axis: Axis, values: u32, needed: u32 },
     #[error(
         "the answer did not pass the {needed} audits that the policy asks for, or more found it wrong than right"
     )]
     NotAudited { needed: u32 },
 }
 
-impl Bar {
+impl AcceptanceRule {
     /// Builds the rule for a task from the job's policy. `quorum` is at least the policy's. If every worker
     /// votes, it is more than half of them.
     #[must_use]
-    pub fn new(policy: &Policy, quorum: u32, ways: Ways) -> Self {
+    pub fn new(policy: &Policy, quorum: u32, ways: TaskCapabilities) -> Self {
         Self {
             lead: policy.retired.lead().map_or(1, |lead| lead.max(1)),
             spread: policy.distinct.iter().map(|axis| (*axis, values_needed(*axis, quorum, ways))).collect(),
@@ -77,22 +77,23 @@ impl Bar {
         open: u32,
     ) -> Result<Vec<&'b Ballot>, Shortfall> {
         let Some(rule) = self.audit else {
-            self.majority(digest, ballots.clone(), open)?;
+            self.check_majority(digest, ballots.clone(), open)?;
             return Ok(ballots.filter(|ballot| ballot.digest == *digest).collect());
         };
-        let hearing = Hearing::new(rule, ballots.clone(), audits.clone());
-        if !hearing.has_passed(digest) {
+        let audit_tally = AuditTally::new(rule, ballots.clone(), audits.clone());
+        if !audit_tally.has_passed(digest) {
             return Err(Shortfall::NotAudited { needed: rule.passes });
         }
-        let supporters = hearing.supporters(digest);
-        let is_for_it = |ballot: &&Ballot| ballot.digest == *digest && supporters.contains(&ballot.worker);
-        let winners: Vec<&Ballot> = ballots.clone().chain(audits).filter(is_for_it).collect();
-        if hearing.asks_for_majority() {
-            self.majority(digest, ballots, open)?;
+        let supporters = audit_tally.supporters(digest);
+        let is_supporting =
+            |ballot: &&Ballot| ballot.digest == *digest && supporters.contains(&ballot.worker);
+        let winners: Vec<&Ballot> = ballots.clone().chain(audits).filter(is_supporting).collect();
+        if audit_tally.needs_majority() {
+            self.check_majority(digest, ballots, open)?;
         } else if signers(&winners) < self.quorum {
             return Err(Shortfall::TooFew { agreeing: signers(&winners), quorum: self.quorum });
         } else {
-            self.differ(&winners.iter().copied())?;
+            self.check_diversity(&winners.iter().copied())?;
         }
         Ok(winners)
     }
@@ -102,7 +103,7 @@ impl Bar {
     ///
     /// # Errors
     /// The condition that the digest does not meet.
-    pub fn majority<'b>(
+    pub fn check_majority<'b>(
         &self,
         digest: &Digest,
         ballots: impl Iterator<Item = &'b Ballot> + Clone,
@@ -112,15 +113,15 @@ impl Bar {
         for ballot in ballots.clone() {
             *(if ballot.digest == *digest { &mut agreeing } else { &mut others }) += 1;
         }
-        self.outvotes(agreeing, others, open)?;
-        self.differ(&ballots.filter(|ballot| ballot.digest == *digest))
+        self.check_counts(agreeing, others, open)?;
+        self.check_diversity(&ballots.filter(|ballot| ballot.digest == *digest))
     }
 
     /// Checks that `agreeing` ballots win against `others` dissenting and `open` outstanding ballots.
     ///
     /// # Errors
     /// The condition that is not met.
-    pub fn outvotes(&self, agreeing: u32, others: u32, open: u32) -> Result<(), Shortfall> {
+    pub fn check_counts(&self, agreeing: u32, others: u32, open: u32) -> Result<(), Shortfall> {
         if agreeing >= self.needed(others, open) {
             return Ok(());
         }
@@ -145,13 +146,16 @@ impl Bar {
     ///
     /// # Errors
     /// The first axis with too few distinct values.
-    pub fn differ<'b>(&self, ballots: &(impl Iterator<Item = &'b Ballot> + Clone)) -> Result<(), Shortfall> {
+    pub fn check_diversity<'b>(
+        &self,
+        ballots: &(impl Iterator<Item = &'b Ballot> + Clone),
+    ) -> Result<(), Shortfall> {
         for &(axis, needed) in &self.spread {
-            let shown: BTreeSet<String> =
+            let distinct: BTreeSet<String> =
                 ballots.clone().map(|ballot| axis.value_in(&ballot.domain)).collect();
-            let values = count(shown.iter());
+            let values = count(distinct.iter());
             if values < needed {
-                return Err(Shortfall::Alike { axis, values, needed });
+                return Err(Shortfall::NotDiverse { axis, values, needed });
             }
         }
         Ok(())
@@ -160,7 +164,7 @@ impl Bar {
 
 /// Returns the number of distinct values that the winners must have on an axis: one per winner, but no more
 /// than the task has engines or formulas.
-fn values_needed(axis: Axis, quorum: u32, ways: Ways) -> u32 {
+fn values_needed(axis: Axis, quorum: u32, ways: TaskCapabilities) -> u32 {
     let at_most = |values: usize| quorum.min(u32::try_from(values).unwrap_or(u32::MAX));
     match axis {
         Axis::Operator | Axis::Device => quorum,

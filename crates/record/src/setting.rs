@@ -1,15 +1,15 @@
 //! Maps cluster settings to their keys. Settings are agreed values, so they survive restarts and elections.
 //! An empty value selects the default.
 
-use wire::{identity::NodeId, names::JobId};
+use wire::{identity::NodeId, ids::JobId};
 
-use crate::agreed::SETTINGS;
+use crate::agreed::SETTINGS_PREFIX;
 
 /// The value of an enabled boolean setting.
 pub const ON: &str = "yes";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Setting {
+pub enum ClusterSetting {
     /// The disk space limit for results.
     Keep,
     /// The scheduling weight of an operator's clients, keyed by [`account_name`].
@@ -20,11 +20,11 @@ pub enum Setting {
     Drained(NodeId),
 }
 
-impl Setting {
+impl ClusterSetting {
     /// Returns `None` if the key names no setting.
     #[must_use]
     pub fn of(key: &str) -> Option<Self> {
-        let name = key.strip_prefix(SETTINGS)?;
+        let name = key.strip_prefix(SETTINGS_PREFIX)?;
         match name.split_once('/') {
             None if name == "keep" => Some(Self::Keep),
             Some(("share", account)) => Some(Self::Share(account.to_owned())),
@@ -37,10 +37,10 @@ impl Setting {
     #[must_use]
     pub fn key(&self) -> String {
         match self {
-            Self::Keep => format!("{SETTINGS}keep"),
-            Self::Share(account) => format!("{SETTINGS}share/{account}"),
-            Self::Paused(job) => format!("{SETTINGS}paused/{job}"),
-            Self::Drained(worker) => format!("{SETTINGS}drained/{worker}"),
+            Self::Keep => format!("{SETTINGS_PREFIX}keep"),
+            Self::Share(account) => format!("{SETTINGS_PREFIX}share/{account}"),
+            Self::Paused(job) => format!("{SETTINGS_PREFIX}paused/{job}"),
+            Self::Drained(worker) => format!("{SETTINGS_PREFIX}drained/{worker}"),
         }
     }
 }

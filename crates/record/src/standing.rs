@@ -3,7 +3,7 @@
 //! The wording of its reasons is deliberately neutral: the cluster knows that answers differed, but not why.
 
 use serde::{Deserialize, Serialize};
-use wire::{domain::Engine, identity::NodeId, names::JobId};
+use wire::{domain::Engine, identity::NodeId, ids::JobId};
 
 pub use wire::v1::QuarantineReason;
 

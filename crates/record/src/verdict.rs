@@ -9,11 +9,11 @@ use wire::{
     codec::{self, DecodeError},
     digest::Digest,
     identity::NodeId,
+    ids::{JobId, TaskId},
     limits::CERTIFICATE_BYTES_MAX,
-    names::{JobId, TaskId},
 };
 
-use crate::rule::{Bar, Shortfall};
+use crate::rule::{AcceptanceRule, Shortfall};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -54,7 +54,7 @@ pub struct Certificate {
 
 /// Why a task's certificate is invalid.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-pub enum CertificateError {
+pub enum TaskCertificateError {
     #[error(transparent)]
     Decode(#[from] DecodeError),
     #[error(transparent)]
@@ -84,7 +84,7 @@ impl Certificate {
         let (mut winning, dissenting): (Vec<_>, Vec<_>) =
             ballots.partition(|signed| signed.ballot.digest == accepted);
         let (passes, rejections): (Vec<_>, Vec<_>) =
-            audits.partition(|signed| signed.ballot.is_for_its_outcome());
+            audits.partition(|signed| signed.ballot.supports_outcome());
         let mut vouching: BTreeSet<NodeId> = winning.iter().map(|signed| signed.ballot.worker).collect();
         for signed in passes.into_iter().filter(|signed| signed.ballot.digest == accepted) {
             if vouching.insert(signed.ballot.worker) {
@@ -103,8 +103,8 @@ impl Certificate {
     /// task. At least `quorum_min` distinct workers must agree, and they must be a majority.
     ///
     /// # Errors
-    /// [`CertificateError`] names the check that failed.
-    pub fn check(bytes: &[u8], quorum_min: u32) -> Result<Self, CertificateError> {
+    /// [`TaskCertificateError`] names the check that failed.
+    pub fn check(bytes: &[u8], quorum_min: u32) -> Result<Self, TaskCertificateError> {
         let certificate: Self = codec::decode("certificate", bytes, CERTIFICATE_BYTES_MAX)?;
         certificate.verify(quorum_min)?;
         Ok(certificate)
@@ -112,17 +112,17 @@ impl Certificate {
 
     /// Returns the provers whose outcome was rejected by at least `needed` distinct workers. Their ballots do
     /// not count.
-    fn struck(&self, needed: u32) -> Result<BTreeSet<NodeId>, CertificateError> {
+    fn disqualified(&self, needed: u32) -> Result<BTreeSet<NodeId>, TaskCertificateError> {
         let mut rejected: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
         for signed in &self.rejections {
             let Ballot { worker, replica, digest, audit, .. } = &signed.ballot;
             let about_this = (replica.job, replica.index, replica.task) == (self.job, self.index, self.task);
             let rejects = |audited: &&Audited| audited.rejection() == *digest && audited.prover != *worker;
             let Some(audited) = audit.as_ref().filter(rejects).filter(|_| about_this) else {
-                return Err(CertificateError::Foreign { worker: worker.short() });
+                return Err(TaskCertificateError::Foreign { worker: worker.short() });
             };
             if !signed.is_authentic() {
-                return Err(CertificateError::Signature { worker: worker.short() });
+                return Err(TaskCertificateError::Signature { worker: worker.short() });
             }
             rejected.entry(audited.prover).or_default().insert(*worker);
         }
@@ -133,8 +133,8 @@ impl Certificate {
     /// Like [`Certificate::check`], for a decoded certificate.
     ///
     /// # Errors
-    /// [`CertificateError`] names the check that failed.
-    pub fn verify(&self, quorum_min: u32) -> Result<(), CertificateError> {
+    /// [`TaskCertificateError`] names the check that failed.
+    pub fn verify(&self, quorum_min: u32) -> Result<(), TaskCertificateError> {
         let mut agreeing = BTreeSet::new();
         let mut against = BTreeSet::new();
         for (signed, wins) in
@@ -145,10 +145,10 @@ impl Certificate {
             let replica = ballot.replica;
             let about_this = (replica.job, replica.index, replica.task) == (self.job, self.index, self.task);
             if !about_this || (ballot.digest == self.accepted) != wins {
-                return Err(CertificateError::Foreign { worker: worker() });
+                return Err(TaskCertificateError::Foreign { worker: worker() });
             }
             if !signed.is_authentic() {
-                return Err(CertificateError::Signature { worker: worker() });
+                return Err(TaskCertificateError::Signature { worker: worker() });
             }
             if wins {
                 agreeing.insert(ballot.worker)
@@ -157,11 +157,11 @@ impl Certificate {
             };
         }
         let needed = self.quorum.max(quorum_min);
-        let struck = self.struck(needed)?;
-        against.retain(|worker| !struck.contains(worker));
+        let disqualified = self.disqualified(needed)?;
+        against.retain(|worker| !disqualified.contains(worker));
         let [agreeing, against] =
             [agreeing, against].map(|workers| u32::try_from(workers.len()).unwrap_or(u32::MAX));
-        Bar::of_quorum(needed).outvotes(agreeing, against, 0)?;
+        AcceptanceRule::of_quorum(needed).check_counts(agreeing, against, 0)?;
         Ok(())
     }
 }

@@ -4,10 +4,11 @@
 
 use std::sync::LazyLock;
 
-use job::drill::{Conduct, DRILLS, Drill};
+use job::drill::{DRILLS, Drill, DrillBehaviour};
 
 /// The conduct of each drill, in the order of `DRILLS`. Cached because every world looks it up frequently.
-static CONDUCTS: LazyLock<Vec<Conduct>> = LazyLock::new(|| DRILLS.iter().map(Drill::by_example).collect());
+static CONDUCTS: LazyLock<Vec<DrillBehaviour>> =
+    LazyLock::new(|| DRILLS.iter().map(Drill::example_behaviour).collect());
 
 /// What a worker does with its leases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,16 +51,16 @@ impl Behaviour {
             Self::Fails,
             Self::Withholds,
         ];
-        let shows = |place: &usize| CONDUCTS[*place].fault.is_none();
-        (0..DRILLS.len()).filter(shows).map(Self::Drill).chain(attacks).collect()
+        let is_included = |index: &usize| CONDUCTS[*index].fault.is_none();
+        (0..DRILLS.len()).filter(is_included).map(Self::Drill).chain(attacks).collect()
     }
 
     /// The drill's conduct, or the honest conduct for any other behaviour.
     #[must_use]
-    pub fn conduct(self) -> Conduct {
+    pub fn conduct(self) -> DrillBehaviour {
         match self {
-            Self::Drill(place) => CONDUCTS[place],
-            _ => Conduct::HONEST,
+            Self::Drill(index) => CONDUCTS[index],
+            _ => DrillBehaviour::HONEST,
         }
     }
 
@@ -68,7 +69,7 @@ impl Behaviour {
     pub fn name(self) -> &'static str {
         match self {
             Self::Honest => "honest",
-            Self::Drill(place) => DRILLS[place].told,
+            Self::Drill(index) => DRILLS[index].description,
             Self::LiesTogether => "lies together",
             Self::Pretends => "pretends to work",
             Self::Copies => "copies",
@@ -89,7 +90,7 @@ impl Behaviour {
 
 /// How a worker behaves as an auditor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AsAuditor {
+pub enum AuditorBehaviour {
     Honest,
     PassesAll,
     RejectsAll,
@@ -99,14 +100,14 @@ pub enum AsAuditor {
     SaysBoth,
 }
 
-impl AsAuditor {
+impl AuditorBehaviour {
     pub const ALL: [Self; 5] =
         [Self::Honest, Self::PassesAll, Self::RejectsAll, Self::Inverts, Self::SaysBoth];
 }
 
 /// What a worker delivers when its outcome is audited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AsProver {
+pub enum ProverBehaviour {
     /// Its outcome with a valid proof.
     Honest,
     /// Its outcome, with an invalid proof if a proof is required.
@@ -114,6 +115,6 @@ pub enum AsProver {
     Withholds,
 }
 
-impl AsProver {
+impl ProverBehaviour {
     pub const ALL: [Self; 3] = [Self::Honest, Self::GivesBadProof, Self::Withholds];
 }

@@ -9,13 +9,13 @@ use driver::Decider;
 use vote::{Config, Machine};
 
 use crate::{
-    chance::per_million,
     invariants::Violation,
     options::Options,
+    rng::per_million,
     scenario::Scenario,
     statistics::{ClusteredRate, binomial_tail},
-    story::Story,
-    world::{Counts, World, WorldReport},
+    transcript::SimTranscript,
+    world::{World, WorldCounts, WorldReport},
 };
 
 pub const TASKS_PER_WORLD: u32 = 64;
@@ -38,20 +38,20 @@ pub struct Totals {
     pub referendums: u64,
     /// Tasks in worlds with more faulty workers than the policy tolerates.
     pub beyond_bound: u64,
-    pub counts: Counts,
+    pub counts: WorldCounts,
     /// Wrong values that were accepted within the fault bound. Each one is a violation.
     pub wrong_within_bound: u64,
     /// Worlds that violated an invariant.
     pub violated: u64,
     /// The first few of the worlds that violated an invariant.
-    pub failures: Vec<Failure>,
+    pub failures: Vec<WorldFailure>,
     /// How often a wrong value was accepted.
     pub wrong_rate: ClusteredRate,
 }
 
 /// A world that violated an invariant.
 #[derive(Debug, Clone)]
-pub struct Failure {
+pub struct WorldFailure {
     pub seed: u64,
     pub tasks: u32,
     pub violation: Violation,
@@ -98,16 +98,16 @@ impl Campaign {
     pub fn run_next_with<D: Decider>(&mut self, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> bool {
         let Some((scenario, tasks)) = self.next_scenario() else { return false };
         let (report, _) = World::with_decider(scenario, make).run();
-        self.take(report, tasks);
+        self.accumulate(report, tasks);
         true
     }
 
     /// Like [`Campaign::run_next`], but also returns the scenario and a transcript of its rounds.
-    pub fn run_next_with_story(&mut self) -> Option<(Scenario, Story)> {
+    pub fn run_next_with_transcript(&mut self) -> Option<(Scenario, SimTranscript)> {
         let (scenario, tasks) = self.next_scenario()?;
-        let (report, story) = World::new(scenario.clone()).with_story().run();
-        self.take(report, tasks);
-        Some((scenario, story?))
+        let (report, transcript) = World::new(scenario.clone()).with_transcript().run();
+        self.accumulate(report, tasks);
+        Some((scenario, transcript?))
     }
 
     fn next_scenario(&self) -> Option<(Scenario, u32)> {
@@ -117,7 +117,7 @@ impl Campaign {
         (tasks > 0).then(|| (Scenario::draw(&self.options, seed, tasks), tasks))
     }
 
-    fn take(&mut self, report: WorldReport, tasks: u32) {
+    fn accumulate(&mut self, report: WorldReport, tasks: u32) {
         let totals = &mut self.totals;
         totals.worlds += 1;
         totals.referendums += report.tasks;
@@ -135,7 +135,7 @@ impl Campaign {
             totals.violated += 1;
             if totals.failures.len() < VIOLATIONS_KEPT_MAX {
                 let reproduced_by = reproduction(&self.options, report.seed, tasks);
-                totals.failures.push(Failure { seed: report.seed, tasks, violation, reproduced_by });
+                totals.failures.push(WorldFailure { seed: report.seed, tasks, violation, reproduced_by });
             }
         }
     }
@@ -167,7 +167,7 @@ pub fn reproduction(options: &Options, seed: u64, tasks: u32) -> String {
     command
 }
 
-impl Counts {
+impl WorldCounts {
     pub fn add(&mut self, other: &Self) {
         self.steps += other.steps;
         self.accepted += other.accepted;
@@ -195,7 +195,7 @@ impl Counts {
         self.takeovers += other.takeovers;
         self.replaced += other.replaced;
         self.deposed_leases += other.deposed_leases;
-        self.deposed_words += other.deposed_words;
+        self.deposed_confirmations += other.deposed_confirmations;
         self.records += other.records;
         self.syncs += other.syncs;
         self.records_lost += other.records_lost;

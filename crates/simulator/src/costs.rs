@@ -7,11 +7,11 @@
 use std::collections::BTreeSet;
 
 use job::policy::MAX_REPLICAS_DEFAULT;
-use record::state::standings::{Finding, Standings};
+use record::state::standings::{EngineEvidence, Standings};
 use wire::domain::Engine;
 
 use crate::{
-    chance::{Chance, Purpose},
+    rng::{RngStream, SimRng},
     values::node_id,
 };
 
@@ -95,16 +95,16 @@ impl Costs {
     }
 }
 
-struct Model {
+struct CostModel {
     experiment: Experiment,
-    chance: Chance,
+    rng: SimRng,
     standings: Standings,
     /// How many answers each worker gave.
     answers: Vec<u32>,
     /// The workers outside quarantine.
     active: Vec<u32>,
     /// The quarantined workers, ordered by the end of their quarantine.
-    resting: BTreeSet<(u64, u32)>,
+    quarantined: BTreeSet<(u64, u32)>,
     now_ms: u64,
     costs: Costs,
 }
@@ -112,13 +112,13 @@ struct Model {
 impl Experiment {
     #[must_use]
     pub fn run(self) -> Costs {
-        let mut model = Model {
+        let mut model = CostModel {
             experiment: self,
-            chance: Chance::new(self.seed, Purpose::Scenario),
+            rng: SimRng::new(self.seed, RngStream::Scenario),
             standings: Standings::default(),
             answers: vec![0; self.workers as usize],
             active: (0..self.workers).collect(),
-            resting: BTreeSet::new(),
+            quarantined: BTreeSet::new(),
             now_ms: 0,
             costs: Costs::default(),
         };
@@ -135,13 +135,13 @@ impl Experiment {
     }
 }
 
-impl Model {
+impl CostModel {
     fn advance(&mut self, now_ms: u64) {
         self.now_ms = now_ms;
-        while let Some(&(until_ms, worker)) = self.resting.first()
+        while let Some(&(until_ms, worker)) = self.quarantined.first()
             && until_ms <= now_ms
         {
-            self.resting.pop_first();
+            self.quarantined.pop_first();
             self.standings.readmit(node_id(worker), Engine::Cpu);
             self.active.push(worker);
         }
@@ -155,7 +155,7 @@ impl Model {
     fn draw(&mut self, asked: &mut Vec<u32>, work: f64) -> Option<u32> {
         self.active.iter().find(|worker| !asked.contains(worker))?;
         let drawn =
-            std::iter::from_fn(|| self.chance.pick(&self.active)).find(|worker| !asked.contains(worker))?;
+            std::iter::from_fn(|| self.rng.pick(&self.active)).find(|worker| !asked.contains(worker))?;
         asked.push(drawn);
         self.costs.work += work;
         Some(drawn)
@@ -166,7 +166,7 @@ impl Model {
         let mut faulty = workers.iter().filter(|worker| **worker < self.experiment.faulty);
         match self.experiment.lying {
             Lying::Always => true,
-            Lying::Rarely => self.chance.happens(10_000),
+            Lying::Rarely => self.rng.happens(10_000),
             Lying::OnceTrusted => faulty.all(|worker| self.answers[*worker as usize] >= TRUSTED_AFTER),
             Lying::WithMajority => 2 * faulty.count() > workers.len(),
         }
@@ -175,12 +175,17 @@ impl Model {
     fn note(&mut self, worker: u32, has_won: bool) {
         let id = node_id(worker);
         self.answers[worker as usize] += 1;
-        self.standings.note(id, Engine::Cpu, if has_won { Finding::Right } else { Finding::Wrong });
+        self.standings.note(
+            id,
+            Engine::Cpu,
+            if has_won { EngineEvidence::Right } else { EngineEvidence::Wrong },
+        );
         if !has_won
             && let Some(reason) =
-                self.standings.get(&id).and_then(|standing| standing.with(Engine::Cpu).fault())
+                self.standings.get(&id).and_then(|standing| standing.engine(Engine::Cpu).fault())
         {
-            self.resting.insert((self.standings.quarantine(id, Engine::Cpu, reason, self.now_ms), worker));
+            self.quarantined
+                .insert((self.standings.quarantine(id, Engine::Cpu, reason, self.now_ms), worker));
             self.active.retain(|other| *other != worker);
             if self.is_faulty(worker) {
                 self.costs.quarantines += 1;

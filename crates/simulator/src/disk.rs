@@ -3,11 +3,11 @@
 //! The disk accepts and syncs one batch at a time. A crash preserves the synced entries and a possibly empty
 //! prefix of the others, because the log is written in order and a torn entry is discarded.
 
-use driver::{Batch, Log};
+use driver::{CommitBatch, Log};
 use record::ledger::Entry;
 
 #[derive(Debug, Default)]
-pub struct Disk {
+pub struct SimDisk {
     entries: Vec<Entry>,
     /// The number of entries that survive any crash.
     synced: usize,
@@ -15,7 +15,7 @@ pub struct Disk {
     batches: u64,
 }
 
-impl Disk {
+impl SimDisk {
     /// The timestamp of the last entry, or 0 if the log is empty.
     #[must_use]
     pub fn last_ms(&self) -> u64 {
@@ -58,8 +58,8 @@ impl Disk {
     }
 }
 
-impl Log<()> for Disk {
-    fn append(&mut self, batch: Batch<()>) -> Result<(), Batch<()>> {
+impl Log<()> for SimDisk {
+    fn append(&mut self, batch: CommitBatch<()>) -> Result<(), CommitBatch<()>> {
         if self.synced < self.entries.len() {
             return Err(batch);
         }

@@ -4,7 +4,7 @@
 //! The coordinator is the real one (`quorate-driver`), and only its disk, its connections and the workers are
 //! simulated. A [`world`] is one simulated cluster, generated from a seed. The crate uses no clock, thread or
 //! system randomness, so the seed alone reproduces a failure. The [`invariants`] are checked at every step, a
-//! [`campaign`] runs many worlds and sums their results, and a [`story`] records each round for display.
+//! [`campaign`] runs many worlds and sums their results, and a [`transcript`] records each round for display.
 //!
 //! ```text
 //! coordinator simulate --nodes 7 --faulty 2 --rounds 3 --seed 42     each round in detail
@@ -35,7 +35,7 @@
 //!   more. The old leader may be unaware of the election and keep serving the workers that it can reach.
 //! - *The coordinator's clock* jumps.
 //!
-//! [`options::Faults`] selects the faults. Fault injection stops after one minute of simulated time, so the
+//! [`options::FaultLevel`] selects the faults. Fault injection stops after one minute of simulated time, so the
 //! world must then terminate.
 //!
 //! # How reliable a majority is
@@ -53,15 +53,15 @@
 
 pub mod behaviour;
 pub mod campaign;
-pub mod chance;
 pub mod costs;
 pub mod disk;
 pub mod invariants;
 pub mod network;
 pub mod options;
+pub mod rng;
 pub mod scenario;
 pub mod statistics;
-pub mod story;
+pub mod transcript;
 pub mod values;
 pub mod world;
 

@@ -9,7 +9,7 @@ pub const NODES_DRAWN_MAX: u32 = 12;
 
 /// Which faults are injected in addition to the faulty workers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Faults {
+pub enum FaultLevel {
     /// Every message arrives promptly, once and in order.
     None,
     /// Messages are lost, duplicated, delayed and reordered, and workers are partitioned in one or both
@@ -20,7 +20,7 @@ pub enum Faults {
     All,
 }
 
-impl Faults {
+impl FaultLevel {
     /// The name on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -53,10 +53,10 @@ pub struct Options {
     /// With `collude`, whether workers that are often wrong are quarantined, as they are in other worlds.
     /// Without quarantine, the rate of wrong verdicts is that of a plain majority vote.
     pub quarantine: bool,
-    /// The number of coordinators that share the ledger. If unset, it is chosen at random with `Faults::All`
+    /// The number of coordinators that share the ledger. If unset, it is chosen at random with `FaultLevel::All`
     /// and is 1 otherwise.
     pub coordinators: Option<u32>,
-    pub faults: Faults,
+    pub faults: FaultLevel,
 }
 
 impl Default for Options {
@@ -70,7 +70,7 @@ impl Default for Options {
             everybody: false,
             quarantine: false,
             coordinators: None,
-            faults: Faults::All,
+            faults: FaultLevel::All,
         }
     }
 }
@@ -90,26 +90,17 @@ pub fn tolerated_without_coordinator(nodes: u32) -> u32 {
 }
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
-pub enum OptionsFault {
+pub enum OptionsError {
     #[error("a world cannot have {0} nodes; use 1 to {NODES_MAX}")]
     Nodes(u32),
     #[error("{faulty} of {nodes} nodes cannot be faulty; use at most {nodes}, or more nodes")]
-    Faulty {
-        faulty: u32,
-        nodes: u32,
-    },
+    Faulty { faulty: u32, nodes: u32 },
     #[error("{nodes} nodes cannot survive {tolerate} faulty ones; use at most {}, or at least {} nodes", tolerated_with_coordinator(*nodes), tolerate.saturating_mul(2).saturating_add(1))]
-    Tolerate {
-        tolerate: u32,
-        nodes: u32,
-    },
+    Tolerate { tolerate: u32, nodes: u32 },
     #[error(
         "{replicas} replicas of a task need as many nodes, and there are {nodes}; use 1 to {nodes} replicas"
     )]
-    Replicas {
-        replicas: u32,
-        nodes: u32,
-    },
+    Replicas { replicas: u32, nodes: u32 },
     #[error("{0} coordinators cannot share a ledger; use 1 to {GROUP_MEMBERS_MAX}")]
     Coordinators(u32),
     #[error("a node cannot collude with probability {0}; use a number from 0 to 1")]
@@ -124,34 +115,34 @@ impl Options {
     /// Checks that the options are in range and consistent.
     ///
     /// # Errors
-    /// Returns an [`OptionsFault`] that names the problem and its remedy.
-    pub fn check(&self) -> Result<(), OptionsFault> {
+    /// Returns an [`OptionsError`] that names the problem and its remedy.
+    pub fn check(&self) -> Result<(), OptionsError> {
         if let Some(nodes) = self.nodes.filter(|nodes| !(1..=NODES_MAX).contains(nodes)) {
-            return Err(OptionsFault::Nodes(nodes));
+            return Err(OptionsError::Nodes(nodes));
         }
-        let nodes_most = self.nodes.unwrap_or(NODES_MAX);
-        if let Some(faulty) = self.faulty.filter(|faulty| *faulty > nodes_most) {
-            return Err(OptionsFault::Faulty { faulty, nodes: nodes_most });
+        let nodes_max = self.nodes.unwrap_or(NODES_MAX);
+        if let Some(faulty) = self.faulty.filter(|faulty| *faulty > nodes_max) {
+            return Err(OptionsError::Faulty { faulty, nodes: nodes_max });
         }
-        if let Some(tolerate) = self.tolerate.filter(|f| *f > tolerated_with_coordinator(nodes_most)) {
-            return Err(OptionsFault::Tolerate { tolerate, nodes: nodes_most });
+        if let Some(tolerate) = self.tolerate.filter(|f| *f > tolerated_with_coordinator(nodes_max)) {
+            return Err(OptionsError::Tolerate { tolerate, nodes: nodes_max });
         }
-        let replicas_most = nodes_most.min(REPLICAS_MAX);
-        if let Some(replicas) = self.replicas.filter(|replicas| !(1..=replicas_most).contains(replicas)) {
-            return Err(OptionsFault::Replicas { replicas, nodes: replicas_most });
+        let replicas_max = nodes_max.min(REPLICAS_MAX);
+        if let Some(replicas) = self.replicas.filter(|replicas| !(1..=replicas_max).contains(replicas)) {
+            return Err(OptionsError::Replicas { replicas, nodes: replicas_max });
         }
         let is_group = |count: u32| (1..=GROUP_MEMBERS_MAX).contains(&(count as usize));
         if let Some(count) = self.coordinators.filter(|count| !is_group(*count)) {
-            return Err(OptionsFault::Coordinators(count));
+            return Err(OptionsError::Coordinators(count));
         }
         if let Some(collude) = self.collude.filter(|probability| !(0.0..=1.0).contains(probability)) {
-            return Err(OptionsFault::Collude(collude));
+            return Err(OptionsError::Collude(collude));
         }
         if self.collude.is_some() && self.faulty.is_some() {
-            return Err(OptionsFault::FaultyAndCollude);
+            return Err(OptionsError::FaultyAndCollude);
         }
         match self.replicas {
-            Some(replicas) if self.everybody => Err(OptionsFault::ReplicasAndEverybody(replicas)),
+            Some(replicas) if self.everybody => Err(OptionsError::ReplicasAndEverybody(replicas)),
             _ => Ok(()),
         }
     }

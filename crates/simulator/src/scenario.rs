@@ -4,65 +4,65 @@
 //! can inspect or modify it.
 
 use job::policy::{Auditing, Electorate, Mode, Policy};
-use vote::liveness::Rhythm;
+use vote::liveness::LivenessConfig;
 use wire::domain::{Axis, Engine};
 
 use crate::{
-    behaviour::{AsAuditor, AsProver, Behaviour},
-    chance::{Chance, Purpose},
-    network::Weather,
-    options::{Faults, NODES_DRAWN_MAX, Options, tolerated_with_coordinator},
+    behaviour::{AuditorBehaviour, Behaviour, ProverBehaviour},
+    network::LinkConditions,
+    options::{FaultLevel, NODES_DRAWN_MAX, Options, tolerated_with_coordinator},
+    rng::{RngStream, SimRng},
 };
 
 pub const SECOND_US: u64 = 1_000_000;
 /// How long faults are injected. After that, the network heals and crashed workers restart.
-const TROUBLE_US: u64 = 60 * SECOND_US;
+const FAULT_PERIOD_US: u64 = 60 * SECOND_US;
 
 /// The probability that an eligible world has audits.
 const AUDITED_PER_MILLION: u32 = 150_000;
 
 /// The maximum skew between the clocks of coordinators: one hour.
-const CLOCKS_APART_MS_MAX: u64 = 3_600_000;
+const CLOCK_SKEW_MS_MAX: u64 = 3_600_000;
 
 const COORDINATOR_CRASHES_MAX: u64 = 6;
 
 /// The configuration of a simulated worker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Member {
+pub struct PlannedWorker {
     pub behaviour: Behaviour,
     pub operator: String,
     pub engine: Engine,
     /// Whether the worker applies and acknowledges corrections.
-    pub obeys: bool,
-    pub as_auditor: AsAuditor,
-    pub as_prover: AsProver,
+    pub accepts_corrections: bool,
+    pub as_auditor: AuditorBehaviour,
+    pub as_prover: ProverBehaviour,
 }
 
 /// A fault that is injected into a worker. Durations are in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mishap {
+pub enum WorkerFault {
     /// The worker loses everything but its stored outcomes, and restarts after this duration.
     Crash(u64),
     /// The worker does nothing for this duration.
     Stall(u64),
     /// The worker's link is partitioned for this duration, in the given direction or (`None`) in both.
-    CutOff(Option<crate::network::Direction>, u64),
+    Partition(Option<crate::network::Direction>, u64),
 }
 
 /// Whether engines that are often wrong are quarantined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Quarantines {
     /// As in production.
-    Kept,
+    Enabled,
     /// Used to observe votes with all workers taking part.
-    LeftOut,
+    Disabled,
 }
 
 /// A scheduled crash of the coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CoordinatorCrash {
     /// The number of actions that the coordinator performs between its start and this crash.
-    pub after_acts: u64,
+    pub after_actions: u64,
     /// The time until the restart.
     pub down_us: u64,
     /// Whether all unsynced entries are lost, instead of a random suffix.
@@ -73,7 +73,7 @@ pub struct CoordinatorCrash {
     pub lingers: bool,
     /// If set, this coordinator never returns and a replacement joins the group. The value is how far the
     /// replacement's clock is ahead of simulated time.
-    pub heir_ahead_ms: Option<u64>,
+    pub replacement_ahead_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,7 +89,7 @@ pub struct PlannedJob {
 pub struct Scenario {
     pub seed: u64,
     /// The workers, in the order in which they join.
-    pub members: Vec<Member>,
+    pub members: Vec<PlannedWorker>,
     /// The policy of every job.
     pub policy: Policy,
     /// Heavy tasks that each worker takes at once.
@@ -98,16 +98,16 @@ pub struct Scenario {
     pub jobs: Vec<PlannedJob>,
     /// Whether each job after the first is submitted when the previous one ends, instead of at its scheduled
     /// time.
-    pub in_turn: bool,
+    pub sequential: bool,
     /// Whether each task has two formulas.
     pub two_formulas: bool,
     /// Whether outcomes come with their ballots, instead of being fetched.
     pub inline_outcomes: bool,
     /// The minimum and maximum compute time.
     pub compute_us: (u64, u64),
-    pub weather: Weather,
+    pub conditions: LinkConditions,
     /// The worker faults, as time in microseconds, worker number and fault.
-    pub mishaps: Vec<(u64, u32, Mishap)>,
+    pub worker_faults: Vec<(u64, u32, WorkerFault)>,
     /// The minimum and maximum duration of a disk sync.
     pub sync_us: (u64, u64),
     /// The crashes in order. With several coordinators, another one may take over after each.
@@ -116,12 +116,12 @@ pub struct Scenario {
     /// coordinator.
     pub clocks_ahead_ms: Vec<u64>,
     /// `None` if failure detection is off.
-    pub rhythm: Option<Rhythm>,
+    pub liveness: Option<LivenessConfig>,
     /// Each jump of the coordinator's clock: its time in microseconds, and the clock's new lead over
     /// simulated time in milliseconds.
     pub clock_jumps: Vec<(u64, u64)>,
     /// When fault injection stops.
-    pub calm_us: u64,
+    pub faults_end_us: u64,
     pub quarantines: Quarantines,
 }
 
@@ -129,62 +129,62 @@ impl Scenario {
     /// Generates the scenario for `seed`, with `tasks` tasks in total.
     #[must_use]
     pub fn draw(options: &Options, seed: u64, tasks: u32) -> Self {
-        let chance = &mut Chance::new(seed, Purpose::Scenario);
-        let nodes = nodes(options, chance);
-        let tolerate = tolerate(options, nodes, chance);
-        let faulty = faulty(options, nodes, tolerate, chance);
-        let policy = policy(options, nodes, tolerate, faulty, chance);
-        let members = members(options, nodes, faulty, &policy, chance);
-        let troubled = options.faults != Faults::None;
-        let (shortest_us, longest_us) = match chance.among(0..=2) {
-            _ if !troubled => (1_000, 20_000),
+        let rng = &mut SimRng::new(seed, RngStream::Scenario);
+        let nodes = nodes(options, rng);
+        let tolerate = tolerate(options, nodes, rng);
+        let faulty = faulty(options, nodes, tolerate, rng);
+        let policy = policy(options, nodes, tolerate, faulty, rng);
+        let members = members(options, nodes, faulty, &policy, rng);
+        let has_faults = options.faults != FaultLevel::None;
+        let (shortest_us, longest_us) = match rng.in_range(0..=2) {
+            _ if !has_faults => (1_000, 20_000),
             0 => (100, 20_000),
             1 => (100_000, SECOND_US),
             _ => (SECOND_US, 8 * SECOND_US),
         };
-        let jobs = jobs(troubled, u64::from(tasks.max(1)), chance);
+        let jobs = jobs(has_faults, u64::from(tasks.max(1)), rng);
         let mut scenario = Self {
             seed,
             policy,
-            slots: chance.among_u32(1..=4),
+            slots: rng.in_range_u32(1..=4),
             jobs,
-            in_turn: false,
-            two_formulas: chance.happens(300_000),
-            inline_outcomes: !troubled || chance.happens(500_000),
+            sequential: false,
+            two_formulas: rng.happens(300_000),
+            inline_outcomes: !has_faults || rng.happens(500_000),
             compute_us: (shortest_us, longest_us),
-            weather: Weather::calm(),
-            mishaps: Vec::new(),
-            sync_us: if troubled { (100, 20_000) } else { (50, 500) },
+            conditions: LinkConditions::reliable(),
+            worker_faults: Vec::new(),
+            sync_us: if has_faults { (100, 20_000) } else { (50, 500) },
             coordinator_crashes: Vec::new(),
             clocks_ahead_ms: Vec::new(),
-            rhythm: None,
+            liveness: None,
             clock_jumps: Vec::new(),
-            calm_us: if troubled { TROUBLE_US } else { 0 },
+            faults_end_us: if has_faults { FAULT_PERIOD_US } else { 0 },
             quarantines: if options.collude.is_none() || options.quarantine {
-                Quarantines::Kept
+                Quarantines::Enabled
             } else {
-                Quarantines::LeftOut
+                Quarantines::Disabled
             },
             members,
         };
-        scenario.draw_weather(options.faults, chance);
-        scenario.draw_mishaps(options.faults, chance);
-        if troubled && chance.happens(500_000) {
-            scenario.rhythm = Some(Rhythm::new(chance.among(1_000..=5_000), 8));
+        scenario.draw_conditions(options.faults, rng);
+        scenario.draw_worker_faults(options.faults, rng);
+        if has_faults && rng.happens(500_000) {
+            scenario.liveness = Some(LivenessConfig::new(rng.in_range(1_000..=5_000), 8));
         }
-        if options.faults == Faults::All {
-            scenario.draw_coordinator_crashes(chance);
+        if options.faults == FaultLevel::All {
+            scenario.draw_coordinator_crashes(rng);
         }
         // Drawn after the choices above, so that audits do not change them for a given seed.
-        if options.replicas.is_none() && chance.happens(AUDITED_PER_MILLION) {
-            scenario.draw_audits(chance);
+        if options.replicas.is_none() && rng.happens(AUDITED_PER_MILLION) {
+            scenario.draw_audits(rng);
         }
         let count = options.coordinators.unwrap_or_else(|| match options.faults {
-            Faults::All => chance.pick(&[1, 1, 3, 5]).unwrap_or(1),
+            FaultLevel::All => rng.pick(&[1, 1, 3, 5]).unwrap_or(1),
             _ => 1,
         });
         if count > 1 {
-            scenario.draw_coordinators(count, chance);
+            scenario.draw_coordinators(count, rng);
         }
         scenario
     }
@@ -199,9 +199,9 @@ impl Scenario {
     pub fn in_rounds(mut self) -> Self {
         let tasks = self.tasks();
         self.jobs = (0..tasks).map(|_| PlannedJob { at_us: 0, tasks: 1 }).collect();
-        self.in_turn = true;
+        self.sequential = true;
         // Rounds display the votes, so every worker must stay in them.
-        self.quarantines = Quarantines::LeftOut;
+        self.quarantines = Quarantines::Disabled;
         self
     }
 
@@ -260,14 +260,14 @@ impl Scenario {
     }
 
     /// Adds audits to the policy if there are enough honest workers to perform them.
-    fn draw_audits(&mut self, chance: &mut Chance) {
+    fn draw_audits(&mut self, rng: &mut SimRng) {
         let honest = self.nodes() - self.faulty();
         let policy = &mut self.policy;
         if policy.electorate != Electorate::Sample || honest <= policy.quorum {
             return;
         }
         let compares_ways = policy.distinct.iter().any(|axis| matches!(axis, Axis::Formula | Axis::Engine));
-        let (mode, audit) = if policy.quorum >= 2 && !compares_ways && chance.happens(500_000) {
+        let (mode, audit) = if policy.quorum >= 2 && !compares_ways && rng.happens(500_000) {
             (Mode::Audited, 0)
         } else {
             (Mode::Replicated, 1)
@@ -277,96 +277,96 @@ impl Scenario {
         }
         policy.auditing = Auditing { mode, audit };
         for member in self.members.iter_mut().filter(|member| member.behaviour.is_faulty()) {
-            member.as_auditor = chance.pick(&AsAuditor::ALL).unwrap_or(AsAuditor::Honest);
-            member.as_prover = chance.pick(&AsProver::ALL).unwrap_or(AsProver::Honest);
+            member.as_auditor = rng.pick(&AuditorBehaviour::ALL).unwrap_or(AuditorBehaviour::Honest);
+            member.as_prover = rng.pick(&ProverBehaviour::ALL).unwrap_or(ProverBehaviour::Honest);
         }
     }
 
     /// Most crashes come soon after a start, when the coordinator is busiest, and a few come late.
-    fn draw_coordinator_crashes(&mut self, chance: &mut Chance) {
-        for _ in 0..chance.among(0..=COORDINATOR_CRASHES_MAX) {
-            let magnitude = chance.among(0..=10);
+    fn draw_coordinator_crashes(&mut self, rng: &mut SimRng) {
+        for _ in 0..rng.in_range(0..=COORDINATOR_CRASHES_MAX) {
+            let magnitude = rng.in_range(0..=10);
             self.coordinator_crashes.push(CoordinatorCrash {
-                after_acts: chance.among(0..=1 << magnitude),
-                down_us: chance.among(10_000..=3 * SECOND_US),
-                loses_all: chance.happens(500_000),
-                outcomes_kept_per_million: chance.pick(&[0, 500_000, 1_000_000]).unwrap_or(0),
+                after_actions: rng.in_range(0..=1 << magnitude),
+                down_us: rng.in_range(10_000..=3 * SECOND_US),
+                loses_all: rng.happens(500_000),
+                outcomes_kept_per_million: rng.pick(&[0, 500_000, 1_000_000]).unwrap_or(0),
                 lingers: false,
-                heir_ahead_ms: None,
+                replacement_ahead_ms: None,
             });
         }
     }
 
     /// Sets up `count` coordinators, each with its own clock, and ensures at least one crash so that an
     /// election occurs.
-    fn draw_coordinators(&mut self, count: u32, chance: &mut Chance) {
+    fn draw_coordinators(&mut self, count: u32, rng: &mut SimRng) {
         while self.coordinator_crashes.is_empty() {
-            self.draw_coordinator_crashes(chance);
+            self.draw_coordinator_crashes(rng);
         }
-        self.clocks_ahead_ms = (0..count).map(|_| chance.among(0..=CLOCKS_APART_MS_MAX)).collect();
+        self.clocks_ahead_ms = (0..count).map(|_| rng.in_range(0..=CLOCK_SKEW_MS_MAX)).collect();
         for crash in &mut self.coordinator_crashes {
-            crash.lingers = chance.happens(700_000);
+            crash.lingers = rng.happens(700_000);
             // Two survivors can admit a replacement, but one survivor out of two cannot.
-            crash.heir_ahead_ms =
-                (count > 2 && chance.happens(300_000)).then(|| chance.among(0..=CLOCKS_APART_MS_MAX));
+            crash.replacement_ahead_ms =
+                (count > 2 && rng.happens(300_000)).then(|| rng.in_range(0..=CLOCK_SKEW_MS_MAX));
         }
     }
 
-    fn draw_weather(&mut self, faults: Faults, chance: &mut Chance) {
-        if faults == Faults::None {
+    fn draw_conditions(&mut self, faults: FaultLevel, rng: &mut SimRng) {
+        if faults == FaultLevel::None {
             return;
         }
-        let mut sometimes = |most: u32| if chance.happens(600_000) { chance.among_u32(0..=most) } else { 0 };
-        let (lost_per_million, doubled_per_million) = (sometimes(10_000), sometimes(100_000));
-        let shortest_us = chance.among(50..=20_000);
-        self.weather = Weather {
+        let mut sometimes = |most: u32| if rng.happens(600_000) { rng.in_range_u32(0..=most) } else { 0 };
+        let (lost_per_million, duplicated_per_million) = (sometimes(10_000), sometimes(100_000));
+        let shortest_us = rng.in_range(50..=20_000);
+        self.conditions = LinkConditions {
             lost_per_million,
-            doubled_per_million,
-            delay_us: (shortest_us, shortest_us * chance.among(1..=50)),
-            reorders: chance.happens(500_000),
+            duplicated_per_million,
+            delay_us: (shortest_us, shortest_us * rng.in_range(1..=50)),
+            reorders: rng.happens(500_000),
             // Well below the lease duration, so that a disconnection is noticed before a lease expires.
-            silence_us: self.policy.lease_ms * 1000 / 4,
+            idle_timeout_us: self.policy.lease_ms * 1000 / 4,
         };
     }
 
-    fn draw_mishaps(&mut self, faults: Faults, chance: &mut Chance) {
+    fn draw_worker_faults(&mut self, faults: FaultLevel, rng: &mut SimRng) {
         let lease_us = self.policy.lease_ms * 1000;
         let workers = u64::try_from(self.members.len()).unwrap_or(1);
-        let mut add = |kind: fn(&mut Chance, u64) -> Mishap, most: u64, chance: &mut Chance| {
-            for _ in 0..chance.among(0..=most) {
-                let at_us = chance.among(0..=TROUBLE_US);
-                let worker = u32::try_from(chance.among(0..=workers - 1)).unwrap_or(0);
-                self.mishaps.push((at_us, worker, kind(chance, lease_us)));
+        let mut add = |kind: fn(&mut SimRng, u64) -> WorkerFault, most: u64, rng: &mut SimRng| {
+            for _ in 0..rng.in_range(0..=most) {
+                let at_us = rng.in_range(0..=FAULT_PERIOD_US);
+                let worker = u32::try_from(rng.in_range(0..=workers - 1)).unwrap_or(0);
+                self.worker_faults.push((at_us, worker, kind(rng, lease_us)));
             }
         };
-        if faults == Faults::None {
+        if faults == FaultLevel::None {
             return;
         }
-        let cut_off = |chance: &mut Chance, _| {
+        let cut_off = |rng: &mut SimRng, _| {
             use crate::network::Direction;
-            let direction = chance.pick(&[None, Some(Direction::ToWorker), Some(Direction::ToCoordinator)]);
-            Mishap::CutOff(direction.flatten(), chance.among(1..=TROUBLE_US / 3))
+            let direction = rng.pick(&[None, Some(Direction::ToWorker), Some(Direction::ToCoordinator)]);
+            WorkerFault::Partition(direction.flatten(), rng.in_range(1..=FAULT_PERIOD_US / 3))
         };
-        add(cut_off, 3, chance);
-        if faults == Faults::All {
-            add(|chance, _| Mishap::Crash(chance.among(1..=TROUBLE_US / 2)), 4, chance);
-            add(|chance, lease_us| Mishap::Stall(chance.among(1..=lease_us * 2)), 3, chance);
-            for _ in 0..chance.among(0..=2) {
-                self.clock_jumps.push((chance.among(0..=TROUBLE_US), chance.among(0..=120_000)));
+        add(cut_off, 3, rng);
+        if faults == FaultLevel::All {
+            add(|rng, _| WorkerFault::Crash(rng.in_range(1..=FAULT_PERIOD_US / 2)), 4, rng);
+            add(|rng, lease_us| WorkerFault::Stall(rng.in_range(1..=lease_us * 2)), 3, rng);
+            for _ in 0..rng.in_range(0..=2) {
+                self.clock_jumps.push((rng.in_range(0..=FAULT_PERIOD_US), rng.in_range(0..=120_000)));
             }
         }
-        self.mishaps.sort_by_key(|(at_us, worker, _)| (*at_us, *worker));
+        self.worker_faults.sort_by_key(|(at_us, worker, _)| (*at_us, *worker));
         self.clock_jumps.sort_unstable();
     }
 }
 
 /// Splits the tasks over up to four jobs, which are submitted while faults are being injected.
-fn jobs(troubled: bool, tasks: u64, chance: &mut Chance) -> Vec<PlannedJob> {
-    if !troubled {
+fn jobs(has_faults: bool, tasks: u64, rng: &mut SimRng) -> Vec<PlannedJob> {
+    if !has_faults {
         return vec![PlannedJob { at_us: 0, tasks }];
     }
-    let count = chance.among(1..=4);
-    let mut times: Vec<u64> = (0..count).map(|_| chance.among(0..=TROUBLE_US / 2)).collect();
+    let count = rng.in_range(1..=4);
+    let mut times: Vec<u64> = (0..count).map(|_| rng.in_range(0..=FAULT_PERIOD_US / 2)).collect();
     times.sort_unstable();
     let share = tasks.div_ceil(count);
     let tasks_of = |number: u64| share.min(tasks.saturating_sub(number * share));
@@ -374,7 +374,7 @@ fn jobs(troubled: bool, tasks: u64, chance: &mut Chance) -> Vec<PlannedJob> {
     jobs.filter(|job| job.tasks > 0).collect()
 }
 
-fn nodes(options: &Options, chance: &mut Chance) -> u32 {
+fn nodes(options: &Options, rng: &mut SimRng) -> u32 {
     let least = [
         3,
         options.faulty.unwrap_or(0),
@@ -385,32 +385,32 @@ fn nodes(options: &Options, chance: &mut Chance) -> u32 {
     match options.nodes {
         Some(nodes) => nodes,
         None if options.collude.is_some() => least.max(30),
-        None => chance.among_u32(least..=least.max(NODES_DRAWN_MAX)),
+        None => rng.in_range_u32(least..=least.max(NODES_DRAWN_MAX)),
     }
 }
 
-fn tolerate(options: &Options, nodes: u32, chance: &mut Chance) -> u32 {
+fn tolerate(options: &Options, nodes: u32, rng: &mut SimRng) -> u32 {
     let most = tolerated_with_coordinator(nodes);
     match (options.tolerate, options.faulty) {
         (Some(tolerate), _) => tolerate,
         (None, Some(faulty)) => faulty.min(most),
-        (None, None) => chance.among_u32(0..=most.min(4)),
+        (None, None) => rng.in_range_u32(0..=most.min(4)),
     }
 }
 
-fn faulty(options: &Options, nodes: u32, tolerate: u32, chance: &mut Chance) -> u32 {
+fn faulty(options: &Options, nodes: u32, tolerate: u32, rng: &mut SimRng) -> u32 {
     if let Some(probability) = options.collude {
         // Parts per million are precise enough for a comparison with percentages.
-        let per_million = crate::chance::per_million(probability);
-        return u32::try_from((0..nodes).filter(|_| chance.happens(per_million)).count()).unwrap_or(nodes);
+        let per_million = crate::rng::per_million(probability);
+        return u32::try_from((0..nodes).filter(|_| rng.happens(per_million)).count()).unwrap_or(nodes);
     }
-    options.faulty.unwrap_or_else(|| chance.among_u32(0..=tolerate))
+    options.faulty.unwrap_or_else(|| rng.in_range_u32(0..=tolerate))
 }
 
-fn policy(options: &Options, nodes: u32, tolerate: u32, faulty: u32, chance: &mut Chance) -> Policy {
+fn policy(options: &Options, nodes: u32, tolerate: u32, faulty: u32, rng: &mut SimRng) -> Policy {
     let mut policy = Policy::tolerating(tolerate);
     // Even the shortest of these leases outlasts the longest computation.
-    policy.lease_ms = chance.among(10_000..=60_000);
+    policy.lease_ms = rng.in_range(10_000..=60_000);
     if let Some(replicas) = options.replicas {
         policy.quorum = replicas / 2 + 1;
         policy.replicas = replicas;
@@ -418,43 +418,49 @@ fn policy(options: &Options, nodes: u32, tolerate: u32, faulty: u32, chance: &mu
         policy.tolerate = tolerate.min(replicas.saturating_sub(1) / 2);
         return policy;
     }
-    if options.everybody || chance.happens(250_000) {
+    if options.everybody || rng.happens(250_000) {
         policy.electorate = Electorate::All;
         return policy;
     }
     let more = nodes - policy.replicas.min(nodes);
-    policy.replicas += chance.among_u32(0..=more.min(2));
-    policy.max_replicas = policy.replicas + chance.among_u32(0..=6);
+    policy.replicas += rng.in_range_u32(0..=more.min(2));
+    policy.max_replicas = policy.replicas + rng.in_range_u32(0..=6);
     policy.max_replicas = policy.max_replicas.max(policy.quorum + faulty);
-    if policy.quorum >= 2 && chance.happens(250_000) {
+    if policy.quorum >= 2 && rng.happens(250_000) {
         policy.distinct = vec![Axis::Operator];
     }
     policy
 }
 
-fn members(options: &Options, nodes: u32, faulty: u32, policy: &Policy, chance: &mut Chance) -> Vec<Member> {
+fn members(
+    options: &Options,
+    nodes: u32,
+    faulty: u32,
+    policy: &Policy,
+    rng: &mut SimRng,
+) -> Vec<PlannedWorker> {
     let mut faulty_first: Vec<bool> = (0..nodes).map(|number| number < faulty).collect();
     // Colluders join consecutively, as they would to get seats on the same tasks. The machine's random
     // assignment must defeat that.
     if options.collude.is_none() {
-        chance.shuffle(&mut faulty_first);
+        rng.shuffle(&mut faulty_first);
     }
-    let all_lie_together = options.collude.is_some() || chance.happens(250_000);
-    let own_operators = policy.distinct.contains(&Axis::Operator) || chance.happens(500_000);
-    let operators = if own_operators { nodes } else { chance.among_u32(1..=nodes) };
+    let all_lie_together = options.collude.is_some() || rng.happens(250_000);
+    let own_operators = policy.distinct.contains(&Axis::Operator) || rng.happens(500_000);
+    let operators = if own_operators { nodes } else { rng.in_range_u32(1..=nodes) };
     let faulty_ways = Behaviour::faulty();
-    let kind = |is_faulty: bool, chance: &mut Chance| match is_faulty {
+    let kind = |is_faulty: bool, rng: &mut SimRng| match is_faulty {
         false => Behaviour::Honest,
         true if all_lie_together => Behaviour::LiesTogether,
-        true => chance.pick(&faulty_ways).unwrap_or(Behaviour::LiesTogether),
+        true => rng.pick(&faulty_ways).unwrap_or(Behaviour::LiesTogether),
     };
-    let member = |(number, is_faulty): (u32, bool)| Member {
-        behaviour: kind(is_faulty, chance),
+    let member = |(number, is_faulty): (u32, bool)| PlannedWorker {
+        behaviour: kind(is_faulty, rng),
         operator: format!("operator {}", number % operators + 1),
-        engine: if chance.happens(300_000) { Engine::Gpu } else { Engine::Cpu },
-        obeys: !is_faulty || chance.happens(700_000),
-        as_auditor: AsAuditor::Honest,
-        as_prover: AsProver::Honest,
+        engine: if rng.happens(300_000) { Engine::Gpu } else { Engine::Cpu },
+        accepts_corrections: !is_faulty || rng.happens(700_000),
+        as_auditor: AuditorBehaviour::Honest,
+        as_prover: ProverBehaviour::Honest,
     };
     (0..nodes).zip(faulty_first).map(member).collect()
 }

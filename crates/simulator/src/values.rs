@@ -7,7 +7,7 @@
 use wire::{
     digest::Digest,
     identity::NodeId,
-    names::{JobId, TaskId},
+    ids::{JobId, TaskId},
 };
 
 #[must_use]

@@ -17,7 +17,7 @@ use wire::message::BlobName;
 pub use self::{
     fetch::{BlobError, PartialBlob, fetch},
     head::fetch_head,
-    serve::{Blob, BlobSource, ServeError, serve},
+    serve::{Blob, BlobSource, ServeBlobError, serve},
     store::BlobStore,
 };
 

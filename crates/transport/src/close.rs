@@ -105,7 +105,7 @@ impl From<quinn::ConnectionError> for ConnectionLost {
 }
 
 /// Truncates `text` to at most [`TEXT_BYTES_MAX`] bytes at a character boundary.
-pub(crate) fn shortened(text: &str) -> &str {
+pub(crate) fn truncated(text: &str) -> &str {
     &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]
 }
 
@@ -133,9 +133,7 @@ pub enum StreamError {
         "a frame of {length_bytes} bytes cannot be sent, the limit is {} bytes; send it as a blob",
         wire::limits::FRAME_BYTES_MAX
     )]
-    OwnFrameTooLong {
-        length_bytes: usize,
-    },
+    OwnFrameTooLong { length_bytes: usize },
 }
 
 impl From<WriteError> for StreamError {

@@ -53,7 +53,7 @@ pub struct ConnectionConfig {
 impl ConnectionConfig {
     /// Returns the default configuration with these certificates.
     #[must_use]
-    pub fn showing(certificates: Option<CertificateFiles>) -> Self {
+    pub fn with_certificates(certificates: Option<CertificateFiles>) -> Self {
         Self { certificates, ..Self::default() }
     }
 }
@@ -109,7 +109,7 @@ pub struct ListenerConfig {
     /// are in progress, a peer must validate its address first.
     pub handshakes_max: usize,
     /// How long a handshake may hold its slot while other peers wait: a few round trips to a distant peer.
-    pub handshake_turn: Duration,
+    pub handshake_time_slice: Duration,
     /// The maximum number of connections. Further peers are refused with the reason that the listener is
     /// full.
     pub connections_max: usize,
@@ -135,7 +135,7 @@ impl Default for ListenerConfig {
             },
             handshake_timeout: Duration::from_secs(10),
             handshakes_max: 64,
-            handshake_turn: Duration::from_millis(500),
+            handshake_time_slice: Duration::from_millis(500),
             connections_max: WORKERS_MAX + CLIENTS_MAX,
         }
     }

@@ -25,9 +25,9 @@ use crate::{
     close::{CloseCode, ConnectionLost},
     config::{ConnectionConfig, endpoint_config},
     connection::Connection,
-    organisation::{ALERT_OTHER_KIND, CertificateError, refusal},
+    key_proof,
+    organisation::{ALERT_HANDSHAKE_FAILURE, CertificateFileError, refusal},
     tls::{self, SERVER_NAME, ShownKey, TlsError},
-    vouching,
 };
 
 /// The delay between the starts of two attempts.
@@ -35,42 +35,30 @@ const STAGGER: Duration = Duration::from_millis(150);
 /// The maximum number of a name's addresses that are tried.
 const ADDRESSES_MAX: usize = 8;
 /// The time left for the other attempts once one server has responded but is wrong or full.
-const AFTER_REFUSAL: Duration = Duration::from_secs(2);
+const GRACE_AFTER_REFUSAL: Duration = Duration::from_secs(2);
 
 /// Why connecting failed. Each `address` is as the caller gave it.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ConnectError {
     /// The address is malformed or its host name does not resolve.
     #[error("cannot find the coordinator's address `{address}`: {reason}; it must be host:port")]
-    Address {
-        address: String,
-        reason: String,
-    },
+    Address { address: String, reason: String },
     #[error(
         "nothing answers at {address} within {waited_ms} ms; is the coordinator running there, and does the network \
          let UDP through to that port?"
     )]
-    NoAnswer {
-        address: String,
-        waited_ms: u64,
-    },
+    NoAnswer { address: String, waited_ms: u64 },
     #[error(
         "the coordinator at {address} shows the key {shown}, the token names {expected}; it may run with another state \
          directory than before: start it with its own, or ask its operator for a new token, and do not \
          continue if the change is unexplained"
     )]
-    WrongKey {
-        address: String,
-        expected: NodeId,
-        shown: NodeId,
-    },
+    WrongKey { address: String, expected: NodeId, shown: NodeId },
     #[error(
         "the coordinator at {address} does not speak this program's protocol, {}; run the same version on both sides",
         String::from_utf8_lossy(ALPN)
     )]
-    OtherVersion {
-        address: String,
-    },
+    OtherVersion { address: String },
     #[error("the coordinator at {address} takes no further connection now: {reason}")]
     Full {
         address: String,
@@ -79,15 +67,9 @@ pub enum ConnectError {
     },
     /// The handshake failed for another reason.
     #[error("the connection to {address} failed: {reason}")]
-    Failed {
-        address: String,
-        reason: String,
-    },
+    Failed { address: String, reason: String },
     #[error("cannot open a UDP socket to reach {address}: {reason}")]
-    Socket {
-        address: String,
-        reason: String,
-    },
+    Socket { address: String, reason: String },
     /// One side rejected the other's certificate.
     #[error("{whose} is refused: {reason}")]
     Certificate {
@@ -96,7 +78,7 @@ pub enum ConnectError {
         reason: &'static str,
     },
     #[error(transparent)]
-    Certificates(#[from] CertificateError),
+    OwnCertificates(#[from] CertificateFileError),
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
@@ -111,7 +93,7 @@ impl ConnectError {
             | Self::Failed { .. }
             | Self::Socket { .. }
             // The files may be in the middle of a renewal.
-            | Self::Certificates(_) => true,
+            | Self::OwnCertificates(_) => true,
             // A DNS failure may be temporary, but a missing port is not.
             Self::Address { address, .. } => host_and_port(address).is_some(),
             Self::WrongKey { .. }
@@ -121,7 +103,7 @@ impl ConnectError {
         }
     }
 
-    pub(crate) fn somebody_answered(&self) -> bool {
+    pub(crate) fn server_responded(&self) -> bool {
         matches!(
             self,
             Self::WrongKey { .. } | Self::OtherVersion { .. } | Self::Certificate { .. } | Self::Full { .. }
@@ -129,13 +111,13 @@ impl ConnectError {
     }
 
     /// Ranks errors by how informative they are, to choose one when several addresses fail differently.
-    pub(crate) fn weight(&self) -> u8 {
+    pub(crate) fn rank(&self) -> u8 {
         match self {
             Self::WrongKey { .. } => 6,
             Self::OtherVersion { .. } | Self::Certificate { .. } => 5,
             Self::Full { .. } => 4,
             Self::Failed { .. } => 3,
-            Self::Tls(_) | Self::Certificates(_) => 2,
+            Self::Tls(_) | Self::OwnCertificates(_) => 2,
             Self::Socket { .. } | Self::Address { .. } => 1,
             Self::NoAnswer { .. } => 0,
         }
@@ -168,40 +150,40 @@ pub async fn connect_with(
     timeout: Duration,
     config: &ConnectionConfig,
 ) -> Result<Connection, ConnectError> {
-    connect_from(&mut Origin::default(), key, expected, address, timeout, config).await
+    connect_from(&mut ClientEndpoints::default(), key, expected, address, timeout, config).await
 }
 
 /// Reusable QUIC endpoints for a node that reconnects repeatedly. Each attempt binds a new socket, because
 /// the route may have changed, but reuses QUIC's 12 MB receive buffer. Otherwise a thousand workers in one
 /// process would all zero new buffers at once.
 #[derive(Debug, Default)]
-pub struct Origin {
+pub struct ClientEndpoints {
     v4: Option<Endpoint>,
     v6: Option<Endpoint>,
 }
 
-impl Origin {
+impl ClientEndpoints {
     fn endpoint_for(&mut self, target: &SocketAddr) -> io::Result<Endpoint> {
-        let (kept, local) = match target {
+        let (cached, local) = match target {
             SocketAddr::V4(_) => (&mut self.v4, SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))),
             SocketAddr::V6(_) => (&mut self.v6, SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0))),
         };
         let socket = UdpSocket::bind(local)?;
-        if let Some(endpoint) = kept {
+        if let Some(endpoint) = cached {
             endpoint.rebind(socket)?;
             return Ok(endpoint.clone());
         }
         let endpoint = Endpoint::new(endpoint_config(), None, socket, Arc::new(TokioRuntime))?;
-        Ok(kept.insert(endpoint).clone())
+        Ok(cached.insert(endpoint).clone())
     }
 }
 
-/// Like [`connect_with`], but reuses the endpoints in `origin`.
+/// Like [`connect_with`], but reuses the endpoints in `endpoints`.
 ///
 /// # Errors
 /// As [`connect`].
 pub async fn connect_from(
-    origin: &mut Origin,
+    endpoints: &mut ClientEndpoints,
     key: &SecretKey,
     expected: NodeId,
     address: &str,
@@ -214,16 +196,16 @@ pub async fn connect_from(
         return Err(ConnectError::Address { address: address.to_owned(), reason });
     };
     // Create all attempts before starting any, because each new socket replaces the endpoint's previous one.
-    let attempts = targets?
-        .into_iter()
-        .map(|target| Attempt::new(origin.endpoint_for(&target), key, expected, address, target, config));
+    let attempts = targets?.into_iter().map(|target| {
+        ConnectAttempt::new(endpoints.endpoint_for(&target), key, expected, address, target, config)
+    });
     let connected = first_of(attempts.collect::<Result<_, _>>()?, deadline).await;
     if matches!(connected, Err(Some(ConnectError::Failed { .. }))) {
         // The local endpoint may be the cause, so discard it.
-        *origin = Origin::default();
+        *endpoints = ClientEndpoints::default();
     }
-    connected.map_err(|worst| {
-        worst.unwrap_or_else(|| ConnectError::NoAnswer {
+    connected.map_err(|best_error| {
+        best_error.unwrap_or_else(|| ConnectError::NoAnswer {
             address: address.to_owned(),
             waited_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
         })
@@ -231,7 +213,10 @@ pub async fn connect_from(
 }
 
 /// Runs the attempts with staggered starts. Returns the first connection, or else the most informative error.
-async fn first_of(planned: Vec<Attempt>, mut deadline: Instant) -> Result<Connection, Option<ConnectError>> {
+async fn first_of(
+    planned: Vec<ConnectAttempt>,
+    mut deadline: Instant,
+) -> Result<Connection, Option<ConnectError>> {
     let mut attempts = JoinSet::new();
     for (delay, attempt) in (0_u32..).map(|n| STAGGER * n).zip(planned) {
         attempts.spawn(async move {
@@ -242,23 +227,23 @@ async fn first_of(planned: Vec<Attempt>, mut deadline: Instant) -> Result<Connec
             attempt.run().await
         });
     }
-    let mut worst: Option<ConnectError> = None;
+    let mut best_error: Option<ConnectError> = None;
     while let Ok(Some(attempt)) = timeout_at(deadline, attempts.join_next()).await {
         // Ignore a task that was cancelled or panicked. The other attempts continue.
         let Ok(attempt) = attempt else { continue };
         match attempt {
             Ok(connection) => return Ok(connection),
             Err(error) => {
-                if error.somebody_answered() {
-                    deadline = deadline.min(Instant::now() + AFTER_REFUSAL);
+                if error.server_responded() {
+                    deadline = deadline.min(Instant::now() + GRACE_AFTER_REFUSAL);
                 }
-                if worst.as_ref().is_none_or(|worst| worst.weight() < error.weight()) {
-                    worst = Some(error);
+                if best_error.as_ref().is_none_or(|best_error| best_error.rank() < error.rank()) {
+                    best_error = Some(error);
                 }
             }
         }
     }
-    Err(worst)
+    Err(best_error)
 }
 
 /// Splits `host:port`. Returns `None` if either part is missing or invalid.
@@ -274,12 +259,12 @@ async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ConnectError> {
         return Err(failed("it has no host or no port between 1 and 65535".to_owned()));
     }
     let found = tokio::net::lookup_host(address).await.map_err(|error| failed(error.to_string()))?;
-    let targets: Vec<SocketAddr> = found.take(ADDRESSES_MAX).map(of_one_machine).collect();
+    let targets: Vec<SocketAddr> = found.take(ADDRESSES_MAX).map(loopback_if_unspecified).collect();
     if targets.is_empty() { Err(failed("its name has no address".to_owned())) } else { Ok(targets) }
 }
 
 /// Replaces an unspecified IP address, on which a local coordinator may listen, with the loopback address.
-fn of_one_machine(mut address: SocketAddr) -> SocketAddr {
+fn loopback_if_unspecified(mut address: SocketAddr) -> SocketAddr {
     match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
         IpAddr::V6(ip) if ip.is_unspecified() => address.set_ip(Ipv6Addr::LOCALHOST.into()),
@@ -289,7 +274,7 @@ fn of_one_machine(mut address: SocketAddr) -> SocketAddr {
 }
 
 /// A connection attempt to one resolved address.
-struct Attempt {
+struct ConnectAttempt {
     endpoint: io::Result<Endpoint>,
     key: SecretKey,
     address: String,
@@ -300,7 +285,7 @@ struct Attempt {
     config: ConnectionConfig,
 }
 
-impl Attempt {
+impl ConnectAttempt {
     fn new(
         endpoint: io::Result<Endpoint>,
         key: &SecretKey,
@@ -329,19 +314,19 @@ impl Attempt {
         let connecting = endpoint
             .connect_with(self.client.clone(), self.target, name)
             .map_err(|error| self.failed(error.to_string()))?;
-        let connection = connecting.await.map_err(|error| self.explained(error))?;
+        let connection = connecting.await.map_err(|error| self.classify(error))?;
         if self.config.certificates.is_some() {
-            self.meet(&connection).await?;
+            self.exchange_key_proofs(&connection).await?;
         }
         // The peer has proven the expected key, or an earlier step would have failed.
         Ok(Connection::new(connection, self.expected, &self.config, None))
     }
 
     /// Exchanges key proofs with a server that presented a certificate.
-    async fn meet(&self, connection: &quinn::Connection) -> Result<(), ConnectError> {
-        let shown = vouching::meet_server(connection, &self.key).await.map_err(|reason| {
+    async fn exchange_key_proofs(&self, connection: &quinn::Connection) -> Result<(), ConnectError> {
+        let shown = key_proof::authenticate_server(connection, &self.key).await.map_err(|reason| {
             // The server's rejection of the client's certificate arrives only after the handshake.
-            connection.close_reason().map_or_else(|| self.failed(reason), |error| self.explained(error))
+            connection.close_reason().map_or_else(|| self.failed(reason), |error| self.classify(error))
         })?;
         if shown == self.expected {
             return Ok(());
@@ -358,7 +343,7 @@ impl Attempt {
         ConnectError::Failed { address: self.address.clone(), reason }
     }
 
-    fn explained(&self, error: ConnectionError) -> ConnectError {
+    fn classify(&self, error: ConnectionError) -> ConnectError {
         let address = self.address.clone();
         if let Some(shown) = self.shown.get().filter(|shown| **shown != self.expected) {
             return ConnectError::WrongKey { address, expected: self.expected, shown: *shown };
@@ -374,7 +359,7 @@ impl Attempt {
             return ConnectError::OtherVersion { address };
         }
         let is_ours = matches!(error, ConnectionError::ConnectionClosed(_));
-        if is_ours && code == Some(TransportErrorCode::crypto(ALERT_OTHER_KIND)) {
+        if is_ours && code == Some(TransportErrorCode::crypto(ALERT_HANDSHAKE_FAILURE)) {
             return ConnectError::Certificate {
                 whose: format!("the connection to the coordinator at {address}"),
                 reason: "one side shows a certificate of its organisation and the other a key; start both with --tls-cert, \

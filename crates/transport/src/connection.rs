@@ -11,18 +11,18 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use wire::identity::NodeId;
 
 use crate::{
-    close::{CloseCode, ConnectionLost, StreamError, shortened},
+    close::{CloseCode, ConnectionLost, StreamError, truncated},
     config::ConnectionConfig,
     stream::{Opening, Stream},
 };
 
-/// The longest time that [`Connection::close_and_tell`] waits for the close frame to be sent.
-const FAREWELL_MAX: Duration = Duration::from_secs(1);
+/// The longest time that [`Connection::close_and_flush`] waits for the close frame to be sent.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The number of times that it yields while polling for that, before it starts to sleep between polls.
-const FAREWELL_YIELDS: u32 = 256;
-const FAREWELL_PAUSE: Duration = Duration::from_millis(1);
+const CLOSE_YIELDS: u32 = 256;
+const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// The time that it waits if it cannot determine whether the close frame was sent.
-const FAREWELL_MARGIN: Duration = Duration::from_millis(5);
+const CLOSE_MARGIN: Duration = Duration::from_millis(5);
 
 /// The maximum number of concurrent blob fetches on one connection. Further fetches wait before they send
 /// their request. With the windows of [`ConnectionConfig::default`](crate::ConnectionConfig), the fetches
@@ -33,15 +33,15 @@ pub const FETCHES_MAX: usize = 3;
 #[derive(Clone)]
 pub struct Connection {
     quic: quinn::Connection,
-    shared: Arc<Shared>,
+    shared: Arc<ConnectionInner>,
 }
 
-struct Shared {
+struct ConnectionInner {
     peer: NodeId,
     opening_timeout: Duration,
     fetches: Semaphore,
     /// The connection's slot in the listener, released when the last handle is dropped.
-    _place: Option<OwnedSemaphorePermit>,
+    _slot: Option<OwnedSemaphorePermit>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -55,11 +55,11 @@ impl Connection {
         quic: quinn::Connection,
         peer: NodeId,
         config: &ConnectionConfig,
-        place: Option<OwnedSemaphorePermit>,
+        slot: Option<OwnedSemaphorePermit>,
     ) -> Self {
         let fetches = Semaphore::new(FETCHES_MAX);
         let opening_timeout = config.opening_timeout;
-        Self { quic, shared: Arc::new(Shared { peer, opening_timeout, fetches, _place: place }) }
+        Self { quic, shared: Arc::new(ConnectionInner { peer, opening_timeout, fetches, _slot: slot }) }
     }
 
     /// Returns the key that the peer proved in the handshake.
@@ -113,7 +113,7 @@ impl Connection {
     ///
     /// # Errors
     /// As [`Connection::open_stream`].
-    pub async fn ask(&self, opening: &Opening, rest: Vec<Bytes>) -> Result<Stream, StreamError> {
+    pub async fn send_request(&self, opening: &Opening, rest: Vec<Bytes>) -> Result<Stream, StreamError> {
         let mut stream = self.prepare_stream(opening).await?;
         for part in rest {
             stream.writer.feed_owned(part).await?;
@@ -142,13 +142,13 @@ impl Connection {
 
     /// Closes the connection immediately. Streams fail on both sides, and the peer receives the code and the
     /// first [`TEXT_BYTES_MAX`](wire::limits::TEXT_BYTES_MAX) bytes of the reason. This returns before the
-    /// close frame is sent, so a program that is about to exit should use [`Connection::close_and_tell`].
+    /// close frame is sent, so a program that is about to exit should use [`Connection::close_and_flush`].
     pub fn close(&self, code: CloseCode, reason: &str) {
-        self.quic.close(code.to_quinn(), shortened(reason).as_bytes());
+        self.quic.close(code.to_quinn(), truncated(reason).as_bytes());
     }
 
     /// Like [`Connection::close`], but waits up to a second for the close frame to be sent.
-    pub async fn close_and_tell(&self, code: CloseCode, reason: &str) {
+    pub async fn close_and_flush(&self, code: CloseCode, reason: &str) {
         if self.quic.close_reason().is_some() {
             return;
         }
@@ -160,11 +160,11 @@ impl Connection {
         let at_close = self.sent_datagrams();
         if at_close != before {
             // A datagram left during the call, and it may be either the close frame or an earlier packet.
-            tokio::time::sleep(FAREWELL_MARGIN).await;
+            tokio::time::sleep(CLOSE_MARGIN).await;
             return;
         }
-        let told = async {
-            for _ in 0..FAREWELL_YIELDS {
+        let sent = async {
+            for _ in 0..CLOSE_YIELDS {
                 if self.sent_datagrams() != at_close {
                     return;
                 }
@@ -172,11 +172,11 @@ impl Connection {
             }
             // The thread that sends the frame may be waiting for this CPU, so sleep instead of spinning.
             while self.sent_datagrams() == at_close {
-                tokio::time::sleep(FAREWELL_PAUSE).await;
+                tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
             }
         };
         // If this times out, the peer notices the close through its idle timeout.
-        let _ = tokio::time::timeout(FAREWELL_MAX, told).await;
+        let _ = tokio::time::timeout(CLOSE_TIMEOUT, sent).await;
     }
 
     fn sent_datagrams(&self) -> u64 {
@@ -184,7 +184,7 @@ impl Connection {
     }
 
     /// Waits for one of the [`FETCHES_MAX`] permits to fetch a blob.
-    pub(crate) async fn fetch_turn(&self) -> Option<SemaphorePermit<'_>> {
+    pub(crate) async fn fetch_permit(&self) -> Option<SemaphorePermit<'_>> {
         // The semaphore is never closed. A fetch without a permit would still be correct, only unthrottled.
         self.shared.fetches.acquire().await.ok()
     }

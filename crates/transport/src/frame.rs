@@ -25,34 +25,21 @@ pub enum FrameError {
     #[error(
         "a frame of {claimed_bytes} bytes exceeds the limit of {FRAME_BYTES_MAX} bytes; longer values travel as blobs"
     )]
-    TooLong {
-        claimed_bytes: u64,
-    },
+    TooLong { claimed_bytes: u64 },
     /// The stream ended within a frame or within announced raw bytes.
     #[error("the stream ended early: {received_bytes} of {expected_bytes} bytes arrived; ask again")]
-    Truncated {
-        received_bytes: u64,
-        expected_bytes: u64,
-    },
+    Truncated { received_bytes: u64, expected_bytes: u64 },
     /// The stream ended cleanly, but another value was required.
     #[error("the stream ended where a {what} was due; the peer may have stopped or run another version")]
-    Ended {
-        what: &'static str,
-    },
+    Ended { what: &'static str },
     #[error("a frame was not understood: {0}")]
     Undecodable(#[from] DecodeError),
     /// The peer announced more raw bytes than the reader allows.
     #[error("the peer announced {claimed_bytes} bytes, over the limit of {limit_bytes} bytes for them")]
-    OverLimit {
-        claimed_bytes: u64,
-        limit_bytes: u64,
-    },
+    OverLimit { claimed_bytes: u64, limit_bytes: u64 },
     /// The read timed out.
     #[error("the peer said nothing for {waited_ms} ms where a {what} was due")]
-    Silent {
-        what: &'static str,
-        waited_ms: u64,
-    },
+    Silent { what: &'static str, waited_ms: u64 },
     #[error(transparent)]
     Stream(#[from] StreamError),
 }
@@ -84,7 +71,7 @@ pub(crate) fn name_of<T>() -> &'static str {
 
 /// The ratio of reserved capacity to received bytes. It is large because untouched capacity uses only address
 /// space, while each reallocation copies the data.
-const ROOM_FACTOR: usize = 8;
+const GROWTH_FACTOR: usize = 8;
 
 /// Appends a chunk to a buffer that will hold at most `total_bytes`. The capacity grows with the received
 /// bytes and is capped at the total, so a false length allocates nothing and a complete blob wastes nothing.
@@ -92,7 +79,7 @@ pub(crate) fn append_within(bytes: &mut Vec<u8>, piece: &[u8], total_bytes: u64)
     let needed = bytes.len() + piece.len();
     if needed > bytes.capacity() {
         let total = usize::try_from(total_bytes).unwrap_or(usize::MAX);
-        let capacity = needed.saturating_mul(ROOM_FACTOR).min(total).max(needed);
+        let capacity = needed.saturating_mul(GROWTH_FACTOR).min(total).max(needed);
         bytes.reserve_exact(capacity - bytes.len());
     }
     bytes.extend_from_slice(piece);

@@ -14,7 +14,7 @@ use data_encoding::HEXLOWER;
 use tracing::warn;
 use wire::identity::{NodeId, SecretKey};
 
-use crate::folder::sync_names;
+use crate::directory::sync_directory;
 
 /// The name of the key file in the state directory.
 pub const KEY_FILE: &str = "node.key";
@@ -27,18 +27,11 @@ const FILE_BYTES_MAX: u64 = 1024;
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     #[error("cannot {action} {}: {source}; choose another place with --state-dir, or change its permissions", path.display())]
-    Io {
-        action: &'static str,
-        path: PathBuf,
-        source: io::Error,
-    },
+    Io { action: &'static str, path: PathBuf, source: io::Error },
     #[error(
         "the key file {} is damaged ({reason}); restore it from a copy, or move it away to become a new node", path.display()
     )]
-    Damaged {
-        path: PathBuf,
-        reason: String,
-    },
+    Damaged { path: PathBuf, reason: String },
     #[error("the operating system gives no random bytes for a new key: {0}")]
     Random(String),
 }
@@ -141,7 +134,7 @@ fn create(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<bool, Identi
         warn!(path = %temporary.display(), %error, "a temporary key file could not be removed");
     }
     if matches!(created, Ok(true)) {
-        sync_names(state_dir).map_err(|error| failed("write", state_dir, error))?;
+        sync_directory(state_dir).map_err(|error| failed("write", state_dir, error))?;
     }
     created
 }

@@ -13,34 +13,34 @@
 
 pub mod backoff;
 pub mod blob;
-pub mod claim;
 pub mod close;
 pub mod config;
 pub mod connect;
 pub mod connection;
-pub mod folder;
+pub mod directory;
 pub mod frame;
 pub mod identity;
+mod key_proof;
+pub mod leader_watch;
 pub mod listener;
-pub mod lookout;
 mod organisation;
 mod restart;
 mod revocation;
+pub mod state_lock;
 pub mod stream;
 pub mod task;
 mod tls;
-mod vouching;
 
 pub use self::{
     backoff::Backoff,
     close::{CloseCode, ConnectionLost, StreamError},
     config::{ConnectionConfig, ListenerConfig},
-    connect::{ConnectError, Origin, connect, connect_from, connect_with},
+    connect::{ClientEndpoints, ConnectError, connect, connect_from, connect_with},
     connection::{Connection, Traffic},
     frame::{FrameError, FrameReader, FrameWriter},
+    leader_watch::LeaderWatch,
     listener::{ListenError, Listener, ListenerStatistics},
-    lookout::Lookout,
-    organisation::{CertificateError, CertificateFiles},
+    organisation::{CertificateFileError, CertificateFiles},
     stream::{Opening, Stream},
     tls::TlsError,
 };

@@ -26,14 +26,14 @@ use tracing::{debug, warn};
 use wire::identity::{NodeId, SecretKey};
 
 use crate::{
-    close::{CloseCode, ConnectionLost, shortened},
+    close::{CloseCode, ConnectionLost, truncated},
     config::{ListenerConfig, endpoint_config},
     connection::Connection,
-    organisation::{CertificateError, CertificateFiles},
+    key_proof,
+    organisation::{CertificateFileError, CertificateFiles},
     restart::recognise_connections,
     revocation::warn_of_expired_lists,
     tls::{self, TlsError},
-    vouching,
 };
 
 /// The maximum number of connection attempts that QUIC buffers for [`Listener::accept`]. Further ones are
@@ -47,7 +47,7 @@ const WAITING_MAX: usize = INCOMING_MAX / 2;
 /// The size of the socket's send buffer and of its receive buffer.
 const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// The longest time that [`Listener::close`] waits for the close frames to be delivered.
-const FAREWELL_MAX: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a listener could not be created.
 #[derive(Debug, thiserror::Error)]
@@ -55,12 +55,9 @@ pub enum ListenError {
     #[error(
         "cannot listen on UDP address {address}: {source}; choose another address or port, or stop what uses it"
     )]
-    Bind {
-        address: SocketAddr,
-        source: io::Error,
-    },
+    Bind { address: SocketAddr, source: io::Error },
     #[error(transparent)]
-    Certificates(#[from] CertificateError),
+    Certificates(#[from] CertificateFileError),
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
@@ -68,7 +65,7 @@ pub enum ListenError {
 /// Enlarges the socket's buffers. All connections share this socket, and a thousand peers that respond at
 /// once would overflow the default size many times. The dropped packets would be resent only after their loss
 /// is detected.
-fn widen(socket: &UdpSocket) {
+fn enlarge_buffers(socket: &UdpSocket) {
     let socket = SockRef::from(socket);
     // The operating system may grant less, which only reduces throughput.
     let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
@@ -99,12 +96,12 @@ pub struct Listener {
     key: SecretKey,
     config: ListenerConfig,
     /// The modification times of the certificate files in use.
-    certificates_written: Option<[Option<SystemTime>; 3]>,
+    certificates_modified: Option<[Option<SystemTime>; 3]>,
     /// The modification times of the last certificate files that failed to load.
     certificates_refused: Option<[Option<SystemTime>; 3]>,
     local_address: SocketAddr,
     /// One permit for each allowed connection.
-    places: Arc<Semaphore>,
+    slots: Arc<Semaphore>,
     handshakes: JoinSet<Result<Established, HandshakeFailed>>,
     /// The handshakes with their start times, oldest first. May include finished ones.
     by_age: VecDeque<(Instant, AbortHandle)>,
@@ -132,26 +129,27 @@ impl Listener {
     /// # Errors
     /// [`ListenError::Bind`] if the address is in use or is not local.
     pub fn bind(key: &SecretKey, address: SocketAddr, config: ListenerConfig) -> Result<Self, ListenError> {
-        let certificates_written = config.connection.certificates.as_ref().map(CertificateFiles::written);
+        let certificates_modified =
+            config.connection.certificates.as_ref().map(CertificateFiles::modified_times);
         let server = Arc::new(server_config(key, &config)?);
         let bind = |source| ListenError::Bind { address, source };
         let socket = UdpSocket::bind(address).map_err(bind)?;
-        widen(&socket);
+        enlarge_buffers(&socket);
         let runtime = Arc::new(TokioRuntime);
         let mut endpoint = endpoint_config();
         recognise_connections(&mut endpoint, key, &config.reset_salt);
         let endpoint = Endpoint::new(endpoint, Some((*server).clone()), socket, runtime).map_err(bind)?;
         let local_address = endpoint.local_addr().map_err(bind)?;
-        let places = config.connections_max.min(Semaphore::MAX_PERMITS);
+        let slots = config.connections_max.min(Semaphore::MAX_PERMITS);
         Ok(Self {
             endpoint,
             server,
             key: key.clone(),
             config,
-            certificates_written,
+            certificates_modified,
             certificates_refused: None,
             local_address,
-            places: Arc::new(Semaphore::new(places)),
+            slots: Arc::new(Semaphore::new(slots)),
             handshakes: JoinSet::new(),
             by_age: VecDeque::new(),
             waiting: VecDeque::new(),
@@ -176,8 +174,8 @@ impl Listener {
     /// New handshakes start only while this future is polled, so handle each connection in its own task.
     pub async fn accept(&mut self) -> Option<Connection> {
         loop {
-            self.begin_waiting();
-            let turn_ends = self.turn_ends();
+            self.start_handshakes();
+            let deadline = self.eviction_deadline();
             tokio::select! {
                 Some(handshake) = self.handshakes.join_next() => match handshake {
                     Ok(Ok(established)) => {
@@ -189,8 +187,8 @@ impl Listener {
                     // The handshake was evicted and has already been counted.
                     Err(_) => {}
                 },
-                incoming = self.endpoint.accept() => self.meet(incoming?),
-                () = sleep_until(turn_ends.unwrap_or_else(Instant::now)), if turn_ends.is_some() => self.evict_oldest(),
+                incoming = self.endpoint.accept() => self.handle_incoming(incoming?),
+                () = sleep_until(deadline.unwrap_or_else(Instant::now)), if deadline.is_some() => self.evict_oldest(),
             }
         }
     }
@@ -198,20 +196,20 @@ impl Listener {
     /// Stops accepting, and closes all connections with `code` and `reason`. Waits up to a second for the
     /// peers to be notified.
     pub async fn close(self, code: CloseCode, reason: &str) {
-        self.endpoint.close(code.to_quinn(), shortened(reason).as_bytes());
+        self.endpoint.close(code.to_quinn(), truncated(reason).as_bytes());
         // An unreachable peer notices through its idle timeout.
-        let _ = tokio::time::timeout(FAREWELL_MAX, self.endpoint.wait_idle()).await;
+        let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.endpoint.wait_idle()).await;
     }
 
     /// Queues an incoming attempt, requests address validation, or refuses the attempt if the listener is
     /// full.
-    fn meet(&mut self, incoming: Incoming) {
+    fn handle_incoming(&mut self, incoming: Incoming) {
         self.renew_certificates();
-        if self.places.available_permits() == 0 {
+        if self.slots.available_permits() == 0 {
             return self.refuse(incoming, self.config.connections_max);
         }
-        let under_way = self.by_age.len();
-        if under_way >= self.handshakes_max().div_ceil(2) && !incoming.remote_address_validated() {
+        let in_progress = self.by_age.len();
+        if in_progress >= self.handshakes_max().div_ceil(2) && !incoming.remote_address_validated() {
             self.statistics.retried += 1;
             if let Err(error) = incoming.retry() {
                 error.into_incoming().ignore();
@@ -229,12 +227,12 @@ impl Listener {
         if let Some(files) = &self.config.connection.certificates {
             warn_of_expired_lists(&files.authority);
         }
-        let written = self.config.connection.certificates.as_ref().map(CertificateFiles::written);
-        if written == self.certificates_written {
+        let written = self.config.connection.certificates.as_ref().map(CertificateFiles::modified_times);
+        if written == self.certificates_modified {
             return;
         }
         match server_config(&self.key, &self.config) {
-            Ok(server) => (self.server, self.certificates_written) = (Arc::new(server), written),
+            Ok(server) => (self.server, self.certificates_modified) = (Arc::new(server), written),
             // Loading is retried with the next connection, but the warning is logged only once.
             Err(error) if written != self.certificates_refused => {
                 warn!(%error, "the certificates have changed and cannot be used; the previous ones remain in use");
@@ -251,22 +249,22 @@ impl Listener {
     }
 
     /// Starts the handshakes of waiting peers while slots are free.
-    fn begin_waiting(&mut self) {
+    fn start_handshakes(&mut self) {
         self.by_age.retain(|(_, handshake)| !handshake.is_finished());
         while self.by_age.len() < self.handshakes_max()
             && let Some(incoming) = self.waiting.pop_front()
         {
             let key = self.config.connection.certificates.is_some().then(|| self.key.clone());
             let (server, limit) = (Arc::clone(&self.server), self.config.handshake_timeout);
-            let handshake = self.handshakes.spawn(shake_hands(incoming, server, key, limit));
+            let handshake = self.handshakes.spawn(run_handshake(incoming, server, key, limit));
             self.by_age.push_back((Instant::now(), handshake));
         }
     }
 
     /// Returns when the oldest handshake's time slice expires, or `None` if no peer is waiting.
-    fn turn_ends(&self) -> Option<Instant> {
+    fn eviction_deadline(&self) -> Option<Instant> {
         let (began, _) = self.by_age.front().filter(|_| !self.waiting.is_empty())?;
-        Some(*began + self.config.handshake_turn)
+        Some(*began + self.config.handshake_time_slice)
     }
 
     fn evict_oldest(&mut self) {
@@ -289,7 +287,7 @@ impl Listener {
             connection.close(CloseCode::BadInput.to_quinn(), b"the handshake showed no Ed25519 key");
             return None;
         };
-        let Some(place) = self.place() else {
+        let Some(slot) = self.try_acquire_slot() else {
             self.statistics.refused_full += 1;
             let limit = self.config.connections_max;
             let reason = format!("all {limit} places for connections are taken; try again later");
@@ -297,11 +295,11 @@ impl Listener {
             return None;
         };
         self.statistics.accepted += 1;
-        Some(Connection::new(connection, peer, &self.config.connection, Some(place)))
+        Some(Connection::new(connection, peer, &self.config.connection, Some(slot)))
     }
 
-    fn place(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.places).try_acquire_owned().ok()
+    fn try_acquire_slot(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.slots).try_acquire_owned().ok()
     }
 
     fn note_failure(&mut self, failed: &HandshakeFailed) {
@@ -326,7 +324,7 @@ fn server_config(key: &SecretKey, config: &ListenerConfig) -> Result<ServerConfi
 
 /// Runs one handshake. `key` is set if certificates are in use, and both sides then exchange key proofs after
 /// the TLS handshake.
-async fn shake_hands(
+async fn run_handshake(
     incoming: Incoming,
     server: Arc<ServerConfig>,
     key: Option<SecretKey>,
@@ -339,7 +337,7 @@ async fn shake_hands(
     let established = async {
         let connection = connecting.await.map_err(|error| ConnectionLost::from(error).to_string())?;
         let peer = match key {
-            Some(key) => Some(vouching::meet_client(&connection, &key).await?),
+            Some(key) => Some(key_proof::authenticate_client(&connection, &key).await?),
             None => tls::peer_of(&connection),
         };
         Ok::<_, String>(Established { connection, peer, remote_address })

@@ -3,7 +3,7 @@
 //!
 //! Both sides present a certificate of that CA in the handshake, and reject foreign, expired and revoked
 //! ones. A certificate proves only that a node belongs to the organisation. The node proves its identity
-//! directly afterwards ([`crate::vouching`]). The files are checked for each connection, so a renewed
+//! directly afterwards ([`crate::key_proof`]). The files are checked for each connection, so a renewed
 //! certificate takes effect without a restart.
 
 use std::{
@@ -49,26 +49,19 @@ impl From<[PathBuf; 3]> for CertificateFiles {
 
 /// Why the certificate files cannot be used.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum CertificateError {
+pub enum CertificateFileError {
     /// A file is unreadable or lacks the expected item.
     #[error("{} has no {what} in PEM: {reason}", path.display())]
-    File {
-        path: PathBuf,
-        what: &'static str,
-        reason: String,
-    },
+    File { path: PathBuf, what: &'static str, reason: String },
     /// The TLS library rejected the content.
     #[error("the certificate in {} cannot be used: {reason}", path.display())]
-    Unfit {
-        path: PathBuf,
-        reason: String,
-    },
+    Unfit { path: PathBuf, reason: String },
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
 
 /// The parsed content of the [`CertificateFiles`].
-struct Certificates {
+struct LoadedCertificates {
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
     roots: Arc<RootCertStore>,
@@ -76,41 +69,49 @@ struct Certificates {
 }
 
 /// Parses all PEM items of type `T`.
-fn parts<T: PemObject>(path: &Path, bytes: &[u8], what: &'static str) -> Result<Vec<T>, CertificateError> {
+fn pem_items<T: PemObject>(
+    path: &Path,
+    bytes: &[u8],
+    what: &'static str,
+) -> Result<Vec<T>, CertificateFileError> {
     let found = T::pem_slice_iter(bytes).collect::<Result<Vec<T>, _>>();
     found.map_err(|error| missing(path, what, &error))
 }
 
-/// Like `parts`, but requires at least one item.
-fn needed<T: PemObject>(path: &Path, bytes: &[u8], what: &'static str) -> Result<Vec<T>, CertificateError> {
-    let found = parts(path, bytes, what)?;
+/// Like `pem_items`, but requires at least one item.
+fn required_pem_items<T: PemObject>(
+    path: &Path,
+    bytes: &[u8],
+    what: &'static str,
+) -> Result<Vec<T>, CertificateFileError> {
+    let found = pem_items(path, bytes, what)?;
     if found.is_empty() { Err(missing(path, what, &"there is none")) } else { Ok(found) }
 }
 
-fn missing(path: &Path, what: &'static str, reason: &impl ToString) -> CertificateError {
-    CertificateError::File { path: path.to_owned(), what, reason: reason.to_string() }
+fn missing(path: &Path, what: &'static str, reason: &impl ToString) -> CertificateFileError {
+    CertificateFileError::File { path: path.to_owned(), what, reason: reason.to_string() }
 }
 
-fn unfit(path: &Path, error: &impl ToString) -> CertificateError {
-    CertificateError::Unfit { path: path.to_owned(), reason: error.to_string() }
+fn unfit(path: &Path, error: &impl ToString) -> CertificateFileError {
+    CertificateFileError::Unfit { path: path.to_owned(), reason: error.to_string() }
 }
 
 impl CertificateFiles {
-    fn read(&self) -> Result<Certificates, CertificateError> {
+    fn read(&self) -> Result<LoadedCertificates, CertificateFileError> {
         let Self { certificate, key, authority } = self;
         let read = |path: &Path| fs::read(path).map_err(|error| missing(path, "text", &error));
         let trusted = read(authority)?;
         warn_of_expired_lists(authority);
         let mut roots = RootCertStore::empty();
-        for root in needed::<CertificateDer<'static>>(authority, &trusted, "certificate")? {
+        for root in required_pem_items::<CertificateDer<'static>>(authority, &trusted, "certificate")? {
             roots.add(root).map_err(|error| unfit(authority, &error))?;
         }
         // The TLS library uses the first list of each CA, but users append the newest list last.
-        let mut revoked: Vec<CertificateRevocationListDer<'static>> = parts(authority, &trusted, "list")?;
+        let mut revoked: Vec<CertificateRevocationListDer<'static>> = pem_items(authority, &trusted, "list")?;
         revoked.reverse();
-        let mut keys: Vec<PrivateKeyDer<'static>> = needed(key, &read(key)?, "key")?;
-        Ok(Certificates {
-            chain: needed(certificate, &read(certificate)?, "certificate")?,
+        let mut keys: Vec<PrivateKeyDer<'static>> = required_pem_items(key, &read(key)?, "key")?;
+        Ok(LoadedCertificates {
+            chain: required_pem_items(certificate, &read(certificate)?, "certificate")?,
             key: keys.swap_remove(0),
             roots: Arc::new(roots),
             revoked,
@@ -118,9 +119,9 @@ impl CertificateFiles {
     }
 
     /// Returns a server configuration that requires a client certificate from the CA.
-    pub(crate) fn server_config(&self) -> Result<QuicServerConfig, CertificateError> {
+    pub(crate) fn server_config(&self) -> Result<QuicServerConfig, CertificateFileError> {
         let provider = Arc::new(ring::default_provider());
-        let Certificates { chain, key, roots, revoked } = self.read()?;
+        let LoadedCertificates { chain, key, roots, revoked } = self.read()?;
         let clients = WebPkiClientVerifier::builder_with_provider(roots, Arc::clone(&provider));
         let clients = clients.with_crls(revoked).allow_unknown_revocation_status().build();
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
@@ -137,9 +138,9 @@ impl CertificateFiles {
     /// Returns a server configuration for browsers, which requires no client certificate.
     ///
     /// # Errors
-    /// [`CertificateError`] if the files cannot be used.
-    pub fn web_config(&self) -> Result<rustls::ServerConfig, CertificateError> {
-        let Certificates { chain, key, .. } = self.read()?;
+    /// [`CertificateFileError`] if the files cannot be used.
+    pub fn web_config(&self) -> Result<rustls::ServerConfig, CertificateFileError> {
+        let LoadedCertificates { chain, key, .. } = self.read()?;
         let mut config = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(TlsError::from)?
@@ -151,9 +152,9 @@ impl CertificateFiles {
     }
 
     /// Returns a client configuration that requires a server certificate from the CA for the requested name.
-    pub(crate) fn client_config(&self) -> Result<QuicClientConfig, CertificateError> {
+    pub(crate) fn client_config(&self) -> Result<QuicClientConfig, CertificateFileError> {
         let provider = Arc::new(ring::default_provider());
-        let Certificates { chain, key, roots, revoked } = self.read()?;
+        let LoadedCertificates { chain, key, roots, revoked } = self.read()?;
         let servers = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider));
         let servers = servers.with_crls(revoked).allow_unknown_revocation_status().build();
         let mut config = rustls::ClientConfig::builder_with_provider(provider)
@@ -168,14 +169,14 @@ impl CertificateFiles {
     }
 
     /// Returns the files' modification times, to detect a renewal.
-    pub(crate) fn written(&self) -> [Option<SystemTime>; 3] {
+    pub(crate) fn modified_times(&self) -> [Option<SystemTime>; 3] {
         [&self.certificate, &self.key, &self.authority]
             .map(|path| fs::metadata(path).and_then(|found| found.modified()).ok())
     }
 }
 
 /// The TLS alert that results if one side uses certificates and the other raw keys.
-pub(crate) const ALERT_OTHER_KIND: u8 = 40;
+pub(crate) const ALERT_HANDSHAKE_FAILURE: u8 = 40;
 
 /// Explains a TLS alert about a rejected certificate (RFC 8446, section 6.2). `is_ours` is whether the
 /// rejected certificate is this node's.

@@ -23,7 +23,7 @@ pub(crate) fn recognise_connections(config: &mut EndpointConfig, key: &SecretKey
     let derived = |purpose: &[u8]| Digest::of(Domain::Connection, &[purpose, &key.seed(), salt].concat()).0;
     let reset_key = hmac::Key::new(hmac::HMAC_SHA256, &derived(b"reset"));
     let id = derived(b"id");
-    let id_key = u64::from_le_bytes(std::array::from_fn(|place| id[place]));
+    let id_key = u64::from_le_bytes(std::array::from_fn(|index| id[index]));
     config
         .reset_key(Arc::new(reset_key))
         .cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(id_key)))

@@ -65,7 +65,7 @@ pub(crate) fn server_config(key: &SecretKey) -> Result<quinn::crypto::rustls::Qu
     let resolver = AlwaysResolvesServerRawPublicKeys::new(certified_key(key)?);
     let mut config = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(&[&rustls::version::TLS13])?
-        .with_client_cert_verifier(Arc::new(AnyNode { provider }))
+        .with_client_cert_verifier(Arc::new(AnyKeyVerifier { provider }))
         .with_cert_resolver(Arc::new(resolver));
     config.alpn_protocols = protocols();
     config.send_tls13_tickets = 0;
@@ -79,7 +79,7 @@ pub(crate) fn client_config(
 ) -> Result<(quinn::crypto::rustls::QuicClientConfig, ShownKey), TlsError> {
     let provider = Arc::new(ring::default_provider());
     let shown = ShownKey::default();
-    let verifier = ThisNode { expected, shown: Arc::clone(&shown), provider: Arc::clone(&provider) };
+    let verifier = PinnedKeyVerifier { expected, shown: Arc::clone(&shown), provider: Arc::clone(&provider) };
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
@@ -119,8 +119,8 @@ fn node_of(certificate: &CertificateDer<'_>) -> Option<NodeId> {
 }
 
 /// Parses a presented key. Keys of small order are rejected, because anyone can sign for them.
-fn sound_node_of(certificate: &CertificateDer<'_>) -> Result<NodeId, rustls::Error> {
-    node_of(certificate).filter(NodeId::is_sound).ok_or_else(|| CertificateError::BadEncoding.into())
+fn valid_node_of(certificate: &CertificateDer<'_>) -> Result<NodeId, rustls::Error> {
+    node_of(certificate).filter(NodeId::is_valid).ok_or_else(|| CertificateError::BadEncoding.into())
 }
 
 fn verify_signature(
@@ -139,13 +139,13 @@ fn tls12_refused() -> rustls::Error {
 
 /// Accepts only the server with the expected key.
 #[derive(Debug)]
-struct ThisNode {
+struct PinnedKeyVerifier {
     expected: NodeId,
     shown: ShownKey,
     provider: Arc<CryptoProvider>,
 }
 
-impl ServerCertVerifier for ThisNode {
+impl ServerCertVerifier for PinnedKeyVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -154,7 +154,7 @@ impl ServerCertVerifier for ThisNode {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let node = sound_node_of(end_entity)?;
+        let node = valid_node_of(end_entity)?;
         let shown = *self.shown.get_or_init(|| node);
         if shown == self.expected {
             Ok(ServerCertVerified::assertion())
@@ -192,11 +192,11 @@ impl ServerCertVerifier for ThisNode {
 
 /// Accepts every client that proves a valid key.
 #[derive(Debug)]
-struct AnyNode {
+struct AnyKeyVerifier {
     provider: Arc<CryptoProvider>,
 }
 
-impl ClientCertVerifier for AnyNode {
+impl ClientCertVerifier for AnyKeyVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }
@@ -207,7 +207,7 @@ impl ClientCertVerifier for AnyNode {
         _intermediates: &[CertificateDer<'_>],
         _now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
-        sound_node_of(end_entity).map(|_| ClientCertVerified::assertion())
+        valid_node_of(end_entity).map(|_| ClientCertVerified::assertion())
     }
 
     fn verify_tls12_signature(

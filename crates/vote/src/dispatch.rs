@@ -16,18 +16,18 @@ use wire::{
 
 use crate::{
     roster::{Roster, Worker},
-    tally::{Placement, Tally, Trial},
+    tally::{AuditTrial, Placement, Tally},
 };
 
 /// Why a worker cannot take a seat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Unfit {
     /// The worker has already voted on this task, holds a lease on it, or has failed it.
-    Asked,
+    AlreadyAsked,
     /// The worker would not differ from the seated workers on this axis.
     NotDistinct(Axis),
     /// The worker reported too little memory for this task.
-    TooSmall,
+    OutOfMemory,
     /// The worker does not support the task's answer version.
     TooOld,
     /// The worker runs no user programs, or runs them under different rules.
@@ -46,7 +46,7 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
         return Err(Unfit::Draining);
     }
     if worker.too_large.contains(&tally.terms().id) {
-        return Err(Unfit::TooSmall);
+        return Err(Unfit::OutOfMemory);
     }
     if worker.abilities.answers < tally.terms().answers.number() {
         return Err(Unfit::TooOld);
@@ -58,17 +58,17 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
         return place_auditor(tally, trial, id, worker);
     }
     if !tally.may_ask(id) {
-        return Err(Unfit::Asked);
+        return Err(Unfit::AlreadyAsked);
     }
     // A replica that only recomputes the outcome of a decided task does not affect the vote, so no spread is
     // required.
     let spread: &[(Axis, u32)] = if tally.is_open() { &tally.rules().bar.spread } else { &[] };
     let named = |axis: Axis| spread.iter().any(|(named, _)| *named == axis);
-    if named(Axis::Operator) && tally.anyone_on(Axis::Operator, &worker.operator) {
+    if named(Axis::Operator) && tally.has_value_on(Axis::Operator, &worker.operator) {
         return Err(Unfit::NotDistinct(Axis::Operator));
     }
     let is_able = |engine: &Engine| tally.terms().engines.contains(engine);
-    if !worker.open_engines().any(|(engine, _)| is_able(engine))
+    if !worker.usable_engines().any(|(engine, _)| is_able(engine))
         && worker.engines.iter().any(|(engine, _)| is_able(engine))
     {
         return Err(Unfit::Quarantined);
@@ -78,19 +78,19 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     let may_need_gpu = named(Axis::Engine) || named(Axis::Device);
     let avoids_gpu = !may_need_gpu && tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
     let engine = worker
-        .open_engines()
+        .usable_engines()
         .filter(|(engine, _)| is_able(engine))
-        .filter(|(_, device)| !named(Axis::Device) || !tally.anyone_on(Axis::Device, device))
+        .filter(|(_, device)| !named(Axis::Device) || !tally.has_value_on(Axis::Device, device))
         .min_by_key(|(engine, _)| {
-            let shown = || occurrences(&tally.values_on(Axis::Engine), &engine.to_string());
+            let used = || occurrences(&tally.values_on(Axis::Engine), &engine.to_string());
             // Ties go to the GPU, unless a heavy task would delay this one there.
-            (if named(Axis::Engine) { shown() } else { 0 }, (*engine == Engine::Cpu) != avoids_gpu)
+            (if named(Axis::Engine) { used() } else { 0 }, (*engine == Engine::Cpu) != avoids_gpu)
         })
         .ok_or(Unfit::NotDistinct(Axis::Device))?;
     let mut formulas = tally.formulas();
     let formula = if named(Axis::Formula) {
-        let shown = tally.values_on(Axis::Formula);
-        formulas.min_by_key(|formula| occurrences(&shown, formula.name()))
+        let used = tally.values_on(Axis::Formula);
+        formulas.min_by_key(|formula| occurrences(&used, formula.name()))
     } else {
         formulas.next()
     };
@@ -108,27 +108,27 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
 /// far.
 pub(crate) fn place_auditor(
     tally: &Tally,
-    trial: &Trial,
+    trial: &AuditTrial,
     id: &NodeId,
     worker: &Worker,
 ) -> Result<Placement, Unfit> {
     if !tally.may_audit(id, trial, trial.insiders) {
-        return Err(Unfit::Asked);
+        return Err(Unfit::AlreadyAsked);
     }
     let is_named = |axis: Axis| tally.rules().bar.spread.iter().any(|(named, _)| *named == axis);
-    if is_named(Axis::Operator) && tally.anyone_in_trial_on(trial, Axis::Operator, &worker.operator) {
+    if is_named(Axis::Operator) && tally.trial_has_value_on(trial, Axis::Operator, &worker.operator) {
         return Err(Unfit::NotDistinct(Axis::Operator));
     }
     let is_able = |engine: &Engine| tally.engines_wanted().contains(engine);
     let able = worker.engines.iter().filter(|(engine, _)| is_able(engine)).count();
-    let open: Vec<_> = worker.open_engines().filter(|(engine, _)| is_able(engine)).collect();
+    let open: Vec<_> = worker.usable_engines().filter(|(engine, _)| is_able(engine)).collect();
     if open.is_empty() {
-        return Err(if able > 0 { Unfit::Quarantined } else { Unfit::Asked });
+        return Err(if able > 0 { Unfit::Quarantined } else { Unfit::AlreadyAsked });
     }
     let engine = open
         .into_iter()
         .filter(|(_, device)| {
-            !is_named(Axis::Device) || !tally.anyone_in_trial_on(trial, Axis::Device, device)
+            !is_named(Axis::Device) || !tally.trial_has_value_on(trial, Axis::Device, device)
         })
         .min_by_key(|(engine, _)| (tally.auditors_on(trial, *engine), *engine == Engine::Cpu))
         .ok_or(Unfit::NotDistinct(Axis::Device))?;
@@ -147,18 +147,18 @@ pub(crate) fn admit_insiders(tally: &mut Tally, roster: &Roster) {
     }
 }
 
-/// Returns whether an idle worker other than `but` could take a seat.
-pub(crate) fn somebody_idle_fits(tally: &Tally, roster: &Roster, but: &NodeId) -> bool {
+/// Returns whether an idle worker other than `except` could take a seat.
+pub(crate) fn idle_worker_fits(tally: &Tally, roster: &Roster, except: &NodeId) -> bool {
     roster.iter().any(|(id, worker)| {
-        id != but
+        id != except
             && worker.leases.is_empty()
-            && worker.has_room(tally.terms().weight)
+            && worker.has_capacity(tally.terms().weight)
             && place(tally, id, worker).is_ok()
     })
 }
 
 fn occurrences(values: &[String], value: &str) -> usize {
-    values.iter().filter(|shown| *shown == value).count()
+    values.iter().filter(|used| *used == value).count()
 }
 
 /// Rejects a placement that adds no new value on an axis, unless the other vacant seats can provide the
@@ -170,11 +170,11 @@ fn leaves_room_for_spread(tally: &Tally, spread: &[(Axis, u32)], placement: &Pla
             Axis::Formula => placement.formula.to_string(),
             Axis::Operator | Axis::Device => continue,
         };
-        let mut shown = tally.values_on(*axis);
-        shown.sort_unstable();
-        shown.dedup();
-        if shown.contains(&value) {
-            let missing = (*needed as usize).saturating_sub(shown.len());
+        let mut used = tally.values_on(*axis);
+        used.sort_unstable();
+        used.dedup();
+        if used.contains(&value) {
+            let missing = (*needed as usize).saturating_sub(used.len());
             if missing >= tally.vacant_seats() as usize {
                 return Err(Unfit::NotDistinct(*axis));
             }

@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 use job::{
     Priority,
     answers::Version,
-    policy::{Policy, Ways},
-    task::{Audits, Task, Weight},
+    policy::{Policy, TaskCapabilities},
+    task::{AuditMethod, Task, Weight},
 };
 use record::{
     ledger::{Entry, Submitted},
@@ -20,8 +20,8 @@ use wire::{
     domain::Engine,
     formula::Formula,
     identity::NodeId,
+    ids::{JobId, TaskId},
     message::{AuditOrder, EngineIntroduction},
-    names::{JobId, TaskId},
     status::{JobState, Liveness},
 };
 
@@ -29,7 +29,7 @@ use wire::{
 pub(crate) type TaskKey = (JobId, u64);
 
 /// Commands that the driver has not polled yet.
-pub(crate) type Outputs = VecDeque<Output>;
+pub(crate) type OutputQueue = VecDeque<Output>;
 
 /// The tasks of a job, generated on demand by index.
 pub trait Tasks: Send {
@@ -38,7 +38,7 @@ pub trait Tasks: Send {
     fn terms(&self, index: u64) -> TaskTerms;
     /// Returns how many leading tasks this task depends on. They must be decided, and their outcomes held,
     /// before it starts.
-    fn after(&self, _index: u64) -> u64 {
+    fn prerequisites(&self, _index: u64) -> u64 {
         0
     }
     /// Returns whether the job is a question. The client of a question waits for the answer and never fetches
@@ -75,7 +75,7 @@ pub struct TaskTerms {
     pub engines: &'static [Engine],
     /// A coarse estimate of the running time.
     pub weight: Weight,
-    pub audits: Audits,
+    pub audits: AuditMethod,
     pub answers: Version,
     /// The version of the rules under which the task runs a user program, or 0 if it runs none.
     pub rules: u32,
@@ -90,15 +90,15 @@ impl TaskTerms {
             formulas: &[Formula::Direct],
             engines: &[Engine::Cpu],
             weight: Weight::Light,
-            audits: Audits::Nothing,
+            audits: AuditMethod::Nothing,
             answers: Version::First,
             rules: 0,
         }
     }
 
     #[must_use]
-    pub fn ways(&self) -> Ways {
-        Ways::of(self.formulas, self.engines, self.audits)
+    pub fn ways(&self) -> TaskCapabilities {
+        TaskCapabilities::of(self.formulas, self.engines, self.audits)
     }
 
     #[must_use]
@@ -109,8 +109,8 @@ impl TaskTerms {
             engines: task.engines(),
             weight: task.weight(),
             audits: task.audits(),
-            answers: task.answers(),
-            rules: task.rules(),
+            answers: task.answer_version(),
+            rules: task.sandbox_rules(),
         }
     }
 }
@@ -147,10 +147,17 @@ pub enum Input {
         resumes: Vec<ReplicaId>,
     },
     /// A worker disconnected.
-    WorkerLost { worker: NodeId },
-    JobSubmitted { submitted: Box<Submitted>, tasks: Box<dyn Tasks> },
+    WorkerLost {
+        worker: NodeId,
+    },
+    JobSubmitted {
+        submitted: Box<Submitted>,
+        tasks: Box<dyn Tasks>,
+    },
     /// The job's result is not wanted any more.
-    JobAbandoned { job: JobId },
+    JobAbandoned {
+        job: JobId,
+    },
     BallotCast {
         /// Authenticated as coming from the worker that it names.
         ballot: AuthenticBallot,
@@ -166,10 +173,13 @@ pub enum Input {
     Heartbeat {
         worker: NodeId,
         /// The replicas in progress, each with its progress in thousandths.
-        under_way: Vec<(ReplicaId, u16)>,
+        in_progress: Vec<(ReplicaId, u16)>,
     },
     /// The driver holds the accepted outcome of a task.
-    OutcomeHeld { job: JobId, index: u64 },
+    OutcomeHeld {
+        job: JobId,
+        index: u64,
+    },
     /// A worker did not deliver the outcome that it voted for.
     OutcomeWithheld {
         job: JobId,
@@ -197,13 +207,24 @@ pub enum Input {
         digest: Digest,
     },
     /// An operator lifted the quarantine of a worker's engines.
-    Readmitted { worker: NodeId },
+    Readmitted {
+        worker: NodeId,
+    },
     /// A job was paused or resumed. Pausing cancels the leases of its open tasks.
-    JobPaused { job: JobId, paused: bool },
+    JobPaused {
+        job: JobId,
+        paused: bool,
+    },
     /// A worker started or stopped draining. A draining worker keeps its leases and gets no new ones.
-    WorkerDraining { worker: NodeId, draining: bool },
+    WorkerDraining {
+        worker: NodeId,
+        draining: bool,
+    },
     /// The operator set the weight of a [`Submitter::account`]; the default is 1.
-    ShareSet { account: [u8; 16], share: u32 },
+    ShareSet {
+        account: [u8; 16],
+        share: u32,
+    },
 }
 
 impl Input {
@@ -226,7 +247,7 @@ impl Input {
 /// A command for the driver.
 ///
 /// Outputs are ordered. The driver must hold back everything after an [`Output::Record`] until that record is
-/// durable. Only [`Output::Lease`], [`Output::Cancel`], [`Output::Fetch`] and [`Output::Obtain`] may overtake
+/// durable. Only [`Output::Lease`], [`Output::Cancel`], [`Output::Fetch`] and [`Output::FetchEvidence`] may overtake
 /// a record, because they reveal no decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
@@ -265,29 +286,17 @@ pub enum Output {
     },
     /// Get the outcome on trial from its prover, with the witness if `witness` is set, then report
     /// [`Input::EvidenceHeld`] or [`Input::EvidenceWithheld`].
-    Obtain {
-        job: JobId,
-        index: u64,
-        order: AuditOrder,
-        witness: bool,
-    },
+    FetchEvidence { job: JobId, index: u64, order: AuditOrder, witness: bool },
     /// Send the accepted outcome to a dissenter.
-    Correct {
-        worker: NodeId,
-        replica: ReplicaId,
-        accepted: Digest,
-    },
+    Correct { worker: NodeId, replica: ReplicaId, accepted: Digest },
     /// Report a change in a worker's liveness.
-    Note { worker: NodeId, liveness: Liveness },
+    LivenessChanged { worker: NodeId, liveness: Liveness },
     /// Report that a worker's engine is quarantined and temporarily gets no leases.
     Quarantine { worker: NodeId, engine: Engine, reason: QuarantineReason },
     /// Report that an engine's quarantine has ended.
     Readmit { worker: NodeId, engine: Engine },
     /// A job has finished. Only late ballots can still arrive.
-    JobOver {
-        job: JobId,
-        state: JobState,
-    },
+    JobOver { job: JobId, state: JobState },
 }
 
 /// Why an input is invalid. A rejected input changes nothing.
@@ -305,17 +314,10 @@ pub enum Rejected {
     #[error("job {job} has no open task number {index}")]
     UnknownTask { job: JobId, index: u64 },
     #[error("replica {number} of task {index} was not leased to worker {}", worker.short())]
-    NotLeased {
-        worker: NodeId,
-        index: u64,
-        number: u32,
-    },
+    NotLeased { worker: NodeId, index: u64, number: u32 },
     /// The ballot's operator, engine or formula does not match the worker or its lease.
     #[error("the ballot of worker {} claims {claim}, which does not match the worker or its lease", worker.short())]
-    Domain {
-        worker: NodeId,
-        claim: String,
-    },
+    Domain { worker: NodeId, claim: String },
     #[error("job {0} has no tasks")]
     EmptyJob(JobId),
     #[error("worker {} is in no quarantine", .0.short())]

@@ -2,10 +2,10 @@
 //!
 //! A driver passes timestamped events to [`Machine::handle`], takes commands from [`Machine::poll_output`],
 //! and wakes the machine at [`Machine::next_timeout_ms`]. The machine reads no clock and does no I/O, and its
-//! RNG ([`lots`]) is seeded by the driver. The same seed and the same [`Input`]s therefore give the same
+//! RNG ([`rng`]) is seeded by the driver. The same seed and the same [`Input`]s therefore give the same
 //! [`Output`]s, byte for byte. The coordinator and the simulator drive the same code.
 //!
-//! Only the leader runs a machine. The machine holds a copy of the [`record::state::State`] and applies each
+//! Only the leader runs a machine. The machine holds a copy of the [`record::state::TallyState`] and applies each
 //! entry to that copy before the entry is written. A crash loses everything else in the machine.
 //!
 //! A [`tally`] holds the vote on one task and uses [`record::rule`] to find the winner. [`machine`] routes
@@ -15,14 +15,14 @@
 #![forbid(unsafe_code)]
 
 mod dispatch;
+#[cfg(test)]
+mod fixtures;
 pub mod input;
 mod jobs;
 pub mod liveness;
-pub mod lots;
 pub mod machine;
+pub mod rng;
 mod roster;
-#[cfg(test)]
-mod samples;
 mod schedule;
 mod settlement;
 pub mod tally;

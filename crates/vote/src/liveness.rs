@@ -22,18 +22,18 @@ const QUANTILES_MILLI: [u64; SUSPICION_THRESHOLD_MAX as usize] =
 
 /// The heartbeat interval and the suspicion threshold of the failure detector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rhythm {
+pub struct LivenessConfig {
     heartbeat_ms: u64,
     threshold: u8,
 }
 
-impl Default for Rhythm {
+impl Default for LivenessConfig {
     fn default() -> Self {
         Self { heartbeat_ms: 1_000, threshold: 8 }
     }
 }
 
-impl Rhythm {
+impl LivenessConfig {
     /// Clamps `heartbeat_ms` to between [`HEARTBEAT_MS_MIN`] and [`HEARTBEAT_MS_MAX`], and the phi
     /// `threshold` to between 1 and [`SUSPICION_THRESHOLD_MAX`].
     #[must_use]
@@ -102,29 +102,29 @@ impl Rhythm {
 
 /// The failure detector for one worker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Watch {
-    rhythm: Rhythm,
-    heard_ms: u64,
+pub struct FailureDetector {
+    config: LivenessConfig,
+    last_message_ms: u64,
     /// The most recent intervals between messages, at most [`LIVENESS_WINDOW_MAX`].
     intervals_ms: VecDeque<u64>,
     sum_ms: u64,
     sum_of_squares: u64,
 }
 
-impl Watch {
+impl FailureDetector {
     /// Starts at the worker's first message.
     #[must_use]
-    pub fn new(rhythm: Rhythm, now_ms: u64) -> Self {
-        Self { rhythm, heard_ms: now_ms, intervals_ms: VecDeque::new(), sum_ms: 0, sum_of_squares: 0 }
+    pub fn new(config: LivenessConfig, now_ms: u64) -> Self {
+        Self { config, last_message_ms: now_ms, intervals_ms: VecDeque::new(), sum_ms: 0, sum_of_squares: 0 }
     }
 
-    pub fn heard(&mut self, now_ms: u64) {
-        let interval_ms = now_ms.saturating_sub(self.heard_ms);
-        self.heard_ms = self.heard_ms.max(now_ms);
-        if interval_ms < self.rhythm.interval_min_ms() {
+    pub fn record_message(&mut self, now_ms: u64) {
+        let interval_ms = now_ms.saturating_sub(self.last_message_ms);
+        self.last_message_ms = self.last_message_ms.max(now_ms);
+        if interval_ms < self.config.interval_min_ms() {
             return;
         }
-        let interval_ms = interval_ms.min(self.rhythm.interval_max_ms());
+        let interval_ms = interval_ms.min(self.config.interval_max_ms());
         if self.intervals_ms.len() >= LIVENESS_WINDOW_MAX
             && let Some(oldest) = self.intervals_ms.pop_front()
         {
@@ -137,8 +137,8 @@ impl Watch {
     }
 
     /// Restarts the silence without recording a sample. Used when the coordinator itself was stalled.
-    pub fn excuse(&mut self, now_ms: u64) {
-        self.heard_ms = self.heard_ms.max(now_ms);
+    pub fn reset_silence(&mut self, now_ms: u64) {
+        self.last_message_ms = self.last_message_ms.max(now_ms);
     }
 
     /// The silence after which the worker becomes suspect.
@@ -146,22 +146,22 @@ impl Watch {
     pub fn silence_ms(&self) -> u64 {
         let count = self.intervals_ms.len() as u64;
         if count == 0 {
-            return self.rhythm.silence_ms(0, 0);
+            return self.config.silence_ms(0, 0);
         }
         // n · Σx² - (Σx)² is n² times the variance, and never negative.
         let spread = (count * self.sum_of_squares).saturating_sub(self.sum_ms * self.sum_ms);
-        self.rhythm.silence_ms(self.sum_ms.div_ceil(count), spread.isqrt().div_ceil(count))
+        self.config.silence_ms(self.sum_ms.div_ceil(count), spread.isqrt().div_ceil(count))
     }
 
     /// When the worker becomes suspect if no message arrives.
     #[must_use]
     pub fn suspect_at_ms(&self) -> u64 {
-        self.heard_ms + self.silence_ms()
+        self.last_message_ms + self.silence_ms()
     }
 
     /// When the worker goes on standby if no message arrives.
     #[must_use]
     pub fn standby_at_ms(&self) -> u64 {
-        self.heard_ms + 2 * self.silence_ms()
+        self.last_message_ms + 2 * self.silence_ms()
     }
 }

@@ -3,20 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wire::{digest::Digest, identity::NodeId, names::JobId};
+use wire::{digest::Digest, identity::NodeId, ids::JobId};
 
 use crate::{
-    input::{Output, Outputs, Rejected, TaskKey},
+    input::{Output, OutputQueue, Rejected, TaskKey},
     jobs::{Job, Jobs},
     roster::Roster,
     tally::{Correction, Tally},
 };
 
 /// The maximum number of unacknowledged corrections per worker. Further ones evict an existing one.
-const DEBTS_MAX: usize = 4096;
+const PENDING_CORRECTIONS_MAX: usize = 4096;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Due {
+pub(crate) enum SettlementTimer {
     /// The deadline for a dissenter's acknowledgement.
     Correction(TaskKey, NodeId),
     /// After a restart, the deadline for the holders of the accepted outcome to reconnect.
@@ -28,10 +28,10 @@ pub(crate) enum Due {
 pub(crate) struct Settlement {
     /// Workers that have an accepted outcome or audit evidence that the driver lacks. They are asked for it
     /// when they reconnect.
-    givers: BTreeSet<(NodeId, JobId, u64)>,
+    holders: BTreeSet<(NodeId, JobId, u64)>,
     /// The unacknowledged corrections of each worker. They are resent when the worker reconnects.
-    owed: BTreeMap<NodeId, BTreeSet<TaskKey>>,
-    timers: BTreeSet<(u64, Due)>,
+    pending: BTreeMap<NodeId, BTreeSet<TaskKey>>,
+    timers: BTreeSet<(u64, SettlementTimer)>,
 }
 
 fn set_correction(jobs: &mut Jobs, roster: &mut Roster, task: TaskKey, worker: &NodeId, next: Correction) {
@@ -49,7 +49,7 @@ impl Settlement {
         self.timers.first().map(|(at_ms, _)| *at_ms)
     }
 
-    pub(crate) fn take_timer(&mut self) -> Option<Due> {
+    pub(crate) fn take_timer(&mut self) -> Option<SettlementTimer> {
         self.timers.pop_first().map(|(_, due)| due)
     }
 
@@ -57,12 +57,12 @@ impl Settlement {
         self.timers.len()
     }
 
-    pub(crate) fn debts(&self) -> usize {
-        self.owed.values().map(BTreeSet::len).sum()
+    pub(crate) fn pending_corrections(&self) -> usize {
+        self.pending.values().map(BTreeSet::len).sum()
     }
 
-    pub(crate) fn owes(&self, worker: &NodeId) -> bool {
-        self.owed.contains_key(worker)
+    pub(crate) fn has_pending(&self, worker: &NodeId) -> bool {
+        self.pending.contains_key(worker)
     }
 
     /// Requests the accepted outcome from a present winner that has not been asked yet. Returns `false` if
@@ -72,13 +72,13 @@ impl Settlement {
         task: TaskKey,
         jobs: &mut Jobs,
         roster: &Roster,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
     ) -> bool {
         let (id, index) = task;
         let Some(tally) = jobs.tally_mut(task) else { return true };
         let winners: Vec<NodeId> = tally.winners().collect();
         let Some(decision) = tally.decision_mut() else { return true };
-        self.givers.extend(winners.iter().map(|worker| (*worker, id, index)));
+        self.holders.extend(winners.iter().map(|worker| (*worker, id, index)));
         let next =
             winners.into_iter().find(|worker| !decision.asked.contains(worker) && roster.is_present(worker));
         if let Some(worker) = next {
@@ -91,35 +91,35 @@ impl Settlement {
     }
 
     /// Notes that a worker may hold a task's outcome or evidence, so that it is asked when it reconnects.
-    pub(crate) fn expect_from(&mut self, worker: NodeId, (id, index): TaskKey) {
-        self.givers.insert((worker, id, index));
+    pub(crate) fn add_holder(&mut self, worker: NodeId, (id, index): TaskKey) {
+        self.holders.insert((worker, id, index));
     }
 
     /// Returns the tasks whose missing outcome or evidence this worker may hold.
-    pub(crate) fn expected_of(&self, worker: NodeId) -> Vec<TaskKey> {
+    pub(crate) fn held_by(&self, worker: NodeId) -> Vec<TaskKey> {
         let first = (worker, JobId([0; 16]), 0);
-        let expected = self.givers.range(first..).take_while(|(giver, ..)| *giver == worker);
+        let expected = self.holders.range(first..).take_while(|(holder, ..)| *holder == worker);
         expected.map(|(_, id, index)| (*id, *index)).collect()
     }
 
-    pub(crate) fn expect_no_more(&mut self, worker: NodeId, (id, index): TaskKey) {
-        self.givers.remove(&(worker, id, index));
+    pub(crate) fn remove_holder(&mut self, worker: NodeId, (id, index): TaskKey) {
+        self.holders.remove(&(worker, id, index));
     }
 
-    pub(crate) fn forget_givers(&mut self, task: TaskKey, tally: &Tally) {
+    pub(crate) fn clear_holders(&mut self, task: TaskKey, tally: &Tally) {
         for worker in tally.ballots().keys().chain(tally.equivocations().keys()) {
-            self.expect_no_more(*worker, task);
+            self.remove_holder(*worker, task);
         }
     }
 
     /// Marks the accepted outcome as held and sends corrections to the dissenters. Returns whether the task
     /// was being recomputed.
-    pub(crate) fn hold(
+    pub(crate) fn mark_held(
         &mut self,
         task: TaskKey,
         jobs: &mut Jobs,
         roster: &mut Roster,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
         now_ms: u64,
     ) -> bool {
         let (id, index) = task;
@@ -128,7 +128,7 @@ impl Settlement {
         job.lost.remove(&index);
         job.vacancies.remove(index);
         let Some(tally) = job.tallies.get_mut(&index) else { return false };
-        self.forget_givers(task, tally);
+        self.clear_holders(task, tally);
         let Some(decision) = tally.decision_mut().filter(|decision| !decision.held) else { return false };
         decision.held = true;
         let was_run_again = decision.rerun;
@@ -141,7 +141,7 @@ impl Settlement {
     }
 
     /// Marks the accepted outcome as lost, because no worker can deliver it.
-    pub(crate) fn lose(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster) {
+    pub(crate) fn mark_lost(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster) {
         let (id, index) = task;
         let Some(job) = jobs.get_mut(&id) else { return };
         job.vacancies.remove(index);
@@ -149,14 +149,14 @@ impl Settlement {
             job.lost.insert(index);
         }
         let Some(tally) = job.tallies.get(&index) else { return };
-        self.forget_givers(task, tally);
+        self.clear_holders(task, tally);
         let decision = tally.decision();
         let dissenters: Vec<NodeId> =
             decision.map(|decision| decision.corrections.keys().copied().collect()).unwrap_or_default();
         for worker in dissenters {
-            set_correction(jobs, roster, task, &worker, Correction::Unheard);
+            set_correction(jobs, roster, task, &worker, Correction::Undelivered);
         }
-        jobs.may_part(task);
+        jobs.queue_for_eviction(task);
     }
 
     /// Sends a correction to a dissenter if it is present.
@@ -166,7 +166,7 @@ impl Settlement {
         worker: NodeId,
         jobs: &mut Jobs,
         roster: &mut Roster,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
         now_ms: u64,
     ) {
         let (id, index) = task;
@@ -179,33 +179,39 @@ impl Settlement {
         };
         if roster.is_present(&worker) {
             outputs.push_back(Output::Correct { worker, replica, accepted });
-            self.timers.insert((deadline_ms, Due::Correction(task, worker)));
+            self.timers.insert((deadline_ms, SettlementTimer::Correction(task, worker)));
             set_correction(jobs, roster, task, &worker, Correction::Sent { deadline_ms });
         } else {
-            set_correction(jobs, roster, task, &worker, Correction::Unheard);
+            set_correction(jobs, roster, task, &worker, Correction::Undelivered);
         }
     }
 
-    /// Adds a pending correction. If the worker then has more than [`DEBTS_MAX`], one of them is dropped.
-    pub(crate) fn owe(&mut self, worker: NodeId, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster) {
-        let debts = self.owed.entry(worker).or_default();
-        debts.insert(task);
-        if debts.len() <= DEBTS_MAX {
+    /// Adds a pending correction. If the worker then has more than [`PENDING_CORRECTIONS_MAX`], one of them is dropped.
+    pub(crate) fn add_pending(
+        &mut self,
+        worker: NodeId,
+        task: TaskKey,
+        jobs: &mut Jobs,
+        roster: &mut Roster,
+    ) {
+        let pending = self.pending.entry(worker).or_default();
+        pending.insert(task);
+        if pending.len() <= PENDING_CORRECTIONS_MAX {
             return;
         }
-        let Some(task) = debts.pop_first() else { return };
-        set_correction(jobs, roster, task, &worker, Correction::Unheard);
+        let Some(task) = pending.pop_first() else { return };
+        set_correction(jobs, roster, task, &worker, Correction::Undelivered);
         if let Some(decision) = jobs.tally_mut(task).and_then(Tally::decision_mut) {
             decision.corrections.remove(&worker);
         }
-        jobs.may_part(task);
+        jobs.queue_for_eviction(task);
     }
 
-    fn forget_debt(&mut self, worker: &NodeId, task: &TaskKey) {
-        if let Some(debts) = self.owed.get_mut(worker) {
-            debts.remove(task);
-            if debts.is_empty() {
-                self.owed.remove(worker);
+    fn remove_pending(&mut self, worker: &NodeId, task: &TaskKey) {
+        if let Some(pending) = self.pending.get_mut(worker) {
+            pending.remove(task);
+            if pending.is_empty() {
+                self.pending.remove(worker);
             }
         }
     }
@@ -218,7 +224,7 @@ impl Settlement {
         worker: NodeId,
         jobs: &mut Jobs,
         roster: &mut Roster,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
         now_ms: u64,
     ) {
         let (id, index) = task;
@@ -229,7 +235,7 @@ impl Settlement {
         let is_held = decision.held;
         decision.corrections.insert(worker, Correction::Waiting);
         job.correcting += 1;
-        self.owe(worker, task, jobs, roster);
+        self.add_pending(worker, task, jobs, roster);
         if is_held {
             self.correct(task, worker, jobs, roster, outputs, now_ms);
         }
@@ -260,13 +266,13 @@ impl Settlement {
             Some(_) => {}
         }
         set_correction(jobs, roster, task, &worker, Correction::Acknowledged(now_ms));
-        self.forget_debt(&worker, &task);
+        self.remove_pending(&worker, &task);
         jobs.reconcile(task);
         Ok(true)
     }
 
     /// Stops waiting for an acknowledgement if its deadline has passed. Returns whether it had.
-    pub(crate) fn give_up(
+    pub(crate) fn expire_correction(
         task: TaskKey,
         worker: &NodeId,
         jobs: &mut Jobs,
@@ -276,7 +282,7 @@ impl Settlement {
         let is_over = matches!(correction(jobs, task, worker),
             Some(Correction::Sent { deadline_ms }) if deadline_ms <= now_ms);
         if is_over {
-            set_correction(jobs, roster, task, worker, Correction::Unheard);
+            set_correction(jobs, roster, task, worker, Correction::Undelivered);
         }
         is_over
     }
@@ -284,26 +290,26 @@ impl Settlement {
     /// Stops waiting for the acknowledgements of an absent worker. Returns the tasks on which it has pending
     /// corrections.
     pub(crate) fn leave(&mut self, worker: &NodeId, jobs: &mut Jobs, roster: &mut Roster) -> Vec<TaskKey> {
-        let owed: Vec<TaskKey> = self.owed.get(worker).into_iter().flatten().copied().collect();
-        for task in &owed {
+        let tasks: Vec<TaskKey> = self.pending.get(worker).into_iter().flatten().copied().collect();
+        for task in &tasks {
             if let Some(Correction::Sent { .. }) = correction(jobs, *task, worker) {
-                set_correction(jobs, roster, *task, worker, Correction::Unheard);
+                set_correction(jobs, roster, *task, worker, Correction::Undelivered);
             }
         }
-        owed
+        tasks
     }
 
     /// Resends the pending corrections to a worker that has returned. They take precedence over new leases.
-    pub(crate) fn remind(
+    pub(crate) fn resend_corrections(
         &mut self,
         worker: NodeId,
         jobs: &mut Jobs,
         roster: &mut Roster,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
         now_ms: u64,
     ) {
-        let owed: Vec<TaskKey> = self.owed.get(&worker).into_iter().flatten().copied().collect();
-        for task in owed {
+        let tasks: Vec<TaskKey> = self.pending.get(&worker).into_iter().flatten().copied().collect();
+        for task in tasks {
             let decision = jobs.tally(task).and_then(Tally::decision);
             if decision.is_some_and(|decision| decision.held) {
                 self.correct(task, worker, jobs, roster, outputs, now_ms);
@@ -330,11 +336,11 @@ impl Settlement {
             job.lost.insert(index);
         } else {
             // Each winner is asked when it reconnects.
-            self.givers.extend(winners.iter().map(|worker| (*worker, id, index)));
+            self.holders.extend(winners.iter().map(|worker| (*worker, id, index)));
             decision.asked.extend(winners);
-            self.timers.insert((deadline_ms, Due::Outcome(task)));
+            self.timers.insert((deadline_ms, SettlementTimer::Outcome(task)));
         }
-        let is_unheard = |correction: &Correction| *correction == Correction::Unheard && !is_over;
+        let is_unheard = |correction: &Correction| *correction == Correction::Undelivered && !is_over;
         let unheard: Vec<NodeId> = decision
             .corrections
             .iter()
@@ -343,20 +349,20 @@ impl Settlement {
             .collect();
         for worker in unheard {
             set_correction(jobs, roster, task, &worker, Correction::Sent { deadline_ms });
-            self.timers.insert((deadline_ms, Due::Correction(task, worker)));
+            self.timers.insert((deadline_ms, SettlementTimer::Correction(task, worker)));
         }
         jobs.reconcile(task);
     }
 
     /// Drops all pending fetches and corrections of an evicted job.
-    pub(crate) fn forget_job(&mut self, id: JobId, job: &Job, roster: &mut Roster) {
+    pub(crate) fn remove_job(&mut self, id: JobId, job: &Job, roster: &mut Roster) {
         for (index, tally) in &job.tallies {
             let task = (id, *index);
             for worker in tally.decision().into_iter().flat_map(|decision| decision.corrections.keys()) {
-                self.forget_debt(worker, &task);
+                self.remove_pending(worker, &task);
                 roster.caught_up(worker, task);
             }
-            self.forget_givers(task, tally);
+            self.clear_holders(task, tally);
         }
     }
 }
@@ -365,8 +371,8 @@ impl Settlement {
 mod tests {
     use super::*;
     use crate::{
-        samples::{self, JOB, cast, digest, lease, worker},
-        tally::{Decision, State},
+        fixtures::{self, JOB, cast, digest, lease, worker},
+        tally::{Decision, TallyState},
     };
 
     const TASK: TaskKey = (JOB, 0);
@@ -374,7 +380,7 @@ mod tests {
     /// Workers 0 and 1 have outvoted worker 2. The outcome has not been fetched yet.
     fn decided() -> (Settlement, Jobs, Roster) {
         let (mut settlement, mut jobs, mut roster) =
-            (Settlement::default(), samples::jobs(1), samples::roster(3));
+            (Settlement::default(), fixtures::jobs(1), fixtures::roster(3));
         let replicas: Vec<_> = (0..3).map(|number| lease(&mut jobs, &mut roster, number)).collect();
         for (number, said) in (0..).zip(["right", "right", "wrong"]) {
             cast(&mut jobs, &mut roster, number, replicas[usize::from(number)], digest(said));
@@ -382,7 +388,7 @@ mod tests {
         let job = jobs.get_mut(&JOB).unwrap();
         (job.decided, job.correcting) = (1, 1);
         job.unheld.insert(0);
-        jobs.tally_mut(TASK).unwrap().state = State::Decided(Decision {
+        jobs.tally_mut(TASK).unwrap().state = TallyState::Decided(Decision {
             accepted: digest("right"),
             decided_ms: 0,
             held: false,
@@ -390,14 +396,14 @@ mod tests {
             asked: BTreeSet::new(),
             rerun: false,
         });
-        settlement.owe(worker(2), TASK, &mut jobs, &mut roster);
+        settlement.add_pending(worker(2), TASK, &mut jobs, &mut roster);
         (settlement, jobs, roster)
     }
 
     #[test]
     fn each_winner_is_asked_once_for_the_outcome_and_then_a_replica_is_to_be_run() {
         let (mut settlement, mut jobs, roster) = decided();
-        let mut outputs = Outputs::new();
+        let mut outputs = OutputQueue::new();
         while settlement.fetch(TASK, &mut jobs, &roster, &mut outputs) {}
         let asked: BTreeSet<_> = outputs
             .iter()
@@ -408,17 +414,17 @@ mod tests {
             .collect();
         assert_eq!((outputs.len(), asked), (2, BTreeSet::from([worker(0), worker(1)])));
         assert!(jobs.tally(TASK).unwrap().decision().unwrap().rerun);
-        assert_eq!(settlement.expected_of(worker(0)), [TASK], "a winner is asked again when it reconnects");
+        assert_eq!(settlement.held_by(worker(0)), [TASK], "a winner is asked again when it reconnects");
     }
 
     #[test]
-    fn a_dissenter_is_told_once_the_outcome_is_here_and_owes_nothing_once_it_acknowledged() {
+    fn a_dissenter_is_corrected_once_the_outcome_is_held_and_its_acknowledgement_reconciles_the_task() {
         let (mut settlement, mut jobs, mut roster) = decided();
-        let mut outputs = Outputs::new();
-        settlement.hold(TASK, &mut jobs, &mut roster, &mut outputs, 5);
-        let told = outputs.pop_front();
-        assert!(matches!(told, Some(Output::Correct { worker: id, .. }) if id == worker(2)), "{told:?}");
-        assert!(outputs.is_empty() && settlement.owes(&worker(2)));
+        let mut outputs = OutputQueue::new();
+        settlement.mark_held(TASK, &mut jobs, &mut roster, &mut outputs, 5);
+        let output = outputs.pop_front();
+        assert!(matches!(output, Some(Output::Correct { worker: id, .. }) if id == worker(2)), "{output:?}");
+        assert!(outputs.is_empty() && settlement.has_pending(&worker(2)));
 
         let mut said = |number, text| {
             let said = (worker(number), digest(text));
@@ -429,25 +435,28 @@ mod tests {
             "a wrong digest or a wrong worker is rejected"
         );
         assert_eq!((said(2, "right"), said(2, "right")), (Ok(true), Ok(false)));
-        assert!(!settlement.owes(&worker(2)));
+        assert!(!settlement.has_pending(&worker(2)));
         assert_eq!(jobs.get(&JOB).unwrap().correcting, 0);
-        assert!(matches!(jobs.tally(TASK).unwrap().state(), State::Reconciled(_)));
+        assert!(matches!(jobs.tally(TASK).unwrap().state(), TallyState::Reconciled(_)));
     }
 
     #[test]
-    fn a_job_does_not_wait_for_a_dissenter_that_is_silent_or_away_and_it_is_told_when_it_is_back() {
+    fn an_absent_dissenter_does_not_block_the_job_and_is_corrected_when_it_returns() {
         let (mut settlement, mut jobs, mut roster) = decided();
-        let mut outputs = Outputs::new();
-        settlement.hold(TASK, &mut jobs, &mut roster, &mut outputs, 5);
-        assert!(!Settlement::give_up(TASK, &worker(2), &mut jobs, &mut roster, 6), "the deadline has not passed");
+        let mut outputs = OutputQueue::new();
+        settlement.mark_held(TASK, &mut jobs, &mut roster, &mut outputs, 5);
+        assert!(
+            !Settlement::expire_correction(TASK, &worker(2), &mut jobs, &mut roster, 6),
+            "the deadline has not passed"
+        );
         let due_ms = settlement.next_timer_ms().expect("the correction has a deadline");
-        assert!(Settlement::give_up(TASK, &worker(2), &mut jobs, &mut roster, due_ms));
-        assert_eq!((jobs.get(&JOB).unwrap().correcting, settlement.debts()), (0, 1));
+        assert!(Settlement::expire_correction(TASK, &worker(2), &mut jobs, &mut roster, due_ms));
+        assert_eq!((jobs.get(&JOB).unwrap().correcting, settlement.pending_corrections()), (0, 1));
 
         outputs.clear();
-        settlement.remind(worker(2), &mut jobs, &mut roster, &mut outputs, due_ms + 1);
+        settlement.resend_corrections(worker(2), &mut jobs, &mut roster, &mut outputs, due_ms + 1);
         assert!(matches!(outputs.pop_front(), Some(Output::Correct { .. })));
         assert_eq!(settlement.leave(&worker(2), &mut jobs, &mut roster), [TASK]);
-        assert_eq!((jobs.get(&JOB).unwrap().correcting, settlement.debts()), (0, 1));
+        assert_eq!((jobs.get(&JOB).unwrap().correcting, settlement.pending_corrections()), (0, 1));
     }
 }

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use record::{standing::QuarantineReason, state::standings::Standings};
 use wire::{
     domain::{Axis, Engine},
-    names::JobId,
-    status::left_ms,
+    ids::JobId,
+    status::remaining_ms,
 };
 
 use crate::{
@@ -49,11 +49,11 @@ pub(crate) fn busy_with(id: JobId, jobs: &Jobs, roster: &Roster, now_ms: u64) ->
     let (job, workers) = workers.into_iter().max_by_key(|(_, workers)| *workers)?;
     let running = jobs.get(&job)?;
     let left_ms = if running.submitter == waiting.submitter && running.priority > waiting.priority {
-        left_ms(now_ms.saturating_sub(running.submitted_ms), running.permille())
+        remaining_ms(now_ms.saturating_sub(running.submitted_ms), running.permille())
     } else {
         let leases = roster.iter().flat_map(|(_, worker)| &worker.leases).filter(|lease| lease.job == job);
         let issued = leases.filter_map(|lease| running.tally(lease.index)?.replica(lease.number));
-        issued.filter_map(|issued| left_ms(issued.age_ms(now_ms), issued.permille()?)).min()
+        issued.filter_map(|issued| remaining_ms(issued.age_ms(now_ms), issued.permille()?)).min()
     };
     Some(Busy { job, workers, left_ms })
 }
@@ -83,16 +83,16 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) 
     }
     let index = job.vacancies.first()?;
     let tally = job.tally(index)?;
-    let (mut missing, mut shut, mut small, mut old, mut without) = (None, Vec::new(), 0, 0, 0);
+    let (mut missing, mut quarantined, mut small, mut old, mut without) = (None, Vec::new(), 0, 0, 0);
     for (id, worker) in &alive {
         match dispatch::place(tally, id, worker) {
             Ok(_) => return None,
             Err(Unfit::NotDistinct(axis)) => missing = missing.or(Some(axis)),
-            Err(Unfit::Quarantined) => shut.push(**id),
-            Err(Unfit::TooSmall) => small += 1,
+            Err(Unfit::Quarantined) => quarantined.push(**id),
+            Err(Unfit::OutOfMemory) => small += 1,
             Err(Unfit::TooOld) => old += 1,
             Err(Unfit::WithoutPrograms) => without += 1,
-            Err(Unfit::Asked | Unfit::Draining) => {}
+            Err(Unfit::AlreadyAsked | Unfit::Draining) => {}
         }
     }
     if let Some(reason) = tally.too_large().filter(|_| small > 0) {
@@ -109,14 +109,14 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) 
         return tally.outstanding().next().is_none().then(|| waits_for_drained(draining, alive.len()));
     }
     let workers: Vec<&Worker> = alive.into_iter().map(|(_, worker)| worker).collect();
-    let first_shut = shut.first().and_then(|id| standings.get(id));
-    let reason = first_shut.and_then(|standing| {
-        let mut records = [Engine::Cpu, Engine::Gpu].into_iter().map(|engine| standing.with(engine));
+    let first_quarantined = quarantined.first().and_then(|id| standings.get(id));
+    let reason = first_quarantined.and_then(|standing| {
+        let mut records = [Engine::Cpu, Engine::Gpu].into_iter().map(|engine| standing.engine(engine));
         records.find_map(|record| record.quarantine).map(|quarantine| quarantine.reason)
     });
     Some(match (reason, missing) {
-        (Some(reason), _) => waits_for_way_back(index, shut.len(), workers.len(), &reason),
-        (None, Some(axis)) => waits_for_another(index, axis, &workers),
+        (Some(reason), _) => waits_for_readmission(index, quarantined.len(), workers.len(), &reason),
+        (None, Some(axis)) => waits_for_distinct(index, axis, &workers),
         (None, None) => waits_for_more(index, workers.len(), tally),
     })
 }
@@ -160,21 +160,26 @@ fn waits_for_programs(index: u64, without: usize, workers: usize) -> String {
     format!("task {index} waits for a worker that runs programs: {who}; start workers with --programs")
 }
 
-fn waits_for_way_back(index: u64, shut: usize, workers: usize, reason: &QuarantineReason) -> String {
-    let who = match (shut, workers) {
+fn waits_for_readmission(
+    index: u64,
+    quarantined: usize,
+    workers: usize,
+    reason: &QuarantineReason,
+) -> String {
+    let who = match (quarantined, workers) {
         (1, 1) => "the one here is in quarantine".to_owned(),
-        (shut, workers) if shut == workers => format!("all {workers} here are in quarantine"),
+        (quarantined, workers) if quarantined == workers => format!("all {workers} here are in quarantine"),
         (1, workers) => format!("1 of the {workers} here is in quarantine"),
-        (shut, workers) => format!("{shut} of the {workers} here are in quarantine"),
+        (quarantined, workers) => format!("{quarantined} of the {workers} here are in quarantine"),
     };
-    let why = if shut == 1 { format!("{reason}") } else { format!("of one of them, {reason}") };
+    let why = if quarantined == 1 { format!("{reason}") } else { format!("of one of them, {reason}") };
     format!(
         "task {index} waits for another worker: {who} ({why}), for a while or until `coordinator readmit` lifts it"
     )
 }
 
 /// The message for a task that needs a different value on `axis` than any connected worker offers.
-fn waits_for_another(index: u64, axis: Axis, workers: &[&Worker]) -> String {
+fn waits_for_distinct(index: u64, axis: Axis, workers: &[&Worker]) -> String {
     let values: BTreeSet<String> = workers
         .iter()
         .flat_map(|worker| match axis {
@@ -214,7 +219,7 @@ fn waits_for_more(index: u64, workers: usize, tally: &Tally) -> String {
         all => format!("all {all} here have"),
     };
     let waits = format!("task {index} waits for {more}: each answers once, and {asked} been asked");
-    let waits = match tally.too_much_alike() {
+    let waits = match tally.spread_shortfall() {
         Some((axis, values, needed)) => {
             let others = match &tally.values_against(axis)[..] {
                 [] => String::new(),

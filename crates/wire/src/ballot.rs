@@ -15,9 +15,9 @@ use crate::{
     digest::{Digest, Domain},
     domain::FailureDomain,
     identity::{NodeId, SecretKey, Signature},
+    ids::{JobId, TaskId},
     limits::BUNDLE_BALLOTS_MAX,
     merkle::{AuditPath, MerkleTree, TreeRoot},
-    names::{JobId, TaskId},
 };
 
 /// Identifies one execution of one task of a job.
@@ -92,14 +92,14 @@ impl Serialize for Ballot {
 impl Ballot {
     /// Returns `false` only for an audit that rejected the outcome.
     #[must_use]
-    pub fn is_for_its_outcome(&self) -> bool {
+    pub fn supports_outcome(&self) -> bool {
         self.audit.is_none_or(|audited| audited.outcome == self.digest)
     }
 
     #[must_use]
     pub fn signing_digest(&self) -> Digest {
         const USUAL_BYTES_MAX: usize = 256;
-        Digest::of(Domain::Ballot, &codec::encode_with_room(self, USUAL_BYTES_MAX))
+        Digest::of(Domain::Ballot, &codec::encode_with_capacity(self, USUAL_BYTES_MAX))
     }
 
     /// `key` must be the key of the worker that the ballot names.
@@ -134,19 +134,19 @@ pub(crate) fn sign_together<'a>(ballots: impl IntoIterator<Item = &'a Ballot>, k
 /// Verifies the shared signature of one worker's ballots once, and attaches an audit path to each ballot.
 ///
 /// # Errors
-/// [`Forged`] if the worker did not sign exactly these ballots in this order.
+/// [`ForgedBallot`] if the worker did not sign exactly these ballots in this order.
 pub(crate) fn authenticate_together(
     ballots: Vec<Ballot>,
     worker: NodeId,
     signature: Signature,
-) -> Result<Vec<AuthenticBallot>, Forged> {
+) -> Result<Vec<AuthenticBallot>, ForgedBallot> {
     let (signed, digest) = with_paths(ballots, signature);
     let is_authentic = digest.is_some_and(|digest| worker.has_signed(&digest, &signature));
-    let all_its_own = signed.iter().all(|signed| signed.ballot.worker == worker);
-    if is_authentic && all_its_own {
+    let all_from_worker = signed.iter().all(|signed| signed.ballot.worker == worker);
+    if is_authentic && all_from_worker {
         Ok(signed.into_iter().map(AuthenticBallot).collect())
     } else {
-        Err(Forged { worker })
+        Err(ForgedBallot { worker })
     }
 }
 
@@ -162,7 +162,7 @@ fn with_paths(mut ballots: Vec<Ballot>, signature: Signature) -> (Vec<SignedBall
     let root = tree.root();
     let in_bundle = |(position, ballot): (u64, Ballot)| {
         let path = tree.path(position)?;
-        Some(SignedBallot { ballot, bundle: Some(Arc::new(Bundled { root, path })), signature })
+        Some(SignedBallot { ballot, bundle: Some(Arc::new(BundleProof { root, path })), signature })
     };
     let signed = (0..).zip(ballots).filter_map(in_bundle).collect();
     (signed, (root.size <= BUNDLE_BALLOTS_MAX).then(|| bundle_digest(&root)))
@@ -175,7 +175,7 @@ fn bundle_digest(root: &TreeRoot) -> Digest {
 
 /// Proves that a ballot belongs to the bundle with which it was signed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bundled {
+pub struct BundleProof {
     /// The Merkle root of the digests of the bundle's ballots.
     pub root: TreeRoot,
     pub path: AuditPath,
@@ -186,7 +186,7 @@ pub struct Bundled {
 pub struct SignedBallot {
     pub ballot: Ballot,
     /// `None` if the ballot was signed on its own.
-    pub bundle: Option<Arc<Bundled>>,
+    pub bundle: Option<Arc<BundleProof>>,
     /// The worker's signature over the ballot's digest or the bundle's root.
     pub signature: Signature,
 }
@@ -198,7 +198,7 @@ impl SignedBallot {
     pub fn signed_digest(&self) -> Option<Digest> {
         let digest = self.ballot.signing_digest();
         let Some(bundled) = &self.bundle else { return Some(digest) };
-        let Bundled { root, path } = bundled.as_ref();
+        let BundleProof { root, path } = bundled.as_ref();
         let is_inside = root.size <= BUNDLE_BALLOTS_MAX && root.check_inclusion(&digest.0, path).is_ok();
         is_inside.then(|| bundle_digest(root))
     }
@@ -212,12 +212,12 @@ impl SignedBallot {
     /// Verifies the signature.
     ///
     /// # Errors
-    /// [`Forged`] if the worker that the ballot names did not sign it.
-    pub fn authenticate(self) -> Result<AuthenticBallot, Forged> {
+    /// [`ForgedBallot`] if the worker that the ballot names did not sign it.
+    pub fn authenticate(self) -> Result<AuthenticBallot, ForgedBallot> {
         if self.is_authentic() {
             Ok(AuthenticBallot(self))
         } else {
-            Err(Forged { worker: self.ballot.worker })
+            Err(ForgedBallot { worker: self.ballot.worker })
         }
     }
 }
@@ -258,6 +258,6 @@ impl AuthenticBallot {
 /// The error for a ballot that was not signed by the worker that it names.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the ballot of worker {} does not carry its signature", worker.short())]
-pub struct Forged {
+pub struct ForgedBallot {
     pub worker: NodeId,
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     audited::Audited,
-    ballot::{AuthenticBallot, Ballot, Forged, ReplicaId, authenticate_together, sign_together},
+    ballot::{AuthenticBallot, Ballot, ForgedBallot, ReplicaId, authenticate_together, sign_together},
     digest::Digest,
     domain::FailureDomain,
     identity::{NodeId, SecretKey, Signature},
@@ -19,7 +19,7 @@ use crate::{
 /// A ballot with its outcome and computing time. `B` is [`Ballot`] at the sender and [`AuthenticBallot`] at
 /// the receiver.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said<B> {
+pub struct BundleItem<B> {
     pub ballot: B,
     /// The outcome's canonical bytes, if there are at most [`crate::limits::INLINE_OUTCOME_BYTES_MAX`].
     pub outcome: Option<Vec<u8>>,
@@ -30,13 +30,13 @@ pub struct Said<B> {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BallotBundle {
     domains: Vec<FailureDomain>,
-    ballots: Vec<Packed>,
+    ballots: Vec<PackedBallot>,
     signature: Signature,
 }
 
 /// A ballot without the fields that the whole bundle shares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Packed {
+struct PackedBallot {
     replica: ReplicaId,
     digest: Digest,
     /// An index into the bundle's `domains`.
@@ -53,41 +53,36 @@ pub enum BundleError {
     #[error("the bundle has no ballot")]
     Empty,
     #[error("the bundle has {domains} failure domains for {ballots} ballots")]
-    Domains {
-        domains: usize,
-        ballots: usize,
-    },
+    TooManyDomains { domains: usize, ballots: usize },
     /// A name in a failure domain is too long. The length is limited because every ballot repeats the name.
     #[error(
         "a name in its ballot is too long: it has {length_bytes} bytes, and the limit is {NAME_BYTES_MAX}"
     )]
-    LongName {
-        length_bytes: usize,
-    },
+    LongName { length_bytes: usize },
     #[error("a ballot in the bundle names failure domain {domain} of {domains}")]
-    NoDomain { domain: u32, domains: usize },
+    UnknownDomain { domain: u32, domains: usize },
     #[error(transparent)]
-    Forged(#[from] Forged),
+    Forged(#[from] ForgedBallot),
 }
 
 impl BallotBundle {
     /// Signs and packs ballots. They must all name the worker that owns `key`.
     #[must_use]
-    pub fn sign(said: Vec<Said<Ballot>>, key: &SecretKey) -> Self {
-        let signature = sign_together(said.iter().map(|said| &said.ballot), key);
+    pub fn sign(cast: Vec<BundleItem<Ballot>>, key: &SecretKey) -> Self {
+        let signature = sign_together(cast.iter().map(|cast| &cast.ballot), key);
         let mut domains: Vec<FailureDomain> = Vec::new();
-        let pack = |said: Said<Ballot>| {
-            let Said { ballot, outcome, compute_us } = said;
+        let pack = |cast: BundleItem<Ballot>| {
+            let BundleItem { ballot, outcome, compute_us } = cast;
             let Ballot { replica, digest, domain, audit, .. } = ballot;
             // Search from the end, because the match is almost always the last domain.
-            let place = domains.iter().rposition(|known| *known == domain).unwrap_or_else(|| {
+            let index = domains.iter().rposition(|known| *known == domain).unwrap_or_else(|| {
                 domains.push(domain);
                 domains.len() - 1
             });
-            let domain = u32::try_from(place).unwrap_or(u32::MAX);
-            Packed { replica, digest, domain, outcome, compute_us, audit }
+            let domain = u32::try_from(index).unwrap_or(u32::MAX);
+            PackedBallot { replica, digest, domain, outcome, compute_us, audit }
         };
-        let ballots = said.into_iter().map(pack).collect();
+        let ballots = cast.into_iter().map(pack).collect();
         Self { domains, ballots, signature }
     }
 
@@ -106,13 +101,13 @@ impl BallotBundle {
     ///
     /// # Errors
     /// [`BundleError`] if the bundle is inconsistent or the signature is invalid.
-    pub fn open(self, worker: NodeId) -> Result<Vec<Said<AuthenticBallot>>, BundleError> {
+    pub fn open(self, worker: NodeId) -> Result<Vec<BundleItem<AuthenticBallot>>, BundleError> {
         let Self { domains, ballots, signature } = self;
         if ballots.is_empty() {
             return Err(BundleError::Empty);
         }
         if domains.len() > ballots.len() {
-            return Err(BundleError::Domains { domains: domains.len(), ballots: ballots.len() });
+            return Err(BundleError::TooManyDomains { domains: domains.len(), ballots: ballots.len() });
         }
         let names = domains.iter().flat_map(|domain| [&domain.operator, &domain.device, &domain.build]);
         if let Some(long) = names.map(|name| name.len()).find(|length_bytes| *length_bytes > NAME_BYTES_MAX) {
@@ -120,16 +115,16 @@ impl BallotBundle {
         }
         let mut unpacked = Vec::with_capacity(ballots.len());
         let mut rest = Vec::with_capacity(ballots.len());
-        for Packed { replica, digest, domain, outcome, compute_us, audit } in ballots {
+        for PackedBallot { replica, digest, domain, outcome, compute_us, audit } in ballots {
             let known = domains.get(domain as usize);
-            let domain = known.ok_or(BundleError::NoDomain { domain, domains: domains.len() })?.clone();
+            let domain = known.ok_or(BundleError::UnknownDomain { domain, domains: domains.len() })?.clone();
             unpacked.push(Ballot { replica, worker, digest, domain, audit, trace: None });
             rest.push((outcome, compute_us));
         }
         let authentic = authenticate_together(unpacked, worker, signature)?;
-        let said = authentic.into_iter().zip(rest);
-        let said = said.map(|(ballot, (outcome, compute_us))| Said { ballot, outcome, compute_us });
-        Ok(said.collect())
+        let cast = authentic.into_iter().zip(rest);
+        let cast = cast.map(|(ballot, (outcome, compute_us))| BundleItem { ballot, outcome, compute_us });
+        Ok(cast.collect())
     }
 
     #[must_use]

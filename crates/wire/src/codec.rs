@@ -17,42 +17,30 @@ use serde::{
 use crate::limits::DECODE_DEPTH_MAX;
 
 /// The initial buffer capacity, which saves short values their first reallocations.
-const INITIAL_ROOM_BYTES: usize = 64;
+const INITIAL_CAPACITY_BYTES: usize = 64;
 const ALWAYS_ENCODES: &str = "our own types always encode: no map with unknown length, no failing serializer";
 
 /// A deserializer that borrows from a byte slice.
-type FromSlice<'b> = Deserializer<ReadRefReader<'b, [u8]>>;
+type SliceDeserializer<'b> = Deserializer<ReadRefReader<'b, [u8]>>;
 
 /// Why decoding failed. In each variant, `what` names the kind of value that was expected.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum DecodeError {
     #[error("{what} of {actual_bytes} bytes exceeds the limit of {limit_bytes} bytes")]
-    TooLong {
-        what: &'static str,
-        actual_bytes: usize,
-        limit_bytes: usize,
-    },
+    TooLong { what: &'static str, actual_bytes: usize, limit_bytes: usize },
     #[error("{extra_bytes} bytes trail the {what}")]
-    Trailing {
-        what: &'static str,
-        extra_bytes: usize,
-    },
+    Trailing { what: &'static str, extra_bytes: usize },
     #[error("the {what} is not in its canonical encoding")]
-    NotCanonical {
-        what: &'static str,
-    },
+    NotCanonical { what: &'static str },
     #[error("not a {what}: {reason}")]
-    Malformed {
-        what: &'static str,
-        reason: String,
-    },
+    Malformed { what: &'static str, reason: String },
 }
 
 /// Returns the canonical encoding of a value: MessagePack with structs as arrays.
 #[must_use]
 #[inline(never)]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    encode_with_room(value, INITIAL_ROOM_BYTES)
+    encode_with_capacity(value, INITIAL_CAPACITY_BYTES)
 }
 
 /// Encodes a message as MessagePack with structs as maps keyed by field name. Decoders skip unknown fields,
@@ -60,7 +48,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 #[must_use]
 #[inline(never)]
 pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(INITIAL_ROOM_BYTES);
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
     rmp_serde::encode::write_named(&mut bytes, value).expect(ALWAYS_ENCODES);
     bytes
 }
@@ -68,8 +56,8 @@ pub fn encode_message<T: Serialize>(value: &T) -> Vec<u8> {
 /// Like [`encode`], but with the given initial capacity, which avoids repeated reallocation for long lists.
 #[must_use]
 #[inline(never)]
-pub fn encode_with_room<T: Serialize>(value: &T, room_bytes: usize) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(room_bytes);
+pub fn encode_with_capacity<T: Serialize>(value: &T, capacity_bytes: usize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(capacity_bytes);
     rmp_serde::encode::write(&mut bytes, value).expect(ALWAYS_ENCODES);
     bytes
 }
@@ -88,7 +76,7 @@ pub fn decode<T: DeserializeOwned>(
     if bytes.len() > limit_bytes {
         return Err(DecodeError::TooLong { what, actual_bytes: bytes.len(), limit_bytes });
     }
-    let mut reader = FromSlice::from_read_ref(bytes);
+    let mut reader = SliceDeserializer::from_read_ref(bytes);
     reader.set_max_depth(DECODE_DEPTH_MAX);
     let value = T::deserialize(&mut reader).map_err(|error| malformed(what, &error))?;
     if is_at_end(&mut reader) { Ok(value) } else { Err(trailing(what, bytes)) }
@@ -98,7 +86,7 @@ fn malformed(what: &'static str, error: &Error) -> DecodeError {
     DecodeError::Malformed { what, reason: error.to_string() }
 }
 
-/// Counts the bytes after the first value. [`FromSlice`] does not report its position, so a copying reader skips the value.
+/// Counts the bytes after the first value. [`SliceDeserializer`] does not report its position, so a copying reader skips the value.
 /// Decoding it as its own type here would compile every decoder twice.
 fn trailing(what: &'static str, bytes: &[u8]) -> DecodeError {
     let mut reader = Deserializer::new(bytes);
@@ -111,7 +99,7 @@ fn trailing(what: &'static str, bytes: &[u8]) -> DecodeError {
 
 /// Returns whether the input is exhausted. Decoding a `bool` reads one marker byte first, and reading that
 /// marker fails only at the end of the input.
-fn is_at_end(reader: &mut FromSlice<'_>) -> bool {
+fn is_at_end(reader: &mut SliceDeserializer<'_>) -> bool {
     let next = bool::deserialize(reader);
     matches!(next, Err(Error::InvalidMarkerRead(error)) if error.kind() == io::ErrorKind::UnexpectedEof)
 }
@@ -127,17 +115,17 @@ pub fn decode_canonical<T: DeserializeOwned + Serialize>(
     limit_bytes: usize,
 ) -> Result<T, DecodeError> {
     let value: T = decode(what, bytes, limit_bytes)?;
-    let mut same = Same(bytes);
-    match rmp_serde::encode::write(&mut same, &value) {
-        Ok(()) if same.0.is_empty() => Ok(value),
+    let mut writer = ComparingWriter(bytes);
+    match rmp_serde::encode::write(&mut writer, &value) {
+        Ok(()) if writer.0.is_empty() => Ok(value),
         _ => Err(DecodeError::NotCanonical { what }),
     }
 }
 
 /// A writer that compares its input with the expected bytes, so that the canonical check needs no buffer.
-struct Same<'b>(&'b [u8]);
+struct ComparingWriter<'b>(&'b [u8]);
 
-impl io::Write for Same<'_> {
+impl io::Write for ComparingWriter<'_> {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0 = self.0.strip_prefix(bytes).ok_or(io::ErrorKind::InvalidData)?;
@@ -166,11 +154,11 @@ mod tests {
     use super::*;
 
     /// Covers a list, a string, bytes, an option and an enum.
-    type Sample = (Vec<u64>, String, serde_bytes::ByteBuf, Option<bool>, Result<u8, Option<String>>);
+    type CodecSample = (Vec<u64>, String, serde_bytes::ByteBuf, Option<bool>, Result<u8, Option<String>>);
 
     /// The reference decoder, which uses a copying reader. The error holds the number of trailing bytes, or
     /// `None` for malformed input.
-    fn plainly<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Option<usize>> {
+    fn decode_reference<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Option<usize>> {
         let mut reader = Deserializer::new(bytes);
         reader.set_max_depth(DECODE_DEPTH_MAX);
         let value = T::deserialize(&mut reader).map_err(|_| None)?;
@@ -178,12 +166,14 @@ mod tests {
         if left == 0 { Ok(value) } else { Err(Some(left)) }
     }
 
-    fn agree<T: DeserializeOwned + PartialEq + std::fmt::Debug>(bytes: &[u8]) -> Result<(), TestCaseError> {
+    fn assert_matches_reference<T: DeserializeOwned + PartialEq + std::fmt::Debug>(
+        bytes: &[u8],
+    ) -> Result<(), TestCaseError> {
         let found = decode::<T>("sample", bytes, bytes.len()).map_err(|error| match error {
             DecodeError::Trailing { extra_bytes, .. } => Some(extra_bytes),
             _ => None,
         });
-        prop_assert_eq!(found, plainly(bytes));
+        prop_assert_eq!(found, decode_reference(bytes));
         Ok(())
     }
 
@@ -199,26 +189,26 @@ mod tests {
             behind in prop::collection::vec(any::<u8>(), 0..3),
             cut in 0..40_usize,
         ) {
-            let sample: Sample = (list, text, serde_bytes::ByteBuf::from(blob), rest.0, rest.1);
+            let sample: CodecSample = (list, text, serde_bytes::ByteBuf::from(blob), rest.0, rest.1);
             let mut bytes = encode(&sample);
-            agree::<Sample>(&bytes[..cut.min(bytes.len())])?;
+            assert_matches_reference::<CodecSample>(&bytes[..cut.min(bytes.len())])?;
             bytes.extend(behind);
-            agree::<Sample>(&bytes)?;
+            assert_matches_reference::<CodecSample>(&bytes)?;
         }
 
         #[test]
         fn any_bytes_are_read_as_the_plain_reader_reads_them(bytes in prop::collection::vec(any::<u8>(), 0..6)) {
-            agree::<u64>(&bytes)?;
-            agree::<Option<Vec<u8>>>(&bytes)?;
-            agree::<String>(&bytes)?;
+            assert_matches_reference::<u64>(&bytes)?;
+            assert_matches_reference::<Option<Vec<u8>>>(&bytes)?;
+            assert_matches_reference::<String>(&bytes)?;
         }
     }
 
     #[test]
-    fn every_byte_behind_a_value_is_told() {
+    fn any_trailing_byte_is_reported() {
         for byte in 0..=u8::MAX {
-            let told = decode::<u8>("number", &[7, byte], 10);
-            assert_eq!(told, Err(DecodeError::Trailing { what: "number", extra_bytes: 1 }), "{byte:#x}");
+            let decoded = decode::<u8>("number", &[7, byte], 10);
+            assert_eq!(decoded, Err(DecodeError::Trailing { what: "number", extra_bytes: 1 }), "{byte:#x}");
         }
     }
 }

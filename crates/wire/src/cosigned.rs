@@ -37,14 +37,14 @@ pub struct Cosigned {
 
 /// The value that each coordinator signs.
 #[derive(Serialize)]
-struct Statement<'s> {
+struct CosignedStatement<'s> {
     /// The key of the ledger.
     coordinator: NodeId,
     tree: TreeRoot,
     members: &'s BTreeSet<u64>,
 }
 
-impl Statement<'_> {
+impl CosignedStatement<'_> {
     fn digest(&self) -> Digest {
         Digest::of(Domain::SharedLedger, &codec::encode(self))
     }
@@ -55,7 +55,7 @@ impl Cosignature {
     /// `members`.
     #[must_use]
     pub fn new(key: &SecretKey, coordinator: NodeId, tree: TreeRoot, members: &BTreeSet<u64>) -> Self {
-        let digest = Statement { coordinator, tree, members }.digest();
+        let digest = CosignedStatement { coordinator, tree, members }.digest();
         Self { signer: key.node_id(), signature: key.sign(&digest) }
     }
 
@@ -63,7 +63,9 @@ impl Cosignature {
     #[must_use]
     pub fn is_authentic(&self, coordinator: NodeId, tree: TreeRoot, members: &BTreeSet<u64>) -> bool {
         members.contains(&self.signer.number())
-            && self.signer.has_signed(&Statement { coordinator, tree, members }.digest(), &self.signature)
+            && self
+                .signer
+                .has_signed(&CosignedStatement { coordinator, tree, members }.digest(), &self.signature)
     }
 }
 
@@ -92,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn each_signature_is_of_another_member_and_of_this_tree() {
+    fn cosignatures_must_come_from_distinct_members_and_cover_the_tree() {
         let ledger = key(9).node_id();
         let tree = |root: u8| TreeRoot { size: 7, root: Digest([root; 32]) };
         let members: BTreeSet<u64> = (1..=3).map(|number| key(number).node_id().number()).collect();

@@ -202,17 +202,17 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_ordered_as_their_bytes_are_wherever_they_differ() {
-        for place in 0..32 {
+    fn digests_are_ordered_lexicographically() {
+        for index in 0..32 {
             for (low, high) in [(0, 1), (1, 255), (127, 128)] {
                 let with = |byte: u8| {
                     let mut bytes = [7; 32];
-                    bytes[place] = byte;
+                    bytes[index] = byte;
                     // Bytes after the first difference must not affect the order.
-                    bytes[place + 1..].fill(255 - byte);
+                    bytes[index + 1..].fill(255 - byte);
                     Digest(bytes)
                 };
-                assert!(with(low) < with(high) && with(high) > with(low), "{place}");
+                assert!(with(low) < with(high) && with(high) > with(low), "{index}");
                 assert_eq!(with(low).cmp(&with(low)), Ordering::Equal);
                 assert_eq!(with(low).cmp(&with(high)), with(low).0.cmp(&with(high).0));
             }
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_digest_survives_its_own_hexadecimal_text() {
+    fn a_digest_round_trips_through_hexadecimal() {
         let digest = Digest::of(Domain::Task, b"x");
         assert_eq!(Digest::from_hex(&digest.to_string()), Some(digest));
         assert_eq!(Digest::from_hex("zz"), None);

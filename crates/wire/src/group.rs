@@ -7,7 +7,7 @@ use crate::{cosigned::Cosignature, digest::Digest, merkle::TreeRoot, message::Bl
 
 /// One coordinator's view of the leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Standing {
+pub struct LeaderStatus {
     /// Whether this coordinator is the leader and serves workers and clients.
     pub leads: bool,
     /// The latest Raft term that this coordinator knows.
@@ -68,12 +68,21 @@ pub enum GroupResponse {
     Refused(String),
     /// The encoded file names follow. `is_whole` is whether they are all of the group's files: a newly
     /// elected leader may lack some.
-    Files { length_bytes: u64, is_whole: bool },
+    Files {
+        length_bytes: u64,
+        is_whole: bool,
+    },
     /// The snapshot follows, or no bytes if it is unchanged. To install it, the receiver needs `entries`
     /// ledger entries.
-    Memory { length_bytes: u64, entries: u64 },
+    Memory {
+        length_bytes: u64,
+        entries: u64,
+    },
     /// A signature with the member's own key.
     Cosigned(Cosignature),
     /// The receiver's clock, and the sender's actual address if it differs from the recorded one.
-    Probed { now_ms: u64, moved_to: Option<String> },
+    Probed {
+        now_ms: u64,
+        moved_to: Option<String>,
+    },
 }

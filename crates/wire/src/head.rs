@@ -39,7 +39,7 @@ impl ProvenEntry {
     /// Returns whether `coordinator` signed the head and the path proves the entry's inclusion. The head need
     /// not be the latest one.
     #[must_use]
-    pub fn holds(&self, coordinator: NodeId) -> bool {
+    pub fn is_valid(&self, coordinator: NodeId) -> bool {
         let Self { head, path, entry } = self;
         head.head.coordinator == coordinator
             && head.is_authentic()

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::status::roughly;
+use crate::status::format_estimate;
 
 /// A smaller offset may be only the round-trip time of the probe that measured it.
 const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
@@ -55,13 +55,13 @@ impl Health {
                     format!("clock differs at {address}"),
                     format!(
                         "it is {} {direction}; synchronise the clocks",
-                        roughly(offset_ms.unsigned_abs())
+                        format_estimate(offset_ms.unsigned_abs())
                     ),
                 );
             }
         }
         if self.ledger_ahead_ms > CLOCK_OFFSET_MS_MAX {
-            let ahead = roughly(self.ledger_ahead_ms);
+            let ahead = format_estimate(self.ledger_ahead_ms);
             warnings.insert("ledger ahead of the clock".to_owned(), format!("a clock is or was wrong; new entries are dated {ahead} ahead, because their times may not go back"));
         }
         if let Some(bytes) = self.free_disk_bytes.filter(|bytes| *bytes < FREE_DISK_BYTES_MIN) {
@@ -73,7 +73,7 @@ impl Health {
         if self.oldest_question_ms > QUESTION_MS_MAX {
             warnings.insert(
                 "question unanswered".to_owned(),
-                format!("the oldest has waited {}", roughly(self.oldest_question_ms)),
+                format!("the oldest has waited {}", format_estimate(self.oldest_question_ms)),
             );
         }
         warnings

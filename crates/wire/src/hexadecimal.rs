@@ -27,12 +27,12 @@ pub fn serialize<S: Serializer, const N: usize>(bytes: &[u8; N], serializer: S) 
 pub fn deserialize<'de, D: Deserializer<'de>, const N: usize>(deserializer: D) -> Result<[u8; N], D::Error> {
     if deserializer.is_human_readable() {
         let text = String::deserialize(deserializer)?;
-        return sized(&HEXLOWER.decode(text.as_bytes()).map_err(D::Error::custom)?);
+        return to_array(&HEXLOWER.decode(text.as_bytes()).map_err(D::Error::custom)?);
     }
-    deserializer.deserialize_bytes(Exactly)
+    deserializer.deserialize_bytes(ByteArrayVisitor)
 }
 
-fn sized<E: Error, const N: usize>(bytes: &[u8]) -> Result<[u8; N], E> {
+fn to_array<E: Error, const N: usize>(bytes: &[u8]) -> Result<[u8; N], E> {
     bytes.try_into().map_err(|_| wrong_size(bytes.len(), N))
 }
 
@@ -41,9 +41,9 @@ fn wrong_size<E: Error>(bytes: usize, needed: usize) -> E {
 }
 
 /// Copies directly into the array without allocating, because a bundle has thousands of digests.
-struct Exactly<const N: usize>;
+struct ByteArrayVisitor<const N: usize>;
 
-impl<'de, const N: usize> Visitor<'de> for Exactly<N> {
+impl<'de, const N: usize> Visitor<'de> for ByteArrayVisitor<N> {
     type Value = [u8; N];
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -51,19 +51,19 @@ impl<'de, const N: usize> Visitor<'de> for Exactly<N> {
     }
 
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<[u8; N], E> {
-        sized(bytes)
+        to_array(bytes)
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<[u8; N], E> {
-        sized(text.as_bytes())
+        to_array(text.as_bytes())
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<[u8; N], A::Error> {
         let mut bytes = [0; N];
         let mut count = 0;
         while let Some(byte) = list.next_element()? {
-            if let Some(place) = bytes.get_mut(count) {
-                *place = byte;
+            if let Some(slot) = bytes.get_mut(count) {
+                *slot = byte;
             }
             count += 1;
         }

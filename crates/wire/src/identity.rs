@@ -37,7 +37,7 @@ impl NodeId {
     /// Returns whether the bytes are a curve point of large order, so that only the key's owner can sign for
     /// it.
     #[must_use]
-    pub fn is_sound(&self) -> bool {
+    pub fn is_valid(&self) -> bool {
         VerifyingKey::from_bytes(&self.0).is_ok_and(|key| !key.is_weak())
     }
 
@@ -165,7 +165,7 @@ mod tests {
     ];
 
     #[test]
-    fn a_signature_with_a_point_of_small_order_counts_for_nothing_though_its_equation_holds() {
+    fn a_signature_with_a_small_order_point_is_rejected_although_its_equation_holds() {
         let node = NodeId::from_hex(MIXED_KEY).expect("a key");
         for (byte, text) in SMALL_ORDER_SIGNATURES {
             let bytes = HEXLOWER.decode(text.as_bytes()).expect("hexadecimal");
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_weak_key_has_signed_nothing() {
+    fn signatures_of_a_weak_key_are_rejected() {
         // For the key (0, 1), the zero signature satisfies the equation with every digest.
         let mut point = [0; 32];
         point[0] = 1;

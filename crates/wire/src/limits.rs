@@ -111,7 +111,7 @@ pub const HEX_GUARD_BITS_MAX: u32 = 64;
 /// The largest index of a term in a series.
 pub const HEX_TERMS_MAX: u64 = 1 << 56;
 /// The number of tasks into which a series is split, unless they would be too small or too large.
-pub const HEX_TASKS_AIMED_AT: u64 = 64;
+pub const HEX_TASKS_TARGET: u64 = 64;
 /// The minimum number of terms that a task evaluates: about a second on one core.
 pub const HEX_TASK_EVALUATIONS_MIN: u64 = 1 << 25;
 /// The maximum number of terms that a task evaluates, unless the job would have too many tasks: about a
@@ -187,7 +187,7 @@ pub const WORKERS_MAX: usize = 4096;
 /// The number of a worker's messages that may be rejected before it is disconnected. This is twice the number
 /// of replicas that a worker with the most slots can have in flight, all of which it may report late through
 /// no fault of its own.
-pub const REJECTED_WORDS_MAX: u32 = 8192;
+pub const REJECTED_MESSAGES_MAX: u32 = 8192;
 /// The maximum number of client connections to one coordinator.
 pub const CLIENTS_MAX: usize = 256;
 /// The maximum number of coordinators in a group, including unreachable ones.

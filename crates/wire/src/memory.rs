@@ -18,7 +18,7 @@ pub struct TooLarge {
 impl TooLarge {
     /// Returns whether a failure reason is the message of this error.
     #[must_use]
-    pub fn is_told_by(reason: &str) -> bool {
+    pub fn matches_reason(reason: &str) -> bool {
         reason.starts_with("it needs ") && reason.contains(" of memory and this worker has ")
     }
 }
@@ -43,10 +43,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_of_a_task_that_is_too_large_is_recognised() {
-        let told = TooLarge { needed_bytes: 1_870_000_000, available_bytes: 45_000_000 }.to_string();
-        assert_eq!(told, "it needs 1.9 GB of memory and this worker has 45 MB");
-        assert!(TooLarge::is_told_by(&told));
-        assert!(!TooLarge::is_told_by("the computation panicked; please report this task"));
+    fn the_message_of_the_error_is_recognised() {
+        let reason = TooLarge { needed_bytes: 1_870_000_000, available_bytes: 45_000_000 }.to_string();
+        assert_eq!(reason, "it needs 1.9 GB of memory and this worker has 45 MB");
+        assert!(TooLarge::matches_reason(&reason));
+        assert!(!TooLarge::matches_reason("the computation panicked; please report this task"));
     }
 }

@@ -48,18 +48,10 @@ pub struct ConsistencyPath {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MerkleError {
     #[error("leaf {position} is not in a tree of {size} leaves")]
-    OutOfRange {
-        position: u64,
-        size: u64,
-    },
+    OutOfRange { position: u64, size: u64 },
     /// The tree has too many leaves, or fewer than the earlier tree.
-    #[error(
-        "a tree of {size} leaves cannot extend one of {old_size} (a tree has at most 2^48 leaves)"
-    )]
-    Size {
-        old_size: u64,
-        size: u64,
-    },
+    #[error("a tree of {size} leaves cannot extend one of {old_size} (a tree has at most 2^48 leaves)")]
+    Size { old_size: u64, size: u64 },
     #[error("the path does not lead to the root")]
     Mismatch,
     #[error("node {0} of the tree is missing")]
@@ -89,8 +81,8 @@ impl TreeRoot {
         check_sizes(old.size, self.size)?;
         if old.size == 0 {
             // The empty tree is a prefix of every tree.
-            let is_nothing = *old == Self::empty() && path.nodes.is_empty();
-            return if is_nothing { Ok(()) } else { Err(MerkleError::Mismatch) };
+            let is_empty = *old == Self::empty() && path.nodes.is_empty();
+            return if is_empty { Ok(()) } else { Err(MerkleError::Mismatch) };
         }
         let proof = ConsistencyProof::<Blake3>::try_from_bytes(concatenated(&path.nodes))
             .map_err(|_| MerkleError::Mismatch)?;

@@ -22,9 +22,9 @@ use crate::{
     head::ProvenEntry,
     health::Health,
     identity::NodeId,
+    ids::JobId,
     merkle::TreeRoot,
-    names::JobId,
-    status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsRoom, WorkerStatus},
+    status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::Credential,
 };
 
@@ -45,7 +45,7 @@ pub enum Introduction {
     Worker(WorkerIntroduction),
     /// Submits jobs and sends other requests.
     Client,
-    /// Looks for the leader. It receives a [`Standing`](crate::group::Standing) at once and after every
+    /// Looks for the leader. It receives a [`LeaderStatus`](crate::group::Standing) at once and after every
     /// change.
     Lookout,
     /// A coordinator that belongs to the group or wants to join it.
@@ -72,7 +72,7 @@ pub struct WorkerIntroduction {
     #[serde(default)]
     pub memory_bytes: Option<u64>,
     /// The newest answer version that the worker supports. It gets no tasks that need a later one.
-    #[serde(default = "first_answers")]
+    #[serde(default = "default_answer_version")]
     pub answers: u32,
     /// The version of the rules by which the worker runs users' programs, or 0 if it cannot run them.
     #[serde(default)]
@@ -80,7 +80,7 @@ pub struct WorkerIntroduction {
 }
 
 /// The answer version of a worker that does not announce one.
-const fn first_answers() -> u32 {
+const fn default_answer_version() -> u32 {
     1
 }
 
@@ -164,10 +164,7 @@ pub enum CoordinatorMessage {
     Counted { replicas: Vec<ReplicaId> },
     /// Another digest was accepted. The worker fetches and checks the certificate and the outcome, replaces
     /// its own outcome and responds with [`WorkerMessage::Corrected`].
-    Correct {
-        replica: ReplicaId,
-        accepted: Digest,
-    },
+    Correct { replica: ReplicaId, accepted: Digest },
 }
 
 /// A time-limited right to run one replica.
@@ -353,7 +350,7 @@ pub enum Request {
     FindJob(String),
     /// Operator only: lists entries. Each [`Response::Entries`] precedes a list of positions and entries, and
     /// [`Response::Done`] follows the last list.
-    List(Selection),
+    List(EntrySelection),
     /// Operator only: moves the entries older than `before_ms` to a directory on the coordinator's machine.
     Archive { folder: String, before_ms: u64 },
 }
@@ -369,7 +366,7 @@ pub struct Archived {
 
 /// The entries that `coordinator ledger show` lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Selection {
+pub struct EntrySelection {
     pub job: Option<JobId>,
     /// The lowest position.
     pub from: u64,
@@ -433,7 +430,7 @@ pub enum Response {
     Error(String),
     Clients(Vec<ClientStatus>),
     /// The disk usage of the results.
-    Room(ResultsRoom),
+    Room(ResultsUsage),
     /// The bytes of the ledger's database follow.
     Ledger {
         length_bytes: u64,

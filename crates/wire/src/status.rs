@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{domain::Engine, identity::NodeId, names::JobId};
+use crate::{domain::Engine, identity::NodeId, ids::JobId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -81,7 +81,7 @@ pub struct JobStatus {
 
 /// The disk usage of a coordinator's results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ResultsRoom {
+pub struct ResultsUsage {
     /// The total size of all values and expression files.
     pub held_bytes: u64,
     /// Above this size, the oldest results are evicted.
@@ -271,14 +271,14 @@ pub struct QuarantineStatus {
 /// Estimates the remaining time, given that `permille` of the work took `elapsed_ms`. Returns `None` below
 /// one percent and when the work is complete.
 #[must_use]
-pub fn left_ms(elapsed_ms: u64, permille: u16) -> Option<u64> {
+pub fn remaining_ms(elapsed_ms: u64, permille: u16) -> Option<u64> {
     let done = u64::from(permille);
     (10..1000).contains(&done).then(|| elapsed_ms.saturating_mul(1000 - done) / done)
 }
 
 /// Formats a time estimate in a single unit, as in `about 6 min`.
 #[must_use]
-pub fn roughly(ms: u64) -> String {
+pub fn format_estimate(ms: u64) -> String {
     match ms.div_ceil(1000).max(1) {
         seconds @ ..10 => format!("about {seconds} s"),
         seconds @ 10..95 => format!("about {} s", (seconds + 5) / 10 * 10),

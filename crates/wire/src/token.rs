@@ -83,12 +83,12 @@ pub enum TokenError {
     )]
     Role(&'static str),
     /// Holds the number of seconds since the token expired.
-    #[error("the join token expired {} ago; ask for a new one (`coordinator token --expires 24h`)", lasting(*.0))]
+    #[error("the join token expired {} ago; ask for a new one (`coordinator token --expires 24h`)", format_duration(*.0))]
     Expired(u64),
 }
 
 /// Formats a duration in a single unit, rounded down.
-fn lasting(seconds: u64) -> String {
+fn format_duration(seconds: u64) -> String {
     match seconds {
         0..120 => format!("{seconds} s"),
         120..7_200 => format!("{} minutes", seconds / 60),
@@ -182,9 +182,9 @@ impl Credential {
     pub fn check(&self, key: &SecretKey, role: Role, now_unix_s: u64) -> Result<(), TokenError> {
         // Hash both secrets before comparing them, so that the comparison's timing leaks nothing about the
         // expected secret.
-        let shown = Digest::of(Domain::Token, &self.secret.0);
+        let presented = Digest::of(Domain::Token, &self.secret.0);
         let expected = Digest::of(Domain::Token, &self.grant.secret(key).0);
-        if shown != expected {
+        if presented != expected {
             return Err(TokenError::Foreign);
         }
         if self.grant.role != role {

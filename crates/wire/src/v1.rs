@@ -19,9 +19,9 @@ use crate::{
     digest::Digest,
     domain::FailureDomain,
     formula::Formula,
-    grouped::grouped,
     identity::NodeId,
-    names::{JobId, TaskId},
+    ids::{JobId, TaskId},
+    thousands::with_commas,
 };
 
 /// The ALPN of the first protocol version. Its connections are accepted so that the response to their hello
@@ -72,7 +72,7 @@ pub struct Adaptive {
 
 const MILLION: u128 = 1_000_000;
 /// Probability 1 in fixed point.
-const WHOLE: u128 = MILLION * MILLION * MILLION;
+const CERTAINTY: u128 = MILLION * MILLION * MILLION;
 
 impl Adaptive {
     pub const DEFAULT: Self = Self { faulty_ppm: 350_000, error_ppt: 1_000_000 };
@@ -85,9 +85,10 @@ impl Adaptive {
         const CHECKERS_MAX: u32 = 64;
         let share = u128::from(self.faulty_ppm).clamp(1, MILLION);
         let faulty = share * MILLION * 10;
-        let caught = (faulty * (WHOLE / MILLION)).div_ceil(faulty + 9 * u128::from(self.error_ppt)) * MILLION;
-        let all_faulty = |checkers| (0..checkers).fold(WHOLE, |all, _| (all * share).div_ceil(MILLION));
-        (1..CHECKERS_MAX).find(|checkers| WHOLE - all_faulty(*checkers) >= caught).unwrap_or(CHECKERS_MAX)
+        let caught =
+            (faulty * (CERTAINTY / MILLION)).div_ceil(faulty + 9 * u128::from(self.error_ppt)) * MILLION;
+        let all_faulty = |checkers| (0..checkers).fold(CERTAINTY, |all, _| (all * share).div_ceil(MILLION));
+        (1..CHECKERS_MAX).find(|checkers| CERTAINTY - all_faulty(*checkers) >= caught).unwrap_or(CHECKERS_MAX)
     }
 
     /// Returns the least lead for which (π / (1 - π))^lead is at most a tenth of the tolerated error. If each
@@ -98,7 +99,7 @@ impl Adaptive {
         let faulty = u128::from(self.faulty_ppm);
         let honest = MILLION.saturating_sub(faulty).max(1);
         let bound = u128::from(self.error_ppt) * MILLION / 10;
-        let (mut odds, mut lead) = (WHOLE, 0);
+        let (mut odds, mut lead) = (CERTAINTY, 0);
         while odds > bound && lead < LEAD_MAX {
             odds = odds.saturating_mul(faulty).div_ceil(honest);
             lead += 1;
@@ -127,10 +128,10 @@ pub enum QuarantineReason {
         answers: u64,
     },
     BrokeSeal,
-    Lasting(Stretch),
+    Lasting(FaultyTerms),
     Kind {
         worker: NodeId,
-        stretch: Stretch,
+        stretch: FaultyTerms,
     },
 }
 
@@ -210,16 +211,16 @@ pub struct TracePlace {
 
 /// A range of terms in a formula that consists of `trees` series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Stretch {
+pub struct FaultyTerms {
     pub formula: Formula,
     pub place: TracePlace,
     pub trees: u32,
 }
 
-impl fmt::Display for Stretch {
+impl fmt::Display for FaultyTerms {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let TracePlace { tree, from, to } = self.place;
-        write!(f, "terms {} to {}", grouped(from), grouped(to.saturating_sub(1)))?;
+        write!(f, "terms {} to {}", with_commas(from), with_commas(to.saturating_sub(1)))?;
         if self.trees > 1 {
             write!(f, " of series {} of {}", u64::from(tree) + 1, self.trees)?;
         }
@@ -238,7 +239,7 @@ pub enum FaultClass {
 
 /// Where a dissenter's computation diverged from a winner's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Parting {
+pub enum FaultLocation {
     Node { place: TracePlace, trees: u32, digests: [Digest; 2] },
     AfterTheSeries,
     Unknown,
@@ -254,7 +255,7 @@ pub struct LocatedFault {
     pub task: TaskId,
     pub accepted: Digest,
     pub winner: NodeId,
-    pub parting: Parting,
+    pub parting: FaultLocation,
     pub class: Option<FaultClass>,
     pub rounds: u32,
     pub bytes: u64,
@@ -265,12 +266,12 @@ impl fmt::Display for LocatedFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { worker, domain, job, index, winner, parting, class, rounds, bytes, .. } = self;
         let place = match *parting {
-            Parting::Node { place, trees, digests: [right, wrong] } => {
-                let stretch = Stretch { formula: domain.formula, place, trees };
+            FaultLocation::Node { place, trees, digests: [right, wrong] } => {
+                let stretch = FaultyTerms { formula: domain.formula, place, trees };
                 format!("{stretch}, {} and {}", wrong.short(), right.short())
             }
-            Parting::AfterTheSeries => format!("after the series of {}", domain.formula),
-            Parting::Unknown => "nowhere, as the two cannot be compared".to_owned(),
+            FaultLocation::AfterTheSeries => format!("after the series of {}", domain.formula),
+            FaultLocation::Unknown => "nowhere, as the two cannot be compared".to_owned(),
         };
         let class = class.map_or("", |class| match class {
             FaultClass::Transient => "transient; ",
@@ -292,7 +293,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lead_is_what_logarithms_say() {
+    fn the_lead_matches_the_closed_form() {
         // ln(10^7) / ln(99) = 3.5 and ln(10^7) / ln(65 / 35) = 26.04.
         let small = Adaptive { faulty_ppm: 10_000, error_ppt: 1_000_000 };
         assert_eq!((small.lead(), Adaptive::DEFAULT.lead()), (4, 27));

@@ -4,31 +4,31 @@ use transport::Opening;
 use wire::{
     agreed::AgreedValue,
     ballot::Ballot,
-    bundle::{BallotBundle, Said},
+    bundle::{BallotBundle, BundleItem},
     cosigned::Cosignature,
     digest::Digest,
     domain::Engine,
     formula::Formula,
-    group::{GroupRequest, GroupResponse, Standing},
+    group::{GroupRequest, GroupResponse, LeaderStatus},
     head::{Head, ProvenEntry},
     health::Health,
     identity::{NodeId, SecretKey},
+    ids::JobId,
     limits::PROTOCOL_VERSION,
     merkle::{AuditPath, TreeRoot},
     message::{
         AuditOrder, BlobName, BlobReply, BlobRequest, CoordinatorMessage, EngineIntroduction, Hello,
         Introduction, Lease, Request, Response, Welcome, WorkerIntroduction, WorkerMessage,
     },
-    message::{JobMatch, Selection},
-    names::JobId,
+    message::{EntrySelection, JobMatch},
     status::{
         ClientStatus, EngineStanding, JobProgress, JobStatus, Liveness, MemberStatus, QuarantineStatus,
-        ResultsRoom, WorkerStatus,
+        ResultsUsage, WorkerStatus,
     },
     token::{Credential, Grant, Role, Token},
 };
 
-use super::{coordinator, decided, worker};
+use super::{coordinator, records, worker};
 
 #[must_use]
 pub fn token(role: Role) -> Token {
@@ -43,7 +43,7 @@ pub fn hellos() -> Vec<Hello> {
         engines: vec![EngineIntroduction { engine: Engine::Cpu, device: "a processor".to_owned() }],
         build: "0.1.0".to_owned(),
         slots: 4,
-        resumes: vec![decided::replica(); 2],
+        resumes: vec![records::replica(); 2],
         memory_bytes: Some(1 << 30),
         answers: 1,
         programs: 0,
@@ -72,9 +72,9 @@ pub fn welcomes() -> Vec<Welcome> {
 }
 
 #[must_use]
-pub fn of_worker() -> Vec<WorkerMessage> {
-    let (replica, compute_us) = (decided::replica(), 10);
-    let outcome = decided::outcomes().first().map(job::outcome::Outcome::to_bytes);
+pub fn worker_messages() -> Vec<WorkerMessage> {
+    let (replica, compute_us) = (records::replica(), 10);
+    let outcome = records::outcomes().first().map(job::outcome::Outcome::to_bytes);
     let mut messages = vec![
         WorkerMessage::Failed { replica, reason: "no such formula".to_owned() },
         WorkerMessage::Heartbeat {
@@ -86,10 +86,10 @@ pub fn of_worker() -> Vec<WorkerMessage> {
         WorkerMessage::Goodbye,
     ];
     let key = SecretKey::from_seed(&[1; 32]);
-    let said = |outcome: &Option<Vec<u8>>| -> Vec<Said<Ballot>> {
+    let said = |outcome: &Option<Vec<u8>>| -> Vec<BundleItem<Ballot>> {
         let ballots =
-            decided::ballots().into_iter().map(|signed| Ballot { worker: key.node_id(), ..signed.ballot });
-        ballots.map(|ballot| Said { ballot, outcome: outcome.clone(), compute_us }).collect()
+            records::ballots().into_iter().map(|signed| Ballot { worker: key.node_id(), ..signed.ballot });
+        ballots.map(|ballot| BundleItem { ballot, outcome: outcome.clone(), compute_us }).collect()
     };
     let (with_outcome, without) = (said(&outcome), said(&None));
     for said in [with_outcome[..1].to_vec(), with_outcome, without] {
@@ -99,8 +99,8 @@ pub fn of_worker() -> Vec<WorkerMessage> {
 }
 
 #[must_use]
-pub fn of_coordinator() -> Vec<CoordinatorMessage> {
-    let replica = decided::replica();
+pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
+    let replica = records::replica();
     let lease = |task| Lease {
         question: false,
         replica,
@@ -109,14 +109,14 @@ pub fn of_coordinator() -> Vec<CoordinatorMessage> {
         lease_ms: 60_000,
         quorum: 2,
         audit: Some(AuditOrder {
-            outcome: decided::replica().task.0,
+            outcome: records::replica().task.0,
             prover: super::worker(2).node_id(),
             formula: Formula::Ramanujan,
         }),
         witness: true,
         task,
     };
-    let tasks = decided::tasks()
+    let tasks = records::tasks()
         .into_iter()
         .map(|task| CoordinatorMessage::Lease(vec![lease(Some(task.to_bytes()))]));
     let mut messages: Vec<_> = tasks.collect();
@@ -158,16 +158,16 @@ pub fn requests() -> Vec<Request> {
         Request::Health,
         Request::HandOver("a:1".to_owned()),
         Request::FindJob("pi".to_owned()),
-        Request::List(Selection { job: None, from: 1, last: Some(2) }),
+        Request::List(EntrySelection { job: None, from: 1, last: Some(2) }),
         Request::Entry(Some(7)),
     ]
 }
 
-/// The `Standing` message of a follower and of a leader.
+/// The `LeaderStatus` message of a follower and of a leader.
 #[must_use]
-pub fn standings() -> Vec<Standing> {
+pub fn standings() -> Vec<LeaderStatus> {
     let coordinators = vec!["a:1".to_owned(), "b:2".to_owned()];
-    vec![Standing::default(), Standing { leads: true, term: 3, coordinators }]
+    vec![LeaderStatus::default(), LeaderStatus { leads: true, term: 3, coordinators }]
 }
 
 #[must_use]
@@ -298,7 +298,7 @@ pub fn responses() -> Vec<Response> {
             behind: 3,
             reached: true,
         }]),
-        Response::Room(ResultsRoom { held_bytes: 1, keep_bytes: 2, removed: 3 }),
+        Response::Room(ResultsUsage { held_bytes: 1, keep_bytes: 2, removed: 3 }),
         Response::Error("no such job".to_owned()),
         Response::Clients(vec![client.clone(), client]),
     ]

@@ -1,7 +1,7 @@
 //! Builds valid inputs with the project's encoders, as starting points for mutation.
 
-pub mod decided;
 pub mod messages;
+pub mod records;
 pub mod texts;
 
 use wire::identity::SecretKey;

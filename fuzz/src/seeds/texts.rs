@@ -20,16 +20,16 @@ pub const JOBS: [&str; 11] = [
     include_str!("../../../jobs/ln3-series.toml"),
     include_str!("../../../jobs/range-conjectures.toml"),
     include_str!("../../../jobs/collatz.toml"),
-    STORY,
+    SMALL_JOB,
 ];
 
-/// The job file of [`super::decided::story`].
-pub const STORY: &str = "name = \"small\"\ndescription = \"Four lines.\"\nkind = \"expressions\"\n\n[expressions]\nfile = \
+/// The job file of [`super::records::recorded_job`].
+pub const SMALL_JOB: &str = "name = \"small\"\ndescription = \"Four lines.\"\nkind = \"expressions\"\n\n[expressions]\nfile = \
                          \"lines.txt\"\nbatch = 1\nagree_digits = 20\n\n[policy]\ntolerate = 1\nquorum = 2\nreplicas = \
                          3\nmax_replicas = 9\ndistinct = [\"operator\"]\nelectorate = \"all\"\nsealed = false\nlease = \
                          \"5m\"\n";
-/// The expression file of [`STORY`].
-pub const STORY_LINES: &str =
+/// The expression file of [`SMALL_JOB`].
+pub const SMALL_JOB_LINES: &str =
     "# what everybody knows\n2 * 2 * 2 * 2 == 16\n1 + 1 == 2\n\nfor n in 1..=10: n <= 10\n2 ^ 8\n";
 
 /// An expression file with every kind of line.

@@ -4,33 +4,34 @@
 use std::{io::Cursor, ops::Range};
 
 use record::{
-    certificate::{self, Builder, CertificateFault},
+    certificate::{self, CertificateBuilder, CertificateFault},
     ledger::Entry,
     verdict::Certificate,
 };
 use wire::merkle::MerkleTree;
 
-use super::{MemoryBound, Reading, TWICE, Target, reading, seeds};
+use super::{FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, seeds};
 
-pub(super) const TASK_CERTIFICATES: Target = Target {
+pub(super) const TASK_CERTIFICATES: FuzzTarget = FuzzTarget {
     name: "task_certificates",
-    read: |bytes| reading(&Certificate::check(bytes, 2)),
-    seeds: || vec![seeds::decided::task_certificate().to_bytes()],
-    memory: TWICE,
+    read: |bytes| classify(&Certificate::check(bytes, 2)),
+    seeds: || vec![seeds::records::task_certificate().to_bytes()],
+    memory: ROUND_TRIP,
 };
-pub(super) const JOB_CERTIFICATES: Target = Target {
+pub(super) const JOB_CERTIFICATES: FuzzTarget = FuzzTarget {
     name: "job_certificates",
-    read: |bytes| reading(&verify(bytes)),
+    read: |bytes| classify(&verify(bytes)),
     seeds: job_certificate_seeds,
-    memory: CHECKED,
+    memory: VERIFY_MEMORY,
 };
-pub(super) const SIGNED_LIES: Target =
-    Target { name: "signed_lies", read: signed_lie, seeds: lie_seeds, memory: BUILT };
+pub(super) const SIGNED_LIES: FuzzTarget =
+    FuzzTarget { name: "signed_lies", read: signed_lie, seeds: lie_seeds, memory: BUILD_MEMORY };
 
 /// The memory for verification, which decodes each part, parses the job file and plans the job.
-const CHECKED: MemoryBound = TWICE.and(MemoryBound::TOML).and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT);
+const VERIFY_MEMORY: MemoryBound =
+    ROUND_TRIP.and(MemoryBound::TOML).and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT);
 /// The same, plus the certificate and Merkle tree that the target builds first.
-const BUILT: MemoryBound = CHECKED.and(MemoryBound::TREE);
+const BUILD_MEMORY: MemoryBound = VERIFY_MEMORY.and(MemoryBound::TREE);
 
 fn verify(bytes: &[u8]) -> Result<certificate::Findings, CertificateFault> {
     certificate::verify(Cursor::new(bytes), &[seeds::coordinator().node_id()])
@@ -45,25 +46,25 @@ fn job_certificate_seeds() -> Vec<Vec<u8>> {
 fn parts(bytes: &[u8]) -> Vec<&[u8]> {
     let mut rest = bytes;
     let mut parts = Vec::new();
-    while let Some((length, behind)) = rest.split_first_chunk::<3>() {
-        let length = length.iter().fold(0, |length, byte| length << 8 | usize::from(*byte)).min(behind.len());
-        let (part, behind) = behind.split_at(length);
+    while let Some((length, tail)) = rest.split_first_chunk::<3>() {
+        let length = length.iter().fold(0, |length, byte| length << 8 | usize::from(*byte)).min(tail.len());
+        let (part, tail) = tail.split_at(length);
         parts.push(part);
-        rest = behind;
+        rest = tail;
     }
     parts
 }
 
 fn lie_seeds() -> Vec<Vec<u8>> {
-    vec![framed(seeds::decided::story())]
+    vec![framed(seeds::records::recorded_job())]
 }
 
 /// Encodes a recorded job as an input for the `signed_lies` target.
 #[must_use]
-pub fn framed(story: seeds::decided::Story) -> Vec<u8> {
-    let mut parts = vec![story.file.as_bytes().to_vec(), vec![0; story.records.len()]];
-    parts.extend(seeds::decided::entries_of(story.records).iter().map(Entry::to_bytes));
-    parts.extend(story.outcomes.into_iter().map(Option::unwrap_or_default));
+pub fn framed(job: seeds::records::RecordedJob) -> Vec<u8> {
+    let mut parts = vec![job.file.as_bytes().to_vec(), vec![0; job.records.len()]];
+    parts.extend(seeds::records::entries_of(job.records).iter().map(Entry::to_bytes));
+    parts.extend(job.outcomes.into_iter().map(Option::unwrap_or_default));
     let framed = |part: &Vec<u8>| {
         let length = u32::try_from(part.len()).unwrap_or(0).to_be_bytes();
         length[1..].iter().chain(part).copied().collect::<Vec<u8>>()
@@ -73,8 +74,8 @@ pub fn framed(story: seeds::decided::Story) -> Vec<u8> {
 
 /// Builds a ledger from the parts and signs its head and the certificate, so that verification gets past the
 /// signatures and reaches every check.
-fn signed_lie(bytes: &[u8]) -> Reading {
-    assembled(bytes).map_or(Reading::Refused, |certificate| reading(&verify(&certificate)))
+fn signed_lie(bytes: &[u8]) -> FuzzResult {
+    assembled(bytes).map_or(FuzzResult::Refused, |certificate| classify(&verify(&certificate)))
 }
 
 fn assembled(bytes: &[u8]) -> Option<Vec<u8>> {
@@ -92,8 +93,8 @@ fn build(
     entries: &[&[u8]],
     outcomes: &[&[u8]],
 ) -> Result<Vec<u8>, certificate::BuildError> {
-    let head = seeds::decided::head(tree);
-    let mut builder = Builder::begin(Vec::new(), head, entries.len() as u64, file)?;
+    let head = seeds::records::head(tree);
+    let mut builder = CertificateBuilder::begin(Vec::new(), head, entries.len() as u64, file)?;
     // The ledger has no other entries, so there is no gap to fill.
     let between = |leaves: Range<u64>| Err(certificate::BuildError::Position { position: leaves.start });
     for (position, entry) in (0..).zip(entries) {

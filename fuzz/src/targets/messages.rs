@@ -3,78 +3,79 @@
 use transport::{Opening, frame::FrameBuffer};
 use wire::{
     codec,
-    group::{GroupResponse, Standing},
+    group::{GroupResponse, LeaderStatus},
     identity::SecretKey,
     limits::FRAME_BYTES_MAX,
     message::{BlobReply, CoordinatorMessage, Hello, Request, Response, Welcome, WorkerMessage},
 };
 
-use super::{Reading, TWICE, Target, encoded, message, reading, refused, seeds};
+use super::{FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded, message, refused, seeds};
 
-pub(super) const FRAMES: Target = Target { name: "frames", read: frames, seeds: frame_seeds, memory: TWICE };
-pub(super) const OPENINGS: Target = Target {
+pub(super) const FRAMES: FuzzTarget =
+    FuzzTarget { name: "frames", read: frames, seeds: frame_seeds, memory: ROUND_TRIP };
+pub(super) const OPENINGS: FuzzTarget = FuzzTarget {
     name: "openings",
-    read: |bytes| reading(&message::<Opening>("opening", bytes)),
+    read: |bytes| classify(&message::<Opening>("opening", bytes)),
     seeds: || encoded(&seeds::messages::openings()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const HELLOS: Target = Target {
+pub(super) const HELLOS: FuzzTarget = FuzzTarget {
     name: "hellos",
-    read: |bytes| reading(&message::<Hello>("hello", bytes)),
+    read: |bytes| classify(&message::<Hello>("hello", bytes)),
     seeds: || encoded(&seeds::messages::hellos()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const WELCOMES: Target = Target {
+pub(super) const WELCOMES: FuzzTarget = FuzzTarget {
     name: "welcomes",
-    read: |bytes| reading(&message::<Welcome>("welcome", bytes)),
+    read: |bytes| classify(&message::<Welcome>("welcome", bytes)),
     seeds: || encoded(&seeds::messages::welcomes()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const WORKER_MESSAGES: Target = Target {
+pub(super) const WORKER_MESSAGES: FuzzTarget = FuzzTarget {
     name: "worker_messages",
     read: worker_message,
-    seeds: || encoded(&seeds::messages::of_worker()),
-    memory: TWICE,
+    seeds: || encoded(&seeds::messages::worker_messages()),
+    memory: ROUND_TRIP,
 };
-pub(super) const COORDINATOR_MESSAGES: Target = Target {
+pub(super) const COORDINATOR_MESSAGES: FuzzTarget = FuzzTarget {
     name: "coordinator_messages",
-    read: |bytes| reading(&message::<CoordinatorMessage>("message of the coordinator", bytes)),
-    seeds: || encoded(&seeds::messages::of_coordinator()),
-    memory: TWICE,
+    read: |bytes| classify(&message::<CoordinatorMessage>("message of the coordinator", bytes)),
+    seeds: || encoded(&seeds::messages::coordinator_messages()),
+    memory: ROUND_TRIP,
 };
-pub(super) const REQUESTS: Target = Target {
+pub(super) const REQUESTS: FuzzTarget = FuzzTarget {
     name: "requests",
-    read: |bytes| reading(&message::<Request>("request", bytes)),
+    read: |bytes| classify(&message::<Request>("request", bytes)),
     seeds: || encoded(&seeds::messages::requests()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const RESPONSES: Target = Target {
+pub(super) const RESPONSES: FuzzTarget = FuzzTarget {
     name: "responses",
-    read: |bytes| reading(&message::<Response>("response", bytes)),
+    read: |bytes| classify(&message::<Response>("response", bytes)),
     seeds: || encoded(&seeds::messages::responses()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const BLOB_REPLIES: Target = Target {
+pub(super) const BLOB_REPLIES: FuzzTarget = FuzzTarget {
     name: "blob_replies",
-    read: |bytes| reading(&message::<BlobReply>("blob reply", bytes)),
+    read: |bytes| classify(&message::<BlobReply>("blob reply", bytes)),
     seeds: || encoded(&seeds::messages::blobs().1),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const STANDINGS: Target = Target {
+pub(super) const STANDINGS: FuzzTarget = FuzzTarget {
     name: "standings",
-    read: |bytes| reading(&message::<Standing>("standing", bytes)),
+    read: |bytes| classify(&message::<LeaderStatus>("standing", bytes)),
     seeds: || encoded(&seeds::messages::standings()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
-pub(super) const GROUP_RESPONSES: Target = Target {
+pub(super) const GROUP_RESPONSES: FuzzTarget = FuzzTarget {
     name: "group_responses",
-    read: |bytes| reading(&message::<GroupResponse>("answer of a coordinator", bytes)),
+    read: |bytes| classify(&message::<GroupResponse>("answer of a coordinator", bytes)),
     seeds: || encoded(&seeds::messages::group_responses()),
-    memory: TWICE,
+    memory: ROUND_TRIP,
 };
 
 /// Feeds a stream of frames to the reader in chunks of varying size.
-fn frames(bytes: &[u8]) -> Reading {
+fn frames(bytes: &[u8]) -> FuzzResult {
     let mut buffer = FrameBuffer::new();
     let mut rest = bytes;
     let mut piece_bytes = 1;
@@ -90,10 +91,7 @@ fn frames(bytes: &[u8]) -> Reading {
                 Ok(None) => break,
                 Ok(Some(_)) => taken += 1,
                 Err(error) => {
-                    assert!(
-                        error.is_bad_input(),
-                        "{error}: an undecodable frame must count as bad input"
-                    );
+                    assert!(error.is_bad_input(), "{error}: an undecodable frame must count as bad input");
                     return refused(&error);
                 }
             }
@@ -106,8 +104,8 @@ fn frames(bytes: &[u8]) -> Reading {
     }
     match buffer.truncation() {
         Some(error) => refused(&error),
-        None if taken == 0 => Reading::Refused,
-        None => Reading::Value,
+        None if taken == 0 => FuzzResult::Refused,
+        None => FuzzResult::Value,
     }
 }
 
@@ -117,19 +115,19 @@ fn frame_seeds() -> Vec<Vec<u8>> {
         [length.to_be_bytes().to_vec(), bytes].concat()
     };
     let frames: Vec<Vec<u8>> =
-        seeds::messages::of_worker().iter().map(codec::encode).map(with_length).collect();
+        seeds::messages::worker_messages().iter().map(codec::encode).map(with_length).collect();
     let together = frames.concat();
     frames.into_iter().chain([together]).collect()
 }
 
 /// Also opens a bundle, and checks that every ballot it yields has a valid signature.
-fn worker_message(bytes: &[u8]) -> Reading {
+fn worker_message(bytes: &[u8]) -> FuzzResult {
     let result = message::<WorkerMessage>("message of a worker", bytes);
     if let Ok(WorkerMessage::Cast(bundle)) = &result {
         let worker = SecretKey::from_seed(&[1; 32]).node_id();
-        if let Ok(said) = bundle.clone().open(worker) {
-            assert!(said.iter().all(|said| said.ballot.signed().is_authentic()));
+        if let Ok(ballots) = bundle.clone().open(worker) {
+            assert!(ballots.iter().all(|ballots| ballots.ballot.signed().is_authentic()));
         }
     }
-    reading(&result)
+    classify(&result)
 }

@@ -10,9 +10,9 @@ pub use certificates::framed;
 use serde::{Serialize, de::DeserializeOwned};
 use wire::codec::{self, DecodeError};
 
-use crate::{MemoryBound, Reading, Target, seeds};
+use crate::{FuzzResult, FuzzTarget, MemoryBound, seeds};
 
-pub const ALL: &[Target] = &[
+pub const ALL: &[FuzzTarget] = &[
     messages::FRAMES,
     messages::OPENINGS,
     messages::HELLOS,
@@ -45,9 +45,9 @@ pub const ALL: &[Target] = &[
 ];
 
 /// Checks that the error has a message.
-fn refused(error: &impl std::error::Error) -> Reading {
+fn refused(error: &impl std::error::Error) -> FuzzResult {
     assert!(!error.to_string().is_empty(), "an error has an empty message");
-    Reading::Refused
+    FuzzResult::Refused
 }
 
 /// Decodes a message whose encoding need not be canonical, and checks that the value survives another round
@@ -63,9 +63,9 @@ where
     Ok(value)
 }
 
-fn reading<T, E: std::error::Error>(result: &Result<T, E>) -> Reading {
+fn classify<T, E: std::error::Error>(result: &Result<T, E>) -> FuzzResult {
     match result {
-        Ok(_) => Reading::Value,
+        Ok(_) => FuzzResult::Value,
         Err(error) => refused(error),
     }
 }
@@ -75,4 +75,4 @@ fn encoded<T: Serialize>(values: &[T]) -> Vec<Vec<u8>> {
 }
 
 /// The memory for decoding a value, encoding it and decoding it again.
-const TWICE: MemoryBound = MemoryBound::MESSAGE_PACK.and(MemoryBound::MESSAGE_PACK);
+const ROUND_TRIP: MemoryBound = MemoryBound::MESSAGE_PACK.and(MemoryBound::MESSAGE_PACK);

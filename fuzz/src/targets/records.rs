@@ -17,40 +17,44 @@ use wire::{
     merkle::{AuditPath, ConsistencyPath, MerkleTree, TreeRoot},
 };
 
-use super::{MemoryBound, Reading, TWICE, Target, encoded, message, reading, seeds};
+use super::{FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, encoded, message, seeds};
 use crate::INPUT_BYTES_MAX;
 
-pub(super) const TASKS: Target = Target {
+pub(super) const TASKS: FuzzTarget = FuzzTarget {
     name: "tasks",
     read: task,
-    seeds: || encoded(&seeds::decided::tasks()),
-    memory: TWICE.and(MemoryBound::EXPRESSION),
+    seeds: || encoded(&seeds::records::tasks()),
+    memory: ROUND_TRIP.and(MemoryBound::EXPRESSION),
 };
-pub(super) const OUTCOMES: Target = Target {
+pub(super) const OUTCOMES: FuzzTarget = FuzzTarget {
     name: "outcomes",
     read: outcome,
-    seeds: || encoded(&seeds::decided::outcomes()),
-    memory: TWICE.and(MemoryBound::TEXT),
+    seeds: || encoded(&seeds::records::outcomes()),
+    memory: ROUND_TRIP.and(MemoryBound::TEXT),
 };
-pub(super) const BALLOTS: Target =
-    Target { name: "ballots", read: ballot, seeds: || encoded(&seeds::decided::ballots()), memory: TWICE };
-pub(super) const TREE_PATHS: Target =
-    Target { name: "tree_paths", read: tree_path, seeds: path_seeds, memory: TWICE };
-pub(super) const LEDGER_ENTRIES: Target = Target {
+pub(super) const BALLOTS: FuzzTarget = FuzzTarget {
+    name: "ballots",
+    read: ballot,
+    seeds: || encoded(&seeds::records::ballots()),
+    memory: ROUND_TRIP,
+};
+pub(super) const TREE_PATHS: FuzzTarget =
+    FuzzTarget { name: "tree_paths", read: tree_path, seeds: path_seeds, memory: ROUND_TRIP };
+pub(super) const LEDGER_ENTRIES: FuzzTarget = FuzzTarget {
     name: "ledger_entries",
     read: ledger_entry,
-    seeds: || encoded(&seeds::decided::entries()),
-    memory: TWICE,
+    seeds: || encoded(&seeds::records::entries()),
+    memory: ROUND_TRIP,
 };
-pub(super) const LEDGER_HEADS: Target = Target {
+pub(super) const LEDGER_HEADS: FuzzTarget = FuzzTarget {
     name: "ledger_heads",
     read: ledger_head,
-    seeds: || encoded(&[seeds::decided::head(&MerkleTree::new([vec![1], vec![2]]))]),
-    memory: TWICE,
+    seeds: || encoded(&[seeds::records::head(&MerkleTree::new([vec![1], vec![2]]))]),
+    memory: ROUND_TRIP,
 };
 
 /// Decodes a task and calls the methods that a worker uses before computing it.
-fn task(bytes: &[u8]) -> Reading {
+fn task(bytes: &[u8]) -> FuzzResult {
     let result = Task::from_bytes(bytes);
     if let Ok(task) = &result {
         assert_eq!(task.to_bytes(), bytes, "a task has one encoding");
@@ -68,7 +72,7 @@ fn task(bytes: &[u8]) -> Reading {
             }
         }
     }
-    reading(&result)
+    classify(&result)
 }
 
 /// The plans of the seed jobs.
@@ -77,10 +81,10 @@ static PLANS: LazyLock<Vec<Plan>> = LazyLock::new(|| {
     seeds::texts::JOBS.iter().filter_map(plan).collect()
 });
 /// Outcomes to compare the input with.
-static SEEDS: LazyLock<Vec<Outcome>> = LazyLock::new(seeds::decided::outcomes);
+static SEEDS: LazyLock<Vec<Outcome>> = LazyLock::new(seeds::records::outcomes);
 
 /// Also feeds the outcome to every plan, because a majority may accept an outcome that does not fit its task.
-fn outcome(bytes: &[u8]) -> Reading {
+fn outcome(bytes: &[u8]) -> FuzzResult {
     let result = Outcome::from_bytes(bytes, INPUT_BYTES_MAX);
     if let Ok(outcome) = &result {
         assert_eq!(outcome.to_bytes(), bytes, "an outcome has one encoding");
@@ -90,24 +94,24 @@ fn outcome(bytes: &[u8]) -> Reading {
             for index in 0..plan.tasks().min(3) {
                 assert!(assembler.push(Some(outcome), &mut text).is_ok(), "writing to a Vec cannot fail");
                 for other in SEEDS.iter() {
-                    let _ = plan.describe_parting(index, [outcome, other]);
+                    let _ = plan.describe_dispute(index, [outcome, other]);
                 }
             }
         }
     }
-    reading(&result)
+    classify(&result)
 }
 
-fn ballot(bytes: &[u8]) -> Reading {
+fn ballot(bytes: &[u8]) -> FuzzResult {
     let result = message::<SignedBallot>("ballot", bytes);
     if let Ok(signed) = &result {
         let authentic = signed.is_authentic();
         assert!(!authentic || signed.signed_digest().is_some(), "an authentic ballot has no signed digest");
         // Only the seeds are signed, so a mutated ballot must never be authentic.
-        let is_seed = || seeds::decided::ballots().iter().any(|seed| seed.ballot == signed.ballot);
+        let is_seed = || seeds::records::ballots().iter().any(|seed| seed.ballot == signed.ballot);
         assert!(!authentic || is_seed(), "a forged ballot passes: {signed:?}");
     }
-    reading(&result)
+    classify(&result)
 }
 
 /// An old and a new root, an inclusion path, a consistency path and some leaves.
@@ -125,7 +129,7 @@ fn path_seeds() -> Vec<Vec<u8>> {
 }
 
 /// Runs the inclusion and consistency checks on arbitrary roots, paths and leaves.
-fn tree_path(bytes: &[u8]) -> Reading {
+fn tree_path(bytes: &[u8]) -> FuzzResult {
     let result = message::<Paths>("path", bytes);
     if let Ok((old, new, path, continuation, leaves)) = &result {
         for leaf in leaves.iter().take(3) {
@@ -142,23 +146,23 @@ fn tree_path(bytes: &[u8]) -> Reading {
             }
         }
     }
-    reading(&result)
+    classify(&result)
 }
 
-fn ledger_entry(bytes: &[u8]) -> Reading {
+fn ledger_entry(bytes: &[u8]) -> FuzzResult {
     let result = Entry::from_bytes(bytes);
     if let Ok(entry) = &result {
         assert_eq!(entry.to_bytes(), bytes, "an entry has one encoding");
         let _ = entry.record.job();
     }
-    reading(&result)
+    classify(&result)
 }
 
-fn ledger_head(bytes: &[u8]) -> Reading {
+fn ledger_head(bytes: &[u8]) -> FuzzResult {
     let result = message::<SignedHead>("ledger head", bytes);
     if let Ok(signed) = &result {
-        let is_seed = || seeds::decided::head(&MerkleTree::new([vec![1], vec![2]])).head == signed.head;
+        let is_seed = || seeds::records::head(&MerkleTree::new([vec![1], vec![2]])).head == signed.head;
         assert!(!signed.is_authentic() || is_seed(), "a forged head passes: {signed:?}");
     }
-    reading(&result)
+    classify(&result)
 }

@@ -16,66 +16,66 @@ use wire::{
     digest::{Digest, Domain},
     head::SignedHead,
     identity::NodeId,
+    ids::JobId,
     limits::{FILE_ERRORS_MAX, TEXT_BYTES_MAX},
     merkle::MerkleTree,
-    names::JobId,
     token::{Role, Token},
 };
 
-use super::{MemoryBound, Reading, TWICE, Target, encoded, reading, refused, seeds};
+use super::{FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, encoded, refused, seeds};
 
-pub(super) const JOB_FILES: Target = Target {
+pub(super) const JOB_FILES: FuzzTarget = FuzzTarget {
     name: "job_files",
     read: |bytes| job_file(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&seeds::texts::JOBS),
     memory: MemoryBound::TOML.and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT),
 };
-pub(super) const EXPRESSIONS: Target = Target {
+pub(super) const EXPRESSIONS: FuzzTarget = FuzzTarget {
     name: "expressions",
     read: |bytes| statement(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&seeds::texts::EXPRESSIONS),
     memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
 };
-pub(super) const RANGE_BODIES: Target = Target {
+pub(super) const RANGE_BODIES: FuzzTarget = FuzzTarget {
     name: "range_bodies",
     read: |bytes| body(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&seeds::texts::BODIES),
     memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
 };
-pub(super) const EXPRESSION_FILES: Target = Target {
+pub(super) const EXPRESSION_FILES: FuzzTarget = FuzzTarget {
     name: "expression_files",
     read: |bytes| expression_file(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&[seeds::texts::LINES, include_str!("../../../jobs/expressions.txt")]),
     memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
 };
-pub(super) const TOKENS: Target = Target {
+pub(super) const TOKENS: FuzzTarget = FuzzTarget {
     name: "tokens",
     read: |bytes| token(&String::from_utf8_lossy(bytes)),
     seeds: token_seeds,
-    memory: TWICE.and(MemoryBound::TEXT),
+    memory: ROUND_TRIP.and(MemoryBound::TEXT),
 };
-pub(super) const TOKEN_CONTENTS: Target = Target {
+pub(super) const TOKEN_CONTENTS: FuzzTarget = FuzzTarget {
     name: "token_contents",
     read: |bytes| token(&token_text(bytes)),
     seeds: || encoded(&tokens()),
-    memory: TWICE.and(MemoryBound::TEXT),
+    memory: ROUND_TRIP.and(MemoryBound::TEXT),
 };
-pub(super) const NAMES: Target = Target {
+pub(super) const NAMES: FuzzTarget = FuzzTarget {
     name: "names",
     read: |bytes| name(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&seeds::texts::NAMES),
     memory: MemoryBound::TEXT,
 };
-pub(super) const REPORTS: Target = Target {
+pub(super) const REPORTS: FuzzTarget = FuzzTarget {
     name: "reports",
-    read: |bytes| reading(&serde_json::from_slice::<JobReport>(bytes)),
+    read: |bytes| classify(&serde_json::from_slice::<JobReport>(bytes)),
     seeds: || serde_json::to_vec(&seeds::texts::report()).into_iter().collect(),
-    memory: TWICE.and(MemoryBound::TEXT),
+    memory: ROUND_TRIP.and(MemoryBound::TEXT),
 };
-pub(super) const PRINTED_HEADS: Target = Target {
+pub(super) const PRINTED_HEADS: FuzzTarget = FuzzTarget {
     name: "printed_heads",
-    read: |bytes| reading(&serde_json::from_slice::<SignedHead>(bytes)),
-    seeds: || serde_json::to_vec(&seeds::decided::head(&MerkleTree::new([vec![1]]))).into_iter().collect(),
+    read: |bytes| classify(&serde_json::from_slice::<SignedHead>(bytes)),
+    seeds: || serde_json::to_vec(&seeds::records::head(&MerkleTree::new([vec![1]]))).into_iter().collect(),
     memory: MemoryBound::TEXT,
 };
 
@@ -84,23 +84,19 @@ fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
 }
 
 /// A valid job must round-trip through TOML. An invalid one must have a bounded number of errors.
-fn job_file(text: &str) -> Reading {
+fn job_file(text: &str) -> FuzzResult {
     match JobSpec::parse(text) {
         Ok(spec) => {
-            let names_a_file = !spec.beside().is_empty();
+            let names_a_file = !spec.attachments().is_empty();
             assert!(names_a_file || Plan::new(&spec, None).is_ok(), "a job without a plan: {spec:?}");
-            assert_eq!(
-                JobSpec::parse(&spec.to_toml()),
-                Ok(spec),
-                "a job changed in a round trip"
-            );
-            Reading::Value
+            assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec), "a job changed in a round trip");
+            FuzzResult::Value
         }
-        Err(errors) => wrong_file(&errors),
+        Err(errors) => check_file_errors(&errors),
     }
 }
 
-fn wrong_file(errors: &JobFileErrors) -> Reading {
+fn check_file_errors(errors: &JobFileErrors) -> FuzzResult {
     let count = errors.errors().len();
     assert!((1..=FILE_ERRORS_MAX).contains(&count), "{count} errors are shown");
     let shown = errors.render("a folder/job.toml");
@@ -108,55 +104,58 @@ fn wrong_file(errors: &JobFileErrors) -> Reading {
     refused(errors)
 }
 
-fn statement(text: &str) -> Reading {
-    let plain = typed::plain(text);
+fn statement(text: &str) -> FuzzResult {
+    let plain = typed::normalize(text);
     let _ = typed::notes(&plain).count();
-    if let Some(question) = typed::question(&plain) {
-        no_expression(&question, &plain);
+    if let Some(question) = typed::find_ambiguity(&plain) {
+        check_parse_error(&question, &plain);
     }
     match expression::parse(text) {
-        Ok(Statement::Plain(expression)) => sound(&expression),
+        Ok(Statement::Plain(expression)) => check_stack(&expression),
         Ok(Statement::Range(range)) => {
             assert!(range.first <= range.last, "{} to {}", range.first, range.last);
             let body = &text[range.body_span.clone()];
             let reread = expression::parse_body(body, &range.variable);
             assert_eq!(reread.as_ref(), Ok(&range.body), "a body parses differently on its own: {body:?}");
-            sound(&range.body)
+            check_stack(&range.body)
         }
-        Err(error) => no_expression(&error, text),
+        Err(error) => check_parse_error(&error, text),
     }
 }
 
-fn body(text: &str) -> Reading {
+fn body(text: &str) -> FuzzResult {
     match expression::parse_body(text, "n") {
         Ok(expression) => {
             let _ = expression.has_kernel();
-            sound(&expression)
+            check_stack(&expression)
         }
-        Err(error) => no_expression(&error, text),
+        Err(error) => check_parse_error(&error, text),
     }
 }
 
 /// Checks that the steps of a value without calls never underflow the stack and leave exactly one value.
-fn sound(expression: &Expression) -> Reading {
-    use expression::Step;
-    let depth = |steps: &[Step]| {
+fn check_stack(expression: &Expression) -> FuzzResult {
+    use expression::PostfixStep;
+    let depth = |steps: &[PostfixStep]| {
         steps.iter().try_fold(0_usize, |depth, step| match step {
-            Step::Integer(_) | Step::Number(_) | Step::Constant(_) | Step::Variable => Some(depth + 1),
-            Step::Negate => (depth >= 1).then_some(depth),
-            Step::Binary(_) => (depth >= 2).then(|| depth - 1),
-            Step::Call(_) => Some(depth),
+            PostfixStep::Integer(_)
+            | PostfixStep::Number(_)
+            | PostfixStep::Constant(_)
+            | PostfixStep::Variable => Some(depth + 1),
+            PostfixStep::Negate => (depth >= 1).then_some(depth),
+            PostfixStep::Binary(_) => (depth >= 2).then(|| depth - 1),
+            PostfixStep::Call(_) => Some(depth),
         })
     };
-    let has_calls = expression.steps().iter().any(|step| matches!(step, Step::Call(_)));
+    let has_calls = expression.steps().iter().any(|step| matches!(step, PostfixStep::Call(_)));
     if expression.is_value() && !has_calls {
         assert_eq!(depth(expression.steps()), Some(1), "{expression:?}");
     }
-    Reading::Value
+    FuzzResult::Value
 }
 
 /// Checks that the error has a well-formed span and renders within its bounds.
-fn no_expression(error: &ParseError, text: &str) -> Reading {
+fn check_parse_error(error: &ParseError, text: &str) -> FuzzResult {
     let span = &error.span;
     assert!(span.start <= span.end, "{span:?}");
     assert!(error.message.len() <= TEXT_BYTES_MAX, "a message of {} bytes", error.message.len());
@@ -166,11 +165,11 @@ fn no_expression(error: &ParseError, text: &str) -> Reading {
 }
 
 /// Plans an expression file and checks that its first, middle and last task exist.
-fn expression_file(text: &str) -> Reading {
-    let Ok(spec) = JobSpec::parse(seeds::texts::STORY) else { return Reading::Refused };
+fn expression_file(text: &str) -> FuzzResult {
+    let Ok(spec) = JobSpec::parse(seeds::texts::SMALL_JOB) else { return FuzzResult::Refused };
     let plan = match Plan::new(&spec, Some(Arc::from(text))) {
         Ok(plan) => plan,
-        Err(errors) => return wrong_file(&errors),
+        Err(errors) => return check_file_errors(&errors),
     };
     let tasks = plan.tasks();
     assert!(tasks >= 1 && plan.expressions().is_some_and(|count| count >= 1));
@@ -178,7 +177,7 @@ fn expression_file(text: &str) -> Reading {
         assert!(plan.task(index).is_some() && !plan.summary(index).is_empty(), "task {index} of {tasks}");
     }
     assert!(plan.task(tasks).is_none() && plan.task(u64::MAX).is_none());
-    Reading::Value
+    FuzzResult::Value
 }
 
 fn tokens() -> [Token; 2] {
@@ -197,17 +196,17 @@ fn token_text(content: &[u8]) -> String {
     format!("quorate1.{}", BASE32_NOPAD.encode(&bytes).to_ascii_lowercase())
 }
 
-fn token(text: &str) -> Reading {
+fn token(text: &str) -> FuzzResult {
     let result = Token::from_text(text);
     if let Ok(token) = &result {
         assert_eq!(Token::from_text(&token.to_text()).as_ref(), Ok(token));
         let _ = token.socket_address();
     }
-    reading(&result)
+    classify(&result)
 }
 
 /// Parses the text as a constant, a formula, a job id, a digest and a node id.
-fn name(text: &str) -> Reading {
+fn name(text: &str) -> FuzzResult {
     let constant = text.parse::<Constant>();
     if let Err(error) = &constant {
         refused(error);
@@ -220,5 +219,5 @@ fn name(text: &str) -> Reading {
         Digest::from_hex(text).is_some_and(|digest| digest.to_string() == text),
         NodeId::from_hex(text).is_some_and(|node| node.to_string() == text),
     ];
-    if known.contains(&true) { Reading::Value } else { Reading::Refused }
+    if known.contains(&true) { FuzzResult::Value } else { FuzzResult::Refused }
 }

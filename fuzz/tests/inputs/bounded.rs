@@ -2,19 +2,20 @@
 //! behave as intended.
 
 use fuzz::{
-    INPUT_BYTES_MAX, Reading, Target, mutation::Mutator, seeds::decided::undecided_story, targets::framed,
+    FuzzResult, FuzzTarget, INPUT_BYTES_MAX, mutation::Mutator, seeds::records::undecided_job,
+    targets::framed,
 };
 
 /// Returns the total bytes allocated while verifying a certificate, as a measure of the work done.
 fn work_bytes(undecided: u64) -> u64 {
-    let input = framed(undecided_story(undecided));
+    let input = framed(undecided_job(undecided));
     let target = fuzz::target("signed_lies").expect("it is there");
-    let read = || assert_eq!((target.read)(&input), Reading::Value);
+    let read = || assert_eq!((target.read)(&input), FuzzResult::Value);
     allocation_counter::measure(read).bytes_total
 }
 
 #[test]
-fn a_certificate_of_thousands_of_open_tasks_is_not_read_anew_for_each() {
+fn the_job_text_is_not_parsed_again_for_each_open_task() {
     // A small multiple of the 32 KiB text is expected. Parsing it again for each of the 8192 tasks would take
     // gigabytes.
     let work = work_bytes(0);
@@ -22,8 +23,8 @@ fn a_certificate_of_thousands_of_open_tasks_is_not_read_anew_for_each() {
 }
 
 #[test]
-fn an_undecided_task_costs_a_certificates_reader_no_more_than_its_text() {
-    let text_bytes = undecided_story(0).file.len() as u64;
+fn verifying_an_undecided_task_costs_a_small_multiple_of_its_text() {
+    let text_bytes = undecided_job(0).file.len() as u64;
     let each = (work_bytes(300) - work_bytes(0)) / 300;
     assert!(each < 8 * text_bytes, "{each} bytes for a text of {text_bytes}");
 }
@@ -44,13 +45,16 @@ fn the_same_number_gives_the_same_inputs_and_another_gives_others() {
 fn inputs_of_all_lengths_come_up() {
     let mut mutator = Mutator::new(vec![b"a seed of some bytes".to_vec()], 1);
     let lengths: Vec<usize> = (0..20_000).map(|_| mutator.next_input().len()).collect();
-    assert!(lengths.contains(&0) && lengths.contains(&INPUT_BYTES_MAX), "the empty or the longest input never occurs");
+    assert!(
+        lengths.contains(&0) && lengths.contains(&INPUT_BYTES_MAX),
+        "the empty or the longest input never occurs"
+    );
     assert!(lengths.iter().filter(|length| (1..64).contains(*length)).count() > 10_000);
 }
 
 #[test]
 fn every_byte_counts_in_a_memory_bound() {
-    for Target { name, memory, .. } in fuzz::targets::ALL {
+    for FuzzTarget { name, memory, .. } in fuzz::targets::ALL {
         assert!(memory.bytes_max(1000) > memory.bytes_max(0), "{name}");
         // No input of the maximum size may be allowed 192 MiB or more.
         assert!(

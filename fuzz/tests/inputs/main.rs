@@ -6,9 +6,9 @@
 
 mod bounded;
 mod libfuzzer;
-mod trial;
+mod runner;
 
-use trial::Trial;
+use runner::FuzzRunner;
 
 /// The number of inputs in an ordinary test.
 const FEW: u64 = 4_000;
@@ -18,21 +18,21 @@ const MANY: u64 = 1_000_000;
 macro_rules! no_input_breaks {
     ($($name:ident: $target:literal,)*) => {
         mod no_input_breaks {
-            use super::{FEW, Trial};
+            use super::{FEW, FuzzRunner};
 
             $(#[test]
             fn $name() {
-                Trial::of($target).run(FEW);
+                FuzzRunner::of($target).run(FEW);
             })*
         }
 
         mod no_input_of_a_million_breaks {
-            use super::{MANY, Trial};
+            use super::{MANY, FuzzRunner};
 
             $(#[test]
             #[ignore = "long: up to some minutes"]
             fn $name() {
-                Trial::of($target).watching_time().run(MANY);
+                FuzzRunner::of($target).watching_time().run(MANY);
             })*
         }
 

@@ -1,11 +1,11 @@
 //! Tests programs that exceed their limits. Each must stop deterministically, and the sandbox must keep
 //! serving requests.
 
-use job::programs::{Answer, Bounds, Run, Stop, Trap};
+use job::programs::{Bounds, Run, RunAbort, SandboxResponse, Trap};
 
-use crate::{Sandbox, input, order, run};
+use crate::{SandboxChild, input, request, run};
 
-const LITTLE: Bounds = Bounds { instructions: 10_000_000, memory_mib: 16, output_kib: 4 };
+const SMALL_BOUNDS: Bounds = Bounds { instructions: 10_000_000, memory_mib: 16, output_kib: 4 };
 
 fn program(head: &str, what: &str) -> Vec<u8> {
     format!(
@@ -19,59 +19,59 @@ fn program(head: &str, what: &str) -> Vec<u8> {
 }
 
 #[test]
-fn whoever_wants_too_much_is_stopped_for_that() {
+fn each_exceeded_limit_stops_the_run_with_its_reason() {
     let memory = "(memory (export \"memory\") 1)";
-    let mut sandbox = Sandbox::start();
+    let mut sandbox = SandboxChild::start();
     for (head, what, stop) in [
-        (memory, "(loop $more (br $more))", Stop::Instructions),
+        (memory, "(loop $more (br $more))", RunAbort::Instructions),
         // A bulk memory instruction is charged for its size.
         (
             "(memory (export \"memory\") 200)",
             "(loop $more (memory.fill (i32.const 0) (i32.const 1) (i32.const 13000000)) (br $more))",
-            Stop::Instructions,
+            RunAbort::Instructions,
         ),
         (
             "(memory (export \"memory\") 200)",
             "(loop $more (drop (call $random (i32.const 0) (i32.const 13000000))) (br $more))",
-            Stop::Instructions,
+            RunAbort::Instructions,
         ),
         // A sleep of centuries returns at once.
         (
             memory,
             "(loop $more (i64.store (i32.const 24) (i64.const 0x7000000000000000))
                (drop (call $wait (i32.const 0) (i32.const 64) (i32.const 1) (i32.const 128))) (br $more))",
-            Stop::Instructions,
+            RunAbort::Instructions,
         ),
-        (memory, "(loop $more (drop (memory.grow (i32.const 16))) (br $more))", Stop::Memory),
-        ("(memory (export \"memory\") 60000)", "", Stop::Memory),
-        (memory, "(drop (memory.grow (i32.const 65535)))", Stop::Memory),
-        ("(table 10000001 funcref) (memory (export \"memory\") 1)", "", Stop::Memory),
+        (memory, "(loop $more (drop (memory.grow (i32.const 16))) (br $more))", RunAbort::Memory),
+        ("(memory (export \"memory\") 60000)", "", RunAbort::Memory),
+        (memory, "(drop (memory.grow (i32.const 65535)))", RunAbort::Memory),
+        ("(table 10000001 funcref) (memory (export \"memory\") 1)", "", RunAbort::Memory),
         (
             memory,
             "(i32.store (i32.const 4) (i32.const 1000))
              (loop $more (drop (call $write (i32.const 1) (i32.const 0) (i32.const 1) (i32.const 8))) (br $more))",
-            Stop::Output,
+            RunAbort::Output,
         ),
     ] {
-        let told = match sandbox.ask(&order(&program(head, what), LITTLE, vec![input(&[], "")])) {
-            Answer::Done(told) => told,
-            Answer::Compiled(_) => panic!("the order had runs"), Answer::Failed(reason) => panic!("{head} {what}: {reason}"),
+        let report = match sandbox.send(&request(&program(head, what), SMALL_BOUNDS, vec![input(&[], "")])) {
+            SandboxResponse::Done(report) => report,
+            SandboxResponse::Compiled(_) => panic!("the order had runs"), SandboxResponse::Failed(reason) => panic!("{head} {what}: {reason}"),
         };
-        assert_eq!(told[0].run, Run::Stopped(stop), "{head} {what}");
+        assert_eq!(report[0].run, Run::Stopped(stop), "{head} {what}");
     }
 }
 
 #[test]
-fn a_program_that_asks_how_much_it_may_have_hears_of_its_own_limit() {
+fn growing_past_the_modules_own_maximum_fails_without_stopping_the_run() {
     let own = "(memory (export \"memory\") 1 2)";
     let what = "(if (i32.ne (memory.grow (i32.const 5)) (i32.const -1)) (then unreachable))";
-    let told = run(&program(own, what), LITTLE, input(&[], "")).expect("it runs");
-    assert_eq!(told.run, Run::Ended { code: 0, output: Vec::new() });
+    let report = run(&program(own, what), SMALL_BOUNDS, input(&[], "")).expect("it runs");
+    assert_eq!(report.run, Run::Ended { code: 0, output: Vec::new() });
 }
 
 #[test]
 fn a_table_grows_as_far_as_it_may_and_no_further() {
-    let plenty = Bounds { instructions: 1_000_000_000, ..LITTLE };
+    let plenty = Bounds { instructions: 1_000_000_000, ..SMALL_BOUNDS };
     let grow = |own: &str, by: u32| {
         let head = format!("(table 1 {own} funcref) (memory (export \"memory\") 1)");
         let what = format!(
@@ -80,15 +80,15 @@ fn a_table_grows_as_far_as_it_may_and_no_further() {
         run(&program(&head, &what), plenty, input(&[], "")).expect("it runs").run
     };
     assert_eq!(grow("", 9_999_999), Run::Ended { code: 0, output: Vec::new() });
-    assert_eq!(grow("", 10_000_000), Run::Stopped(Stop::Memory));
-    assert_eq!(grow("", 20_000_000), Run::Stopped(Stop::Memory));
-    assert_eq!(grow("20000000", 15_000_000), Run::Stopped(Stop::Memory));
-    assert_eq!(grow("5", 5), Run::Stopped(Stop::Trap(Trap::Unreachable)));
-    assert_eq!(grow("10000000", 10_000_000), Run::Stopped(Stop::Trap(Trap::Unreachable)));
+    assert_eq!(grow("", 10_000_000), Run::Stopped(RunAbort::Memory));
+    assert_eq!(grow("", 20_000_000), Run::Stopped(RunAbort::Memory));
+    assert_eq!(grow("20000000", 15_000_000), Run::Stopped(RunAbort::Memory));
+    assert_eq!(grow("5", 5), Run::Stopped(RunAbort::Trap(Trap::Unreachable)));
+    assert_eq!(grow("10000000", 10_000_000), Run::Stopped(RunAbort::Trap(Trap::Unreachable)));
 }
 
 #[test]
-fn recursion_without_an_end_is_no_answer_as_machines_differ_there() {
+fn stack_overflow_is_a_local_failure_and_not_an_outcome() {
     let reason =
         run(&program("(memory (export \"memory\") 1)", "(call $start)"), Bounds::default(), input(&[], ""));
     // The reason includes a backtrace that names the function.
@@ -97,7 +97,7 @@ fn recursion_without_an_end_is_no_answer_as_machines_differ_there() {
 }
 
 #[test]
-fn what_is_no_program_is_refused_with_a_reason() {
+fn invalid_programs_are_refused_with_a_reason() {
     let library = b"(module (memory (export \"memory\") 1) (func (export \"run\")))";
     let wide = b"(module (table 20000000 funcref) (memory (export \"memory\") 1) (func (export \"_start\")))";
     let foreign = b"(module (import \"env\" \"launch\" (func)) (memory (export \"memory\") 1) (func (export \"_start\")))";
@@ -110,7 +110,7 @@ fn what_is_no_program_is_refused_with_a_reason() {
         (wide, "exceeds the limit of 10000001"),
         (foreign, "`env::launch`"),
     ] {
-        let reason = run(program, LITTLE, input(&[], "")).expect_err("it is no program");
+        let reason = run(program, SMALL_BOUNDS, input(&[], "")).expect_err("it is no program");
         assert!(reason.contains(says), "{reason}");
     }
 }

@@ -10,10 +10,10 @@ use std::{
 
 use bytes::Bytes;
 use compute::{
-    audit::{self, Finding, Processor, SeriesSums},
+    audit::{self, AuditFinding, CpuSeriesSums, SeriesSums},
     control::Control,
     engine,
-    residues::{HypergeometricSeries, Modulus, SeriesResiduesError, StretchResidues},
+    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
 };
 use job::task::Task;
 use tracing::{info, warn};
@@ -28,11 +28,11 @@ use wire::{
     message::{AuditOrder, BlobName, EngineIntroduction},
 };
 
-use super::{Computed, Executor, NotComputed, Work, obtain_task};
+use super::{Computed, Executor, NotComputed, ReplicaWork, obtain_task};
 use crate::gpus::Gpus;
 
 /// The outcome under audit, with everything needed to test it.
-struct Evidence {
+struct AuditInput {
     task: Task,
     order: AuditOrder,
     outcome: Bytes,
@@ -43,7 +43,7 @@ impl Executor {
     /// Fetches the outcome and its witness, and tests them as soon as a slot is free.
     pub(super) async fn audit(
         self,
-        work: Work,
+        work: ReplicaWork,
         order: AuditOrder,
         bytes: Option<Vec<u8>>,
         connection: Connection,
@@ -56,21 +56,21 @@ impl Executor {
         let name = BlobName::Outcome(order.outcome);
         let outcome = blob::fetch(&connection, name, task.outcome_bytes_max()).await;
         let outcome = outcome.map_err(|error| failed("outcome to be audited", error))?;
-        let witness = if task.audits().need_witness() {
+        let witness = if task.audits().needs_witness() {
             let name = BlobName::Witness(order.outcome, order.prover);
             let witness = blob::fetch(&connection, name, task.witness_bytes_max()).await;
             Some(witness.map_err(|error| failed("witness of the outcome to be audited", error))?)
         } else {
             None
         };
-        let (weight, engine, control) = (task.weight(), work.way.0, work.control.clone());
-        let evidence = Evidence { task, order, outcome, witness };
+        let (weight, engine, control) = (task.weight(), work.method.0, work.control.clone());
+        let evidence = AuditInput { task, order, outcome, witness };
         let executor = self.clone();
         self.in_slot((weight, memory), engine, control, move || executor.test(&evidence, &work)).await
     }
 
-    fn test(&self, evidence: &Evidence, work: &Work) -> Result<Computed, NotComputed> {
-        let Evidence { task, order, outcome, witness } = evidence;
+    fn test(&self, evidence: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
+        let AuditInput { task, order, outcome, witness } = evidence;
         work.control.check().map_err(|_| NotComputed::Cancelled)?;
         let start = Instant::now();
         // The seed is drawn after the outcome and witness have arrived, so the prover cannot predict it.
@@ -78,12 +78,15 @@ impl Executor {
         getrandom::fill(&mut seed).map_err(|error| {
             NotComputed::Failed(format!("no random bytes for the challenge of an audit: {error}"))
         })?;
-        self.lend_programs(task, work);
-        let sums = Sums { gpus: (work.way.0 == Engine::Gpu).then_some(&*self.gpus), by: Mutex::default() };
+        self.attach_programs(task, work);
+        let sums = AuditSummer {
+            gpus: (work.method.0 == Engine::Gpu).then_some(&*self.gpus),
+            used: Mutex::default(),
+        };
         let witness: Option<&[u8]> = witness.as_deref();
         let evidence = (&**outcome, witness.as_ref().map(std::slice::from_ref));
         let finding =
-            self.on_crew(|| audit::audit_by(&sums, task, order.formula, evidence, &seed, &work.control));
+            self.on_pool(|| audit::audit_with(&sums, task, order.formula, evidence, &seed, &work.control));
         let finding = finding.map_err(|error| match error {
             audit::AuditError::Cancelled(_) => NotComputed::Cancelled,
             audit::AuditError::Impossible(reason) => NotComputed::Failed(reason),
@@ -91,20 +94,20 @@ impl Executor {
         let elapsed = start.elapsed();
         let (prover, index) = (order.prover.short(), work.replica.index);
         let is_right = match finding {
-            Finding::Passed { .. } => {
+            AuditFinding::Passed { .. } => {
                 info!(%prover, index, ?elapsed, "an outcome passed its audit");
                 true
             }
-            Finding::Failed(fault) => {
+            AuditFinding::Failed(fault) => {
                 warn!(%prover, index, %fault, "an outcome failed its audit");
                 false
             }
         };
         let audited = Audited { outcome: order.outcome, prover: order.prover, seed };
-        let says_right = is_right != self.conduct.inverts_audits;
+        let reports_right = is_right != self.conduct.inverts_audits;
         Ok(Computed {
             short: None,
-            digest: if says_right { order.outcome } else { audited.rejection() },
+            digest: if reports_right { order.outcome } else { audited.rejection() },
             contradiction: None,
             formula: Formula::Audit,
             engine: sums.engine(),
@@ -116,55 +119,55 @@ impl Executor {
 }
 
 /// Sums the series of one audit, on a GPU if possible, and records which engine did so.
-struct Sums<'g> {
+struct AuditSummer<'g> {
     /// `None` unless the lease asks for a GPU.
     gpus: Option<&'g dyn Gpus>,
-    by: Mutex<By>,
+    used: Mutex<EngineUsed>,
 }
 
 /// The engine that has summed the series so far.
 #[derive(Default)]
-enum By {
+enum EngineUsed {
     #[default]
-    Nobody,
+    Neither,
     /// A GPU computed every sum.
     Gpu(String),
     /// The CPU computed at least one sum.
-    Processor,
+    Cpu,
 }
 
-impl Sums<'_> {
+impl AuditSummer<'_> {
     fn engine(self) -> EngineIntroduction {
-        match self.by.into_inner().unwrap_or_else(PoisonError::into_inner) {
-            By::Gpu(device) => EngineIntroduction { engine: Engine::Gpu, device },
-            By::Nobody | By::Processor => {
-                EngineIntroduction { engine: Engine::Cpu, device: compute::engine::processor_name() }
+        match self.used.into_inner().unwrap_or_else(PoisonError::into_inner) {
+            EngineUsed::Gpu(device) => EngineIntroduction { engine: Engine::Gpu, device },
+            EngineUsed::Neither | EngineUsed::Cpu => {
+                EngineIntroduction { engine: Engine::Cpu, device: compute::engine::cpu_name() }
             }
         }
     }
 }
 
-impl SeriesSums for Sums<'_> {
+impl SeriesSums for AuditSummer<'_> {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        range: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<Vec<StretchResidues>, SeriesResiduesError> {
+    ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
         let on_gpu = match self.gpus {
-            Some(gpus) => gpus.series_residues(series, stretch.clone(), moduli, control)?,
+            Some(gpus) => gpus.series_residues(series, range.clone(), moduli, control)?,
             None => None,
         };
-        let mut by = self.by.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut used = self.used.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((residues, device)) = on_gpu {
-            if !matches!(*by, By::Processor) {
-                *by = By::Gpu(device);
+            if !matches!(*used, EngineUsed::Cpu) {
+                *used = EngineUsed::Gpu(device);
             }
             return Ok(residues);
         }
-        *by = By::Processor;
-        drop(by);
-        Processor.series_residues(series, stretch, moduli, control)
+        *used = EngineUsed::Cpu;
+        drop(used);
+        CpuSeriesSums.series_residues(series, range, moduli, control)
     }
 }

@@ -5,29 +5,29 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use gpu::GpuChoice;
 use job::drill::{self, Misbehaviour};
-use program::{Certificates, parse_name};
+use program::{TlsArgs, parse_name};
 use worker::alone::Compute;
 
 /// Compute tasks for a coordinator, and sign the results
 #[derive(Debug, Parser)]
 #[command(name = "worker", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
-pub(crate) struct Arguments {
+pub(crate) struct WorkerArguments {
     /// Without a subcommand, the worker joins a cluster.
     #[command(subcommand)]
-    pub command: Option<Command>,
+    pub command: Option<WorkerCommand>,
     #[command(flatten)]
-    pub join: Join,
+    pub join: WorkerJoinArguments,
 }
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+pub(crate) enum WorkerCommand {
     /// Compute a job alone on this machine, without a cluster and without a vote, and print the time of each phase
     Compute(Compute),
     /// List this machine's GPUs with their name, type, driver, supported kernels and speed
     Gpus(ListGpus),
     /// Benchmark each kernel on each engine of this machine, also relative to each adapter's peak integer
     /// rate
-    Bench(Bench),
+    Bench(WorkerBenchArguments),
     /// Print a completion script for a shell
     Completions {
         /// The shell
@@ -38,7 +38,7 @@ pub(crate) enum Command {
 /// The arguments for joining a cluster.
 #[expect(clippy::struct_field_names, reason = "it is the name of the flag")]
 #[derive(Debug, Args)]
-pub(crate) struct Join {
+pub(crate) struct WorkerJoinArguments {
     /// The token that `coordinator token` printed. @FILE reads it from a file and - from standard input,
     /// which keeps it out of the process list. A worker that has joined before needs no token
     #[arg(long, env = "QUORATE_JOIN", value_name = "@FILE|-|TOKEN", hide_env_values = true)]
@@ -74,7 +74,7 @@ pub(crate) struct Join {
     pub name: Option<String>,
     /// The certificates that the worker presents in addition to its key.
     #[command(flatten)]
-    pub certificates: Certificates,
+    pub certificates: TlsArgs,
     #[arg(
         long,
         value_name = "KIND",
@@ -90,12 +90,12 @@ pub(crate) struct Join {
     /// Run as part of an embedded cluster, with these GPUs. The program exits if there are none, or when
     /// standard input closes
     #[arg(long, value_name = "GPUS", value_enum, hide = true, conflicts_with = "gpu")]
-    pub embedded: Option<EmbeddedGpus>,
+    pub embedded: Option<EmbeddedGpuKind>,
 }
 
 /// Which GPUs a worker of an embedded cluster opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum EmbeddedGpus {
+pub(crate) enum EmbeddedGpuKind {
     /// Only hardware GPUs.
     Hardware,
     /// A software GPU too, if there is no other.
@@ -112,7 +112,7 @@ pub(crate) struct ListGpus {
 
 /// The arguments of `worker bench`.
 #[derive(Debug, Args)]
-pub(crate) struct Bench {
+pub(crate) struct WorkerBenchArguments {
     /// The GPUs to measure [default: every hardware GPU, or a software one if there is no other]
     #[arg(long, value_name = "NAME|INDEX")]
     pub gpu: Vec<GpuChoice>,

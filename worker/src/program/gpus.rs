@@ -17,7 +17,7 @@ use std::{
 use compute::{
     control::{Cancelled, Control},
     multiplier::Multiplier,
-    residues::{HypergeometricSeries, Modulus, StretchResidues},
+    residues::{HypergeometricSeries, Modulus, RangeResidues},
 };
 use gpu::{GpuAdapter, GpuEngine, GpuError};
 use job::{drill::MachineFault, outcome::Outcome, task::Task};
@@ -26,35 +26,35 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use transport::task;
 use wire::{domain::Engine, message::EngineIntroduction};
-use worker::gpus::{Keeping, OnGpu};
+use worker::gpus::{GpuAnswer, GpuRecovery};
 
 /// The maximum number of times that a GPU is reopened in one run of the worker.
 const REOPENINGS_MAX: u32 = 5;
-/// The delay before the first reopening. Each later delay is [`PAUSE_GROWTH`] times as long.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+/// The delay before the first reopening. Each later delay is [`BACKOFF_FACTOR`] times as long.
+const FIRST_REOPEN_DELAY: Duration = Duration::from_secs(1);
 /// With this factor, the last delay is just over four minutes.
-const PAUSE_GROWTH: u32 = 4;
+const BACKOFF_FACTOR: u32 = 4;
 
 /// The minimum length of the shorter factor, in 64-bit words, for multiplying on a GPU: about a million bits.
-const FROM_WORDS: usize = 1 << 14;
+const FACTOR_WORDS_MIN: usize = 1 << 14;
 /// The same minimum when `always_multiplies` is set.
-const ALWAYS_FROM_WORDS: usize = 1 << 12;
+const FORCED_FACTOR_WORDS_MIN: usize = 1 << 12;
 
 #[derive(Debug, Default)]
-pub(crate) struct Gpus {
+pub(crate) struct GpuPool {
     /// Devices that were abandoned while their driver was compiling. The driver continues to compile until
     /// the process ends.
     pub(crate) still_compiling: Vec<String>,
-    seats: Vec<Arc<Seat>>,
-    opening: Opening,
+    slots: Vec<Arc<GpuSlot>>,
+    options: GpuOptions,
     /// Whether the drill has already destroyed a device.
     drilled: AtomicBool,
     /// Wakes the recovery task when a GPU leaves service.
-    left: Arc<Notify>,
+    failure: Arc<Notify>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Opening {
+pub(crate) struct GpuOptions {
     pub(crate) drill: Option<MachineFault>,
     /// Whether the GPUs multiply long integers even if the CPU is faster.
     pub(crate) always_multiplies: bool,
@@ -62,15 +62,15 @@ pub(crate) struct Opening {
 
 /// One GPU, in service or not.
 #[derive(Debug)]
-struct Seat {
+struct GpuSlot {
     /// The device name, as it appears in ballots.
     device: String,
-    state: Mutex<SeatState>,
+    state: Mutex<GpuSlotState>,
     running: AtomicUsize,
 }
 
 #[derive(Debug)]
-struct SeatState {
+struct GpuSlotState {
     /// Replaced when the GPU is reopened after a failure.
     engine: Arc<GpuEngine>,
     /// The minimum length of the shorter factor, in words, for multiplying on this GPU. `None` if the CPU is
@@ -78,18 +78,18 @@ struct SeatState {
     factor_words_min: Option<usize>,
     reopenings: u32,
     /// The delay before reopening. Set only if the GPU has failed and may recover.
-    pause: Option<Duration>,
+    reopen_delay: Option<Duration>,
 }
 
-impl Seat {
+impl GpuSlot {
     fn new((engine, factor_words_min): (GpuEngine, Option<usize>)) -> Self {
         let device = engine.device_name().to_owned();
         let engine = Arc::new(engine);
-        let state = Mutex::new(SeatState { engine, factor_words_min, reopenings: 0, pause: None });
+        let state = Mutex::new(GpuSlotState { engine, factor_words_min, reopenings: 0, reopen_delay: None });
         Self { device, state, running: AtomicUsize::new(0) }
     }
 
-    fn with_state<T>(&self, change: impl FnOnce(&mut SeatState) -> T) -> T {
+    fn with_state<T>(&self, change: impl FnOnce(&mut GpuSlotState) -> T) -> T {
         change(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -99,12 +99,12 @@ impl Seat {
 
     /// Logs that `failed` has left service, and schedules a reopening if the error allows one. If several
     /// tasks hit the same fault, the first one sets the delay.
-    fn leave(&self, failed: &Arc<GpuEngine>, error: &GpuError) {
+    fn leave_service(&self, failed: &Arc<GpuEngine>, error: &GpuError) {
         self.with_state(|state| {
-            if Arc::ptr_eq(&state.engine, failed) && state.pause.is_none() {
-                state.pause = pause_after(error, state.reopenings);
-                if let Some(pause) = state.pause {
-                    let again_in = humantime::format_duration(pause);
+            if Arc::ptr_eq(&state.engine, failed) && state.reopen_delay.is_none() {
+                state.reopen_delay = delay_after(error, state.reopenings);
+                if let Some(delay) = state.reopen_delay {
+                    let again_in = humantime::format_duration(delay);
                     warn!(%error, %again_in, "a GPU leaves service; it will be opened and tested again");
                 } else {
                     warn!(
@@ -118,25 +118,25 @@ impl Seat {
 }
 
 /// Returns the delay before reopening a GPU, or `None` if it stays out of service.
-fn pause_after(error: &GpuError, reopenings: u32) -> Option<Duration> {
-    let may_return = error.may_pass() && reopenings < REOPENINGS_MAX;
-    may_return.then(|| FIRST_PAUSE * PAUSE_GROWTH.pow(reopenings))
+fn delay_after(error: &GpuError, reopenings: u32) -> Option<Duration> {
+    let may_return = error.is_transient() && reopenings < REOPENINGS_MAX;
+    may_return.then(|| FIRST_REOPEN_DELAY * BACKOFF_FACTOR.pow(reopenings))
 }
 
-impl Gpus {
+impl GpuPool {
     /// Opens `adapters`. An unusable adapter is skipped with a warning, and the worker uses the others or
     /// only the CPU.
-    pub(crate) fn open(adapters: &[GpuAdapter], opening: Opening) -> Self {
-        let (mut seats, mut still_compiling) = (Vec::new(), Vec::new());
+    pub(crate) fn open(adapters: &[GpuAdapter], options: GpuOptions) -> Self {
+        let (mut slots, mut still_compiling) = (Vec::new(), Vec::new());
         for adapter in adapters {
-            match open(adapter, opening) {
+            match open(adapter, options) {
                 Ok(opened) => {
                     info!(
                         device = opened.0.device_name(), driver = adapter.driver(), kernels = %opened.0.variant(),
                         long_products = if opened.1.is_some() { "gpu" } else { "cpu, which is faster" },
                         "a GPU is in service: its known-answer tests passed"
                     );
-                    seats.push(Arc::new(Seat::new(opened)));
+                    slots.push(Arc::new(GpuSlot::new(opened)));
                 }
                 Err(error) => {
                     warn!(%error, "a GPU is not taken into service; its tasks are computed on the CPU");
@@ -146,7 +146,7 @@ impl Gpus {
                 }
             }
         }
-        Self { still_compiling, seats, opening, ..Self::default() }
+        Self { still_compiling, slots, options, ..Self::default() }
     }
 
     /// Runs `work` on the least loaded GPU in service, and returns the result with the device name. Returns
@@ -159,31 +159,31 @@ impl Gpus {
         work: impl Fn(&GpuEngine) -> Result<T, GpuError>,
     ) -> Result<Option<(T, String)>, Cancelled> {
         // If a GPU fails, try the next one.
-        while let Some((seat, engine)) = self
-            .seats
+        while let Some((slot, engine)) = self
+            .slots
             .iter()
-            .map(|seat| (seat, seat.engine()))
+            .map(|slot| (slot, slot.engine()))
             .filter(|(_, engine)| engine.in_service())
-            .min_by_key(|(seat, _)| seat.running.load(Ordering::Relaxed))
+            .min_by_key(|(slot, _)| slot.running.load(Ordering::Relaxed))
         {
-            seat.running.fetch_add(1, Ordering::Relaxed);
-            if self.opening.drill == Some(MachineFault::GpuLost)
+            slot.running.fetch_add(1, Ordering::Relaxed);
+            if self.options.drill == Some(MachineFault::GpuLost)
                 && !self.drilled.swap(true, Ordering::Relaxed)
             {
                 engine.destroy();
             }
             let result = work(&engine);
-            seat.running.fetch_sub(1, Ordering::Relaxed);
+            slot.running.fetch_sub(1, Ordering::Relaxed);
             match result {
-                Ok(done) => return Ok(Some((done, seat.device.clone()))),
+                Ok(done) => return Ok(Some((done, slot.device.clone()))),
                 Err(GpuError::Cancelled(cancelled)) => return Err(cancelled),
                 Err(GpuError::NoKernel) => return Ok(None),
                 Err(error) => {
                     // `OutOfService` only means that another task has hit the fault. That task reports the
                     // cause.
                     if !matches!(error, GpuError::OutOfService { .. }) {
-                        seat.leave(&engine, &error);
-                        self.left.notify_one();
+                        slot.leave_service(&engine, &error);
+                        self.failure.notify_one();
                     }
                     if engine.in_service() {
                         return Ok(None);
@@ -194,22 +194,22 @@ impl Gpus {
         Ok(None)
     }
 
-    async fn open_those_that_failed(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) {
+    async fn reopen_failed(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = self.left.notified() => {}
+                () = self.failure.notified() => {}
             }
-            while let Some((place, pause)) = self.next_to_open() {
+            while let Some((index, delay)) = self.next_to_reopen() {
                 tokio::select! {
                     () = stop.cancelled() => return,
-                    () = tokio::time::sleep(pause) => {}
+                    () = tokio::time::sleep(delay) => {}
                 }
                 let gpus = Arc::clone(&self);
                 // Driver calls and known-answer tests block.
-                let is_back = task::spawn_blocking(move || gpus.open_again(place)).await;
+                let is_back = task::spawn_blocking(move || gpus.reopen(index)).await;
                 // A driver that panics is not retried. The panic hook has already printed the panic.
-                if !is_back.unwrap_or_else(|_| self.give_up(place)) {
+                if !is_back.unwrap_or_else(|_| self.give_up(index)) {
                     continue;
                 }
                 if returned.send(()).await.is_err() {
@@ -220,46 +220,46 @@ impl Gpus {
     }
 
     /// Returns the index and delay of the failed GPU with the shortest delay.
-    fn next_to_open(&self) -> Option<(usize, Duration)> {
-        let pauses = self.seats.iter().map(|seat| seat.with_state(|state| state.pause)).enumerate();
-        pauses.filter_map(|(place, pause)| Some((place, pause?))).min_by_key(|(_, pause)| *pause)
+    fn next_to_reopen(&self) -> Option<(usize, Duration)> {
+        let delays = self.slots.iter().map(|slot| slot.with_state(|state| state.reopen_delay)).enumerate();
+        delays.filter_map(|(index, delay)| Some((index, delay?))).min_by_key(|(_, delay)| *delay)
     }
 
-    fn give_up(&self, place: usize) -> bool {
-        if let Some(seat) = self.seats.get(place) {
-            seat.with_state(|state| state.pause = None);
+    fn give_up(&self, index: usize) -> bool {
+        if let Some(slot) = self.slots.get(index) {
+            slot.with_state(|state| state.reopen_delay = None);
         }
         false
     }
 
     /// Reopens a GPU as a new device, and returns whether it is back in service.
-    fn open_again(&self, place: usize) -> bool {
-        let Some(seat) = self.seats.get(place) else { return false };
+    fn reopen(&self, index: usize) -> bool {
+        let Some(slot) = self.slots.get(index) else { return false };
         // The driver may have been reset, so enumerate the adapters again.
-        let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.device_name() == seat.device);
+        let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.device_name() == slot.device);
         let opened = match adapter {
-            Some(adapter) => open(&adapter, self.opening),
+            Some(adapter) => open(&adapter, self.options),
             None => Err(GpuError::Unusable {
-                device: seat.device.clone(),
+                device: slot.device.clone(),
                 reason: "its driver does not list it any more".to_owned(),
             }),
         };
-        seat.with_state(|state| {
+        slot.with_state(|state| {
             state.reopenings += 1;
             match opened {
                 Ok((engine, factor_words_min)) => {
                     info!(
-                        device = seat.device, kernels = %engine.variant(),
+                        device = slot.device, kernels = %engine.variant(),
                         "a GPU is in service again: its known-answer tests passed"
                     );
                     (state.engine, state.factor_words_min) = (Arc::new(engine), factor_words_min);
-                    state.pause = None;
+                    state.reopen_delay = None;
                     true
                 }
                 Err(error) => {
-                    state.pause = pause_after(&error, state.reopenings);
-                    if let Some(pause) = state.pause {
-                        let again_in = humantime::format_duration(pause);
+                    state.reopen_delay = delay_after(&error, state.reopenings);
+                    if let Some(delay) = state.reopen_delay {
+                        let again_in = humantime::format_duration(delay);
                         warn!(%error, %again_in, "a GPU cannot return to service yet");
                     } else {
                         warn!(%error, "a GPU stays out of service until the worker is started again");
@@ -271,15 +271,15 @@ impl Gpus {
     }
 }
 
-impl worker::gpus::Gpus for Gpus {
+impl worker::gpus::Gpus for GpuPool {
     fn introductions(&self) -> Vec<EngineIntroduction> {
-        let in_service = self.seats.iter().filter(|seat| seat.engine().in_service());
+        let in_service = self.slots.iter().filter(|slot| slot.engine().in_service());
         let introduction =
-            |seat: &Arc<Seat>| EngineIntroduction { engine: Engine::Gpu, device: seat.device.clone() };
+            |slot: &Arc<GpuSlot>| EngineIntroduction { engine: Engine::Gpu, device: slot.device.clone() };
         in_service.map(introduction).collect()
     }
 
-    fn run(&self, task: &Task, control: &Control) -> Result<OnGpu<Outcome>, Cancelled> {
+    fn run(&self, task: &Task, control: &Control) -> Result<GpuAnswer<Outcome>, Cancelled> {
         if !GpuEngine::has_kernel(task) {
             return Ok(None);
         }
@@ -292,40 +292,40 @@ impl worker::gpus::Gpus for Gpus {
         stretch: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<OnGpu<Vec<StretchResidues>>, Cancelled> {
+    ) -> Result<GpuAnswer<Vec<RangeResidues>>, Cancelled> {
         self.on_a_gpu(|engine| engine.series_residues(series, stretch.clone(), moduli, control))
     }
 
-    fn multiplier(&self) -> OnGpu<Arc<dyn Multiplier>> {
-        let multiplies = |seat: &&Arc<Seat>| {
-            seat.engine().in_service() && seat.with_state(|state| state.factor_words_min.is_some())
+    fn multiplier(&self) -> GpuAnswer<Arc<dyn Multiplier>> {
+        let multiplies = |slot: &&Arc<GpuSlot>| {
+            slot.engine().in_service() && slot.with_state(|state| state.factor_words_min.is_some())
         };
-        let free = self.seats.iter().filter(multiplies).min_by_key(|seat| Arc::strong_count(seat))?;
-        let (seat, left) = (Arc::clone(free), Arc::clone(&self.left));
-        let (engine, factor_words_min) = seat
+        let free = self.slots.iter().filter(multiplies).min_by_key(|slot| Arc::strong_count(slot))?;
+        let (slot, failure) = (Arc::clone(free), Arc::clone(&self.failure));
+        let (engine, factor_words_min) = slot
             .with_state(|state| (Arc::clone(&state.engine), state.factor_words_min.unwrap_or(usize::MAX)));
-        let (device, wrong) = (seat.device.clone(), AtomicUsize::new(0));
-        Some((Arc::new(Products { seat, engine, factor_words_min, wrong, left }), device))
+        let (device, wrong_products) = (slot.device.clone(), AtomicUsize::new(0));
+        Some((Arc::new(GpuMultiplier { slot, engine, factor_words_min, wrong_products, failure }), device))
     }
 
-    fn keep(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> Keeping {
-        Box::pin(self.open_those_that_failed(returned, stop))
+    fn recover(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> GpuRecovery {
+        Box::pin(self.reopen_failed(returned, stop))
     }
 }
 
 /// Multiplies the long integers of one computation on a GPU.
 #[derive(Debug)]
-struct Products {
-    seat: Arc<Seat>,
+struct GpuMultiplier {
+    slot: Arc<GpuSlot>,
     engine: Arc<GpuEngine>,
     factor_words_min: usize,
-    wrong: AtomicUsize,
-    left: Arc<Notify>,
+    wrong_products: AtomicUsize,
+    failure: Arc<Notify>,
 }
 
-impl Products {
+impl GpuMultiplier {
     /// Returns the product of each factor with `common`, or its square if `common` is `None`.
-    fn multiplied<const COUNT: usize>(
+    fn multiply<const COUNT: usize>(
         &self,
         factors: [&[u64]; COUNT],
         common: Option<&[u64]>,
@@ -334,48 +334,52 @@ impl Products {
         if factors.into_iter().chain(common).any(is_short) || !self.engine.in_service() {
             return None;
         }
-        self.engine.long_products(factors, common).inspect_err(|error| self.leave(error)).ok().flatten()
+        self.engine
+            .long_products(factors, common)
+            .inspect_err(|error| self.leave_service(error))
+            .ok()
+            .flatten()
     }
 
-    fn leave(&self, error: &GpuError) {
-        self.seat.leave(&self.engine, error);
-        self.left.notify_one();
+    fn leave_service(&self, error: &GpuError) {
+        self.slot.leave_service(&self.engine, error);
+        self.failure.notify_one();
     }
 }
 
-impl Multiplier for Products {
+impl Multiplier for GpuMultiplier {
     fn product(&self, a: &[u64], b: Option<&[u64]>) -> Option<Vec<u64>> {
-        self.multiplied([a], b).map(|[product]| product)
+        self.multiply([a], b).map(|[product]| product)
     }
 
     fn products(&self, common: &[u64], factors: [&[u64]; 2]) -> Option<[Vec<u64>; 2]> {
-        self.multiplied(factors, Some(common))
+        self.multiply(factors, Some(common))
     }
 
-    fn was_wrong(&self) {
+    fn report_wrong_product(&self) {
         // One wrong product may be a cosmic ray. The second takes the GPU out of service.
-        if self.wrong.fetch_add(1, Ordering::Relaxed) == 1 {
-            self.leave(&self.engine.reject_products());
+        if self.wrong_products.fetch_add(1, Ordering::Relaxed) == 1 {
+            self.leave_service(&self.engine.reject_products());
         }
     }
 
-    fn rest(&self) {
-        self.engine.forget_products();
+    fn release(&self) {
+        self.engine.free_product_buffers();
     }
 }
 
 /// Opens a GPU. Also returns the minimum factor length, in words, at which it should multiply, or `None` if
 /// it should not.
-fn open(adapter: &GpuAdapter, opening: Opening) -> Result<(GpuEngine, Option<usize>), GpuError> {
+fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<(GpuEngine, Option<usize>), GpuError> {
     let engine = GpuEngine::open(adapter)?;
-    let factor_words_min = if opening.always_multiplies {
-        Some(ALWAYS_FROM_WORDS)
+    let factor_words_min = if options.always_multiplies {
+        Some(FORCED_FACTOR_WORDS_MIN)
     } else if adapter.is_hardware() && engine.is_faster_at_products()? {
-        Some(FROM_WORDS)
+        Some(FACTOR_WORDS_MIN)
     } else {
         None
     };
-    let is_drilled = opening.drill == Some(MachineFault::GpuBitFlip);
+    let is_drilled = options.drill == Some(MachineFault::GpuBitFlip);
     Ok((if is_drilled { engine.with_bit_flip() } else { engine }, factor_words_min))
 }
 
@@ -388,21 +392,21 @@ mod tests {
 
     #[test]
     fn without_a_gpu_every_task_is_left_to_the_cpu() {
-        let none = Gpus::default();
+        let none = GpuPool::default();
         let task = Task::Digits(Digits { constant: Constant::Pi, decimals: 5 });
         assert!(none.introductions().is_empty());
         assert!(matches!(none.run(&task, &Control::default()), Ok(None)));
     }
 
     #[test]
-    fn a_lost_gpu_is_tried_a_few_times_with_growing_pauses_and_a_wrong_one_never() {
+    fn a_lost_gpu_is_reopened_with_backoff_and_a_wrong_one_never() {
         let device = "Big GPU".to_owned();
         let lost = GpuError::Lost { device: device.clone(), reason: "reset".to_owned() };
-        let pauses: Vec<Option<u64>> =
-            (0..7).map(|tries| pause_after(&lost, tries).map(|pause| pause.as_secs())).collect();
-        assert_eq!(pauses, [Some(1), Some(4), Some(16), Some(64), Some(256), None, None]);
+        let delays: Vec<Option<u64>> =
+            (0..7).map(|tries| delay_after(&lost, tries).map(|delay| delay.as_secs())).collect();
+        assert_eq!(delays, [Some(1), Some(4), Some(16), Some(64), Some(256), None, None]);
         let wrong =
             GpuError::WrongAnswer { device, kernel: "digit_extraction", difference: "a bit".to_owned() };
-        assert_eq!(pause_after(&wrong, 0), None);
+        assert_eq!(delay_after(&wrong, 0), None);
     }
 }

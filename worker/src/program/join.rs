@@ -6,7 +6,7 @@ use std::{process::ExitCode, sync::Arc, time::Duration};
 use gpu::{GpuAdapter, GpuChoice, GpuError, quiet_drivers};
 use job::drill::{MachineFault, Misbehaviour};
 use program::{
-    IncompleteCertificates, Program, Signal,
+    IncompleteTlsArgs, ProgramInfo, Signal,
     exit::{BROKEN, FILES, NEITHER, REFUSED},
     folders, interrupted,
     known::KnownCoordinators,
@@ -21,22 +21,22 @@ use worker::{
     alone::{self, AloneError},
     config::{self, WorkerConfig},
     gpus::Gpus as _,
-    memory::{self, NoRoom},
+    memory::{self, AddressSpaceTooSmall},
     programs::{NoSandbox, Sandboxes},
     service::{self, WorkerError},
 };
 
 use crate::{
-    arguments::{Arguments, Command, EmbeddedGpus, Join},
-    gpus::{Gpus, Opening},
+    arguments::{EmbeddedGpuKind, WorkerArguments, WorkerCommand, WorkerJoinArguments},
+    gpus::{GpuOptions, GpuPool},
     survey::{self, SurveyError},
 };
 
 /// The program's settings table, with the defaults that are computed at run time.
-pub(crate) const PROGRAM: Program = Program {
+pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
     table: "worker",
     log: "info",
-    computed: |key| match key {
+    computed_default: |key| match key {
         "state_dir" => Some(folders::state("worker").display().to_string()),
         "threads" => Some(config::threads_available().to_string()),
         "name" => Some(config::host_name()),
@@ -46,7 +46,7 @@ pub(crate) const PROGRAM: Program = Program {
 
 /// An error that ends the program.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ProgramError {
+pub(crate) enum WorkerExitError {
     /// There is no token, and no coordinator has admitted the worker before.
     #[error(
         "no coordinator has let this worker in yet, and it needs a join token: write the line that `coordinator token \
@@ -58,7 +58,7 @@ pub(crate) enum ProgramError {
     Secret(#[from] SecretError),
     /// Only some of the certificate files were given.
     #[error(transparent)]
-    Certificates(#[from] IncompleteCertificates),
+    Certificates(#[from] IncompleteTlsArgs),
     /// The token is invalid.
     #[error(transparent)]
     Token(#[from] TokenError),
@@ -69,9 +69,9 @@ pub(crate) enum ProgramError {
     #[error("--programs: {0}")]
     Programs(#[from] NoSandbox),
     #[error("--misbehave: this drill is about a GPU, and none is in service; add --gpu")]
-    NoGpuToFlip,
+    DrillNeedsGpu,
     #[error(transparent)]
-    NoRoom(#[from] NoRoom),
+    AddressSpace(#[from] AddressSpaceTooSmall),
     #[error(transparent)]
     Worker(#[from] WorkerError),
     #[error(transparent)]
@@ -83,7 +83,7 @@ pub(crate) enum ProgramError {
     Runtime(std::io::Error),
 }
 
-impl ProgramError {
+impl WorkerExitError {
     pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::NoToken
@@ -91,13 +91,17 @@ impl ProgramError {
             | Self::Token(_)
             | Self::Certificates(_)
             | Self::Gpu(_)
-            | Self::NoGpuToFlip
+            | Self::DrillNeedsGpu
             | Self::Programs(_)
             | Self::Survey(SurveyError::Gpu(_) | SurveyError::OutOfReach(_)) => NEITHER,
             Self::Alone(error) => error.exit_code(),
             Self::Worker(WorkerError::Refused(_)) => REFUSED,
-            Self::Worker(WorkerError::Broken(_)) => BROKEN,
-            Self::Secret(_) | Self::Worker(_) | Self::NoRoom(_) | Self::Survey(_) | Self::Runtime(_) => FILES,
+            Self::Worker(WorkerError::Hardware(_)) => BROKEN,
+            Self::Secret(_)
+            | Self::Worker(_)
+            | Self::AddressSpace(_)
+            | Self::Survey(_)
+            | Self::Runtime(_) => FILES,
         })
     }
 }
@@ -105,33 +109,33 @@ impl ProgramError {
 /// Runs the program.
 ///
 /// # Errors
-/// Returns a [`ProgramError`], which determines the exit code.
-pub(crate) fn run(arguments: Arguments) -> Result<ExitCode, ProgramError> {
+/// Returns a [`WorkerExitError`], which determines the exit code.
+pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitError> {
     // This must run before any other thread exists.
     quiet_drivers();
     match arguments.command {
-        Some(Command::Compute(compute)) => Ok(alone::run(&compute)?),
-        Some(Command::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
-        Some(Command::Bench(bench)) => Ok(survey::bench(&bench)?),
-        Some(Command::Completions { shell }) => {
-            print!("{}", PROGRAM.completions::<Arguments>(shell));
+        Some(WorkerCommand::Compute(compute)) => Ok(alone::run(&compute)?),
+        Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
+        Some(WorkerCommand::Bench(bench)) => Ok(survey::bench(&bench)?),
+        Some(WorkerCommand::Completions { shell }) => {
+            print!("{}", PROGRAM.completions::<WorkerArguments>(shell));
             Ok(ExitCode::SUCCESS)
         }
         None => join(arguments.join),
     }
 }
 
-/// Stops the worker on Ctrl-C. On SIGTERM, drains it first, until `patience` elapses or another signal
+/// Stops the worker on Ctrl-C. On SIGTERM, drains it first, until `drain_timeout` elapses or another signal
 /// arrives.
-async fn stop_at_signal(drain: CancellationToken, patience: Duration, stop: CancellationToken) {
+async fn stop_at_signal(drain: CancellationToken, drain_timeout: Duration, stop: CancellationToken) {
     if next_signal().await == Signal::Terminate {
-        let (again, time) = (interrupted(), humantime::format_duration(patience));
+        let (again, time) = (interrupted(), humantime::format_duration(drain_timeout));
         tracing::info!(
             "draining: finishing the running tasks for at most {time}; another SIGTERM stops at once"
         );
         drain.cancel();
         // The timeout and a second signal both end the drain.
-        let _ = tokio::time::timeout(patience, again).await;
+        let _ = tokio::time::timeout(drain_timeout, again).await;
     }
     stop.cancel();
 }
@@ -157,39 +161,41 @@ async fn run_copies(
 }
 
 /// Returns the requested adapters. If none are requested, no driver is loaded.
-fn adapters(arguments: &Join) -> Result<Vec<GpuAdapter>, GpuError> {
+fn adapters(arguments: &WorkerJoinArguments) -> Result<Vec<GpuAdapter>, GpuError> {
     match arguments.embedded {
         None if arguments.gpu.is_empty() => Ok(Vec::new()),
         None => GpuAdapter::choose(&arguments.gpu),
-        Some(EmbeddedGpus::Any) => GpuAdapter::choose(&[GpuChoice::Best]),
-        Some(EmbeddedGpus::Hardware) => {
+        Some(EmbeddedGpuKind::Any) => GpuAdapter::choose(&[GpuChoice::Best]),
+        Some(EmbeddedGpuKind::Hardware) => {
             Ok(GpuAdapter::all().into_iter().filter(GpuAdapter::is_hardware).collect())
         }
     }
 }
 
-/// The environment variables that [`start_again_without`] sets: the devices to skip, one per line, and the
+/// The environment variables that [`reexec_without`] sets: the devices to skip, one per line, and the
 /// token, which may have come from standard input.
-const GIVEN_UP: &str = "QUORATE_INTERNAL_GPUS_GIVEN_UP";
-const TOKEN_READ: &str = "QUORATE_INTERNAL_TOKEN";
+const SKIPPED_GPUS_VARIABLE: &str = "QUORATE_INTERNAL_GPUS_GIVEN_UP";
+const TOKEN_VARIABLE: &str = "QUORATE_INTERNAL_TOKEN";
 
 /// Re-executes this process without `devices`. This is the only way to stop a driver's compiler and free its
 /// memory.
-fn start_again_without(devices: &str, token: Option<&str>) {
-    memory::start_again([(GIVEN_UP, devices)].into_iter().chain(token.map(|token| (TOKEN_READ, token))));
+fn reexec_without(devices: &str, token: Option<&str>) {
+    memory::reexec(
+        [(SKIPPED_GPUS_VARIABLE, devices)].into_iter().chain(token.map(|token| (TOKEN_VARIABLE, token))),
+    );
 }
 
-fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
+fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     if let Some(warning) = arguments.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
         tracing::warn!("{warning}");
     }
     let mut adapters = adapters(&arguments)?;
-    let given_up = std::env::var(GIVEN_UP).unwrap_or_default();
+    let given_up = std::env::var(SKIPPED_GPUS_VARIABLE).unwrap_or_default();
     adapters.retain(|adapter| given_up.lines().all(|device| device != adapter.device_name()));
     let token = arguments
         .join
         .as_deref()
-        .map(|given| std::env::var(TOKEN_READ).or_else(|_| secret::read(given)))
+        .map(|given| std::env::var(TOKEN_VARIABLE).or_else(|_| secret::read(given)))
         .transpose()?;
     let state_dir = arguments.state_dir.unwrap_or_else(|| folders::state("worker"));
     let coordinator = match &token {
@@ -200,29 +206,29 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
             }
             token.into()
         }
-        None => KnownCoordinators::in_folder(&state_dir).last().ok_or(ProgramError::NoToken)?.into(),
+        None => KnownCoordinators::in_folder(&state_dir).last().ok_or(WorkerExitError::NoToken)?.into(),
     };
-    let fault = arguments.misbehave.as_ref().and_then(|drill| drill.conduct.fault);
-    let gpus = Gpus::open(
+    let fault = arguments.misbehave.as_ref().and_then(|drill| drill.behaviour.fault);
+    let gpus = GpuPool::open(
         &adapters,
-        Opening {
+        GpuOptions {
             drill: fault,
-            always_multiplies: arguments.gpu_always || arguments.embedded == Some(EmbeddedGpus::Any),
+            always_multiplies: arguments.gpu_always || arguments.embedded == Some(EmbeddedGpuKind::Any),
         },
     );
     if !gpus.still_compiling.is_empty() {
-        start_again_without(&format!("{given_up}\n{}", gpus.still_compiling.join("\n")), token.as_deref());
+        reexec_without(&format!("{given_up}\n{}", gpus.still_compiling.join("\n")), token.as_deref());
     }
     let needs_gpu = matches!(fault, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
     if needs_gpu && gpus.introductions().is_empty() {
-        return Err(ProgramError::NoGpuToFlip);
+        return Err(WorkerExitError::DrillNeedsGpu);
     }
     if arguments.embedded.is_some() && gpus.introductions().is_empty() {
         return Err(GpuError::NoAdapter.into());
     }
-    let sandboxes = arguments.programs.then(Sandboxes::beside).transpose()?.map(Arc::new);
+    let sandboxes = arguments.programs.then(Sandboxes::next_to_current_exe).transpose()?.map(Arc::new);
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
-    memory::check_room(threads)?;
+    memory::check_address_space(threads)?;
     // An embedded worker presents no certificates, regardless of the environment.
     let certificates = if arguments.embedded.is_some() { None } else { arguments.certificates.files()? };
     let config = WorkerConfig {
@@ -234,7 +240,7 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
         sandboxes,
         checkpoint_every: arguments.checkpoint_every,
         misbehaviour: arguments.misbehave,
-        outlives: arguments.embedded.is_none(),
+        persistent: arguments.embedded.is_none(),
         drain: CancellationToken::new(),
         connection: ConnectionConfig {
             certificates: certificates.map(CertificateFiles::from),
@@ -242,7 +248,7 @@ fn join(arguments: Join) -> Result<ExitCode, ProgramError> {
         },
     };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(ProgramError::Runtime)?;
+    let runtime = runtime.map_err(WorkerExitError::Runtime)?;
     let result = runtime.block_on(async {
         let stop = CancellationToken::new();
         task::spawn(stop_at_signal(config.drain.clone(), arguments.drain_for, stop.clone()));

@@ -23,7 +23,7 @@ use join::PROGRAM;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    memory::start_again_in_little_room();
+    memory::reexec_if_memory_limited();
     program::run(&PROGRAM, |arguments| {
         join::run(arguments).unwrap_or_else(|error| {
             eprintln!("error: {error}");

@@ -12,25 +12,25 @@ use std::{
 use compute::{
     control::Control,
     engine,
-    range_check::{Program, Width, range_check},
+    range_check::{RangeProgram, Width, range_check},
 };
 use expression::parse_body;
 use gpu::{GpuEngine, GpuError};
 use job::{
     answers::Version,
-    expressions::{RangeBody, RangePiece},
+    expressions::{RangeBody, RangeTask},
     task::Task,
 };
 use rayon::prelude::*;
 use serde_json::{Value, json};
 use wire::formula::Formula;
 
-use crate::survey::{SurveyError, shown};
+use crate::survey::{SurveyError, format_si};
 
 /// The expression that is checked for n = 1, 2, 3 and so on.
 const BODY: &str = "n^5 % 30 == n % 30";
 /// Shorter runs do not count as measurements.
-const LONG_ENOUGH: Duration = Duration::from_millis(400);
+const RUN_TIME_MIN: Duration = Duration::from_millis(400);
 /// The best of this many runs is reported, because other load can only slow a run down.
 const RUNS: u32 = 3;
 /// The number of values in one parallel chunk of the twin.
@@ -49,7 +49,7 @@ pub(crate) struct RangeRow {
 }
 
 /// Measures the CPU's normal task path and the twin, each on one thread and on `threads`.
-pub(crate) fn on_processor(threads: usize) -> Result<Vec<RangeRow>, SurveyError> {
+pub(crate) fn on_cpu(threads: usize) -> Result<Vec<RangeRow>, SurveyError> {
     let mut rows = Vec::new();
     for threads in [1, threads] {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
@@ -57,14 +57,14 @@ pub(crate) fn on_processor(threads: usize) -> Result<Vec<RangeRow>, SurveyError>
             pool.install(|| engine::run_on_cpu(task, Formula::Direct, &Control::default())).map(|_| ())
         };
         let values_per_s = rate(|last| run(&task(last)))?;
-        rows.push(row(engine::processor_name(), named("", threads), values_per_s));
-        let program = parse_body(BODY, "n").ok().and_then(|body| Program::compile(&body));
+        rows.push(row(engine::cpu_name(), variant_name("", threads), values_per_s));
+        let program = parse_body(BODY, "n").ok().and_then(|body| RangeProgram::compile(&body));
         let Some(program) = program else { continue };
         let Ok(values_per_s) = rate(|last| {
             pool.install(|| twin(&program, last));
             Ok::<(), Infallible>(())
         });
-        rows.push(row(engine::processor_name(), named("twin, ", threads), values_per_s));
+        rows.push(row(engine::cpu_name(), variant_name("twin, ", threads), values_per_s));
     }
     Ok(rows)
 }
@@ -78,17 +78,17 @@ fn row(engine: String, variant: String, values_per_s: f64) -> RangeRow {
     RangeRow { engine, variant, values_per_s }
 }
 
-fn named(what: &str, threads: usize) -> String {
+fn variant_name(what: &str, threads: usize) -> String {
     let plural = if threads == 1 { "" } else { "s" };
     format!("{what}{threads} thread{plural}")
 }
 
 fn task(last: i128) -> Task {
     let body = RangeBody::new("n", BODY);
-    Task::Range(RangePiece { agree_digits: 100, body, first: 1, last, answers: Version::NEWEST })
+    Task::Range(RangeTask { agree_digits: 100, body, first: 1, last, answers: Version::NEWEST })
 }
 
-fn twin(program: &Program, last: i128) {
+fn twin(program: &RangeProgram, last: i128) {
     let chunks = u64::try_from(last / CHUNK_VALUES).unwrap_or(0);
     let sum = (0..=chunks).into_par_iter().map(|chunk| {
         let first = 1 + i128::from(chunk) * CHUNK_VALUES;
@@ -107,7 +107,7 @@ fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
         let start = Instant::now();
         run(last)?;
         let elapsed = start.elapsed();
-        if elapsed >= LONG_ENOUGH {
+        if elapsed >= RUN_TIME_MIN {
             #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
             let measured = last as f64 / elapsed.as_secs_f64();
             best = best.max(measured);
@@ -136,7 +136,7 @@ pub(crate) fn print(rows: &[RangeRow]) {
             "{:<44}{:<18}{:>12}{one:>12.2}{all:>12.2}",
             row.engine,
             row.variant,
-            shown(row.values_per_s)
+            format_si(row.values_per_s)
         );
     }
 }

@@ -6,13 +6,14 @@ use std::time::Instant;
 use compute::{
     control::Control,
     residues::{
-        HypergeometricSeries, Program, SeriesResiduesError, Step, random_primes, residues, series_residues,
+        HypergeometricSeries, ResidueOp, ResidueProgram, SeriesResiduesError, random_primes, residues,
+        series_residues,
     },
 };
 use gpu::{GpuEngine, GpuError, multiplications_per_product};
 use serde_json::{Value, json};
 
-use crate::survey::{LONG_ENOUGH, RUNS, shown};
+use crate::survey::{RUN_TIME_MIN, RUNS, format_si};
 
 /// The number of 61-bit moduli in a series measurement, the same as in an audit.
 const SERIES_PRIMES: usize = 4;
@@ -39,7 +40,7 @@ pub(crate) struct ResidueRates {
 }
 
 /// Measures the CPU, using the caller's thread pool.
-pub(crate) fn on_processor(engine: String, variant: String) -> Result<ResidueRates, SeriesResiduesError> {
+pub(crate) fn on_cpu(engine: String, variant: String) -> Result<ResidueRates, SeriesResiduesError> {
     let control = Control::default();
     let primes = random_primes(b"worker bench", EXPRESSION_PRIMES);
     let residues_per_s = rate(EXPRESSIONS_MAX, |count| {
@@ -47,7 +48,7 @@ pub(crate) fn on_processor(engine: String, variant: String) -> Result<ResidueRat
     })?;
     let (series, primes) = (HypergeometricSeries::chudnovsky(), &primes[..SERIES_PRIMES]);
     let terms_per_s = rate(TERMS_MAX, |terms| {
-        series_residues(&series, 1..terms + 1, primes, &control).map(|_| counted(terms))
+        series_residues(&series, 1..terms + 1, primes, &control).map(|_| term_evaluations(terms))
     })?;
     Ok(ResidueRates { engine, variant, residues_per_s, terms_per_s, share_of_peak: None })
 }
@@ -61,7 +62,7 @@ pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<R
     })?;
     let (series, primes) = (HypergeometricSeries::chudnovsky(), &primes[..SERIES_PRIMES]);
     let terms_per_s = rate(TERMS_MAX, |terms| {
-        engine.series_residues(&series, 1..terms + 1, primes, &control).map(|_| counted(terms))
+        engine.series_residues(&series, 1..terms + 1, primes, &control).map(|_| term_evaluations(terms))
     })?;
     let multiplications = PRODUCTS_PER_TERM * multiplications_per_product(engine.variant());
     Ok(ResidueRates {
@@ -74,21 +75,21 @@ pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<R
     })
 }
 
-fn counted(terms: u64) -> usize {
+fn term_evaluations(terms: u64) -> usize {
     usize::try_from(terms).unwrap_or(usize::MAX).saturating_mul(SERIES_PRIMES)
 }
 
 /// Returns `k^(10^15) + 1` for `count` values of k.
-fn expressions(count: u64) -> Vec<Program> {
+fn expressions(count: u64) -> Vec<ResidueProgram> {
     let steps = |base: u64| {
         vec![
-            Step::Constant(base.into()),
-            Step::Power(1_000_000_000_000_000_u64.into()),
-            Step::Constant(1.into()),
-            Step::Add,
+            ResidueOp::Constant(base.into()),
+            ResidueOp::Power(1_000_000_000_000_000_u64.into()),
+            ResidueOp::Constant(1.into()),
+            ResidueOp::Add,
         ]
     };
-    (2..count + 2).filter_map(|base| Program::new(steps(base)).ok()).collect()
+    (2..count + 2).filter_map(|base| ResidueProgram::new(steps(base)).ok()).collect()
 }
 
 /// Returns the best rate in items per second. The size doubles until a run is long enough to measure or
@@ -99,7 +100,7 @@ fn rate<E>(size_max: u64, run: impl Fn(u64) -> Result<usize, E>) -> Result<f64, 
         let start = Instant::now();
         let items = run(size)?;
         let elapsed = start.elapsed();
-        if elapsed >= LONG_ENOUGH || size >= size_max {
+        if elapsed >= RUN_TIME_MIN || size >= size_max {
             #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
             let measured = items as f64 / elapsed.as_secs_f64();
             best = best.max(measured);
@@ -132,7 +133,7 @@ fn print_column(
         let (engine, variant, rate) = (&row.engine, &row.variant, rate(row));
         println!(
             "{engine:<44}{variant:<12}{:>12}{:>12.2}{:>12.2}{share:>8}",
-            shown(rate),
+            format_si(rate),
             rate / one,
             rate / all
         );
@@ -175,8 +176,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_processor_has_a_rate_for_both_kernels() {
-        let rates = on_processor("here".to_owned(), "1 thread".to_owned()).expect("in bounds");
+    fn the_cpu_has_a_rate_for_both_kernels() {
+        let rates = on_cpu("here".to_owned(), "1 thread".to_owned()).expect("in bounds");
         assert!(rates.residues_per_s > 0.0 && rates.terms_per_s > 0.0);
         let rows = to_json(&[rates.clone(), rates]);
         let kernels: Vec<_> = rows.iter().map(|row| row["kernel"].clone()).collect();

@@ -20,13 +20,13 @@ use wire::formula::Formula;
 use worker::config;
 
 use crate::{
-    arguments::{Bench, ListGpus},
+    arguments::{ListGpus, WorkerBenchArguments},
     product_rates, range_survey,
     residue_rates::{self, ResidueRates},
 };
 
 /// Shorter runs do not count as measurements.
-pub(crate) const LONG_ENOUGH: Duration = Duration::from_millis(400);
+pub(crate) const RUN_TIME_MIN: Duration = Duration::from_millis(400);
 /// The best of this many runs is reported, because other load can only slow a run down.
 pub(crate) const RUNS: u32 = 3;
 /// The digit position at which `worker gpus` measures.
@@ -38,7 +38,7 @@ pub(crate) enum SurveyError {
     #[error("{0}")]
     Gpu(#[from] GpuError),
     #[error("the CPU benchmark failed: {0}")]
-    Processor(#[from] engine::EngineError),
+    Cpu(#[from] engine::EngineError),
     #[error("the CPU benchmark of residues failed: {0}")]
     Residues(#[from] SeriesResiduesError),
     #[error("cannot start the computing threads: {0}; try fewer with --threads")]
@@ -78,7 +78,7 @@ fn print_adapter(adapter: &GpuAdapter, rate: &Result<f64, GpuError>) {
     match rate {
         Ok(rate) => println!(
             "   digit_extraction {} terms/s (pi after {LISTED_AFTER} digits); known answers right",
-            shown(*rate)
+            format_si(*rate)
         ),
         Err(error) => println!("   out of service: {error}"),
     }
@@ -105,7 +105,7 @@ fn variants(adapter: &GpuAdapter) -> Vec<String> {
 }
 
 /// The rate of the digit extraction kernel on one engine.
-struct Row {
+struct DigitRateRow {
     engine: String,
     variant: String,
     terms_per_s: f64,
@@ -113,19 +113,19 @@ struct Row {
     share_of_peak: Option<f64>,
 }
 
-pub(crate) fn bench(arguments: &Bench) -> Result<ExitCode, SurveyError> {
+pub(crate) fn bench(arguments: &WorkerBenchArguments) -> Result<ExitCode, SurveyError> {
     let threads = arguments.threads.unwrap_or_else(config::threads_available).get();
     let one = cpu_rate(1, arguments.after)?;
     let all = cpu_rate(threads, arguments.after)?;
-    let processor = engine::processor_name();
+    let processor = engine::cpu_name();
     let mut rows = vec![
-        Row {
+        DigitRateRow {
             engine: processor.clone(),
             variant: "1 thread".to_owned(),
             terms_per_s: one,
             share_of_peak: None,
         },
-        Row {
+        DigitRateRow {
             engine: processor,
             variant: format!("{threads} threads"),
             terms_per_s: all,
@@ -133,20 +133,21 @@ pub(crate) fn bench(arguments: &Bench) -> Result<ExitCode, SurveyError> {
         },
     ];
     let mut residue_rows = vec![residue_rates_of(1)?, residue_rates_of(threads)?];
-    let mut ranges = range_survey::on_processor(threads)?;
-    let mut products = vec![product_rates::on_processor(1)?, product_rates::on_processor(threads)?];
+    let mut ranges = range_survey::on_cpu(threads)?;
+    let mut products = vec![product_rates::on_cpu(1)?, product_rates::on_cpu(threads)?];
     let mut peaks = Vec::new();
-    for adapter in chosen(&arguments.gpu)? {
+    for adapter in select_adapters(&arguments.gpu)? {
         for variant in adapter.variants() {
             let engine = GpuEngine::open_variant(&adapter, *variant)?;
             let peak = engine.measure_integer_peak()?.operations_per_s;
             let terms_per_s = gpu_rate(&engine, arguments.after)?;
             let limbs = FRACTION_BITS / u64::BITS;
-            let (modulus, bits) = middle(arguments.after).ok_or(SurveyError::OutOfReach(arguments.after))?;
+            let (modulus, bits) =
+                typical_operands(arguments.after).ok_or(SurveyError::OutOfReach(arguments.after))?;
             let multiplications = multiplications_per_term(*variant, modulus, bits, limbs);
             // Half of the peak's operations are multiplications.
             let share = terms_per_s * f64::from(multiplications) / (peak / 2.0);
-            rows.push(Row {
+            rows.push(DigitRateRow {
                 engine: engine.device_name().to_owned(),
                 variant: variant.to_string(),
                 terms_per_s,
@@ -178,12 +179,12 @@ pub(crate) fn bench(arguments: &Bench) -> Result<ExitCode, SurveyError> {
 fn residue_rates_of(threads: usize) -> Result<ResidueRates, SurveyError> {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
     let variant = if threads == 1 { "1 thread".to_owned() } else { format!("{threads} threads") };
-    Ok(pool.install(|| residue_rates::on_processor(engine::processor_name(), variant))?)
+    Ok(pool.install(|| residue_rates::on_cpu(engine::cpu_name(), variant))?)
 }
 
 /// Returns the adapters to measure. Having none is an error only if a GPU was named, because the CPU can
 /// still be measured.
-fn chosen(choices: &[GpuChoice]) -> Result<Vec<GpuAdapter>, GpuError> {
+fn select_adapters(choices: &[GpuChoice]) -> Result<Vec<GpuAdapter>, GpuError> {
     if !choices.is_empty() {
         return GpuAdapter::choose(choices);
     }
@@ -193,7 +194,7 @@ fn chosen(choices: &[GpuChoice]) -> Result<Vec<GpuAdapter>, GpuError> {
     }
 }
 
-fn print_bench(after: u64, one: f64, all: f64, rows: &[Row], peaks: &[(String, String, f64)]) {
+fn print_bench(after: u64, one: f64, all: f64, rows: &[DigitRateRow], peaks: &[(String, String, f64)]) {
     println!("digit_extraction: pi after {after} hexadecimal digits, fractions of {FRACTION_BITS} bits");
     println!(
         "{:<44}{:<12}{:>12}{:>12}{:>12}{:>8}",
@@ -205,17 +206,23 @@ fn print_bench(after: u64, one: f64, all: f64, rows: &[Row], peaks: &[(String, S
             "{:<44}{:<12}{:>12}{:>12.2}{:>12.2}{share:>8}",
             row.engine,
             row.variant,
-            shown(row.terms_per_s),
+            format_si(row.terms_per_s),
             row.terms_per_s / one,
             row.terms_per_s / all
         );
     }
     for (engine, variant, peak) in peaks {
-        println!("integer peak: {engine} ({variant}): {} 32-bit operations/s", shown(*peak));
+        println!("integer peak: {engine} ({variant}): {} 32-bit operations/s", format_si(*peak));
     }
 }
 
-fn bench_json(after: u64, one: f64, all: f64, rows: &[Row], peaks: &[(String, String, f64)]) -> Value {
+fn bench_json(
+    after: u64,
+    one: f64,
+    all: f64,
+    rows: &[DigitRateRow],
+    peaks: &[(String, String, f64)],
+) -> Value {
     let rows: Vec<Value> = rows
         .iter()
         .map(|row| {
@@ -250,7 +257,7 @@ fn sample(after: u64, terms: u64) -> Option<HexTerms> {
 
 /// Returns the largest modulus and the bit length of the largest exponent of two, in the middle of the series
 /// at position `after`.
-fn middle(after: u64) -> Option<(u64, u32)> {
+fn typical_operands(after: u64) -> Option<(u64, u32)> {
     let task = sample(after, 1)?;
     let first = task.first_term;
     let moduli = task.series.components.iter().filter_map(|component| component.denominator(first));
@@ -287,7 +294,7 @@ fn rate<E>(after: u64, run: impl Fn(&Task) -> Result<(), E>) -> Option<Result<f6
             return Some(Err(error));
         }
         let elapsed = start.elapsed();
-        if elapsed >= LONG_ENOUGH || is_whole {
+        if elapsed >= RUN_TIME_MIN || is_whole {
             #[expect(clippy::cast_precision_loss, reason = "the rate is only displayed")]
             let measured = evaluations as f64 / elapsed.as_secs_f64();
             best = best.max(measured);
@@ -300,7 +307,7 @@ fn rate<E>(after: u64, run: impl Fn(&Task) -> Result<(), E>) -> Option<Result<f6
 }
 
 /// Formats a value with two decimals and an SI prefix.
-pub(crate) fn shown(value: f64) -> String {
+pub(crate) fn format_si(value: f64) -> String {
     let (scaled, unit) = match value {
         _ if value >= 1e12 => (value / 1e12, "T"),
         _ if value >= 1e9 => (value / 1e9, "G"),
@@ -316,8 +323,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_are_shown_in_units_that_people_count_in() {
-        let texts = [999.0, 1_500.0, 2e6, 25e9, 16.7e12].map(shown);
+    fn rates_are_formatted_with_si_prefixes() {
+        let texts = [999.0, 1_500.0, 2e6, 25e9, 16.7e12].map(format_si);
         assert_eq!(texts, ["999.00 ", "1.50 k", "2.00 M", "25.00 G", "16.70 T"]);
     }
 

@@ -3,7 +3,7 @@
 //! A job's files are fetched from the coordinator by digest. So are the outcomes that a task folds, each with
 //! its certificate, so that a coordinator cannot feed a wrong outcome into a fold.
 
-mod at_home;
+mod local;
 mod sandboxes;
 
 use std::{
@@ -11,25 +11,25 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use compute::programs::{NotRun, Programs};
+use compute::programs::{NotRun, ProgramRunner};
 use job::{
     outcome::Outcome,
-    programs::{Bounds, Code, Files, Input, Told},
+    programs::{Bounds, Code, ProgramFiles, RunInput, RunReport},
 };
 use record::verdict::Certificate;
 use tokio::runtime::Handle;
 use transport::{Connection, blob};
 use wire::{
     digest::Digest,
+    ids::JobId,
     limits::{
         CERTIFICATE_BYTES_MAX, EXPRESSION_FILE_BYTES_MAX, OUTCOME_BYTES_MAX, REFUSED_RUNS_NAMED_MAX,
         TEXT_BYTES_MAX,
     },
     message::BlobName,
-    names::JobId,
 };
 
-pub use at_home::AtHome;
+pub use local::LocalPrograms;
 pub use sandboxes::{NoSandbox, Sandboxes};
 
 /// The maximum number of jobs whose files are cached.
@@ -37,15 +37,15 @@ const FILES_MAX: usize = 4;
 
 /// The state that the programs of all jobs share.
 #[derive(Debug)]
-pub(crate) struct Library {
+pub(crate) struct ProgramCache {
     sandboxes: Arc<Sandboxes>,
-    files: Mutex<VecDeque<(Digest, Arc<Files>)>>,
+    files: Mutex<VecDeque<(Digest, Arc<ProgramFiles>)>>,
     /// The most recent connection to the coordinator.
     connection: Mutex<Option<Connection>>,
     runtime: Handle,
 }
 
-impl Library {
+impl ProgramCache {
     pub(crate) fn new(sandboxes: Arc<Sandboxes>, runtime: Handle) -> Self {
         Self { sandboxes, files: Mutex::default(), connection: Mutex::default(), runtime }
     }
@@ -65,42 +65,44 @@ impl Library {
 
 /// Runs the programs of one job. Certificates of folded outcomes must have `quorum` agreeing ballots.
 #[derive(Debug)]
-pub(crate) struct OfJob {
-    pub(crate) library: Arc<Library>,
+pub(crate) struct JobPrograms {
+    pub(crate) library: Arc<ProgramCache>,
     pub(crate) job: JobId,
     pub(crate) quorum: u32,
     /// The tail of the standard error of the task's first failed runs, by run index.
     pub(crate) stderr: Mutex<Vec<(u32, String)>>,
 }
 
-fn stderr_of_failed(runs: &[Told]) -> Vec<(u32, String)> {
-    let failed = (0..).zip(runs).filter(|(_, told)| told.run.result().is_none()).take(REFUSED_RUNS_NAMED_MAX);
-    let end = |(position, told): (u32, &Told)| {
-        let text = String::from_utf8_lossy(&told.errors);
+fn stderr_of_failed(runs: &[RunReport]) -> Vec<(u32, String)> {
+    let failed =
+        (0..).zip(runs).filter(|(_, report)| report.run.result().is_none()).take(REFUSED_RUNS_NAMED_MAX);
+    let end = |(position, report): (u32, &RunReport)| {
+        let text = String::from_utf8_lossy(&report.errors);
         let text = text[text.ceil_char_boundary(text.len().saturating_sub(TEXT_BYTES_MAX))..].trim_end();
         (!text.is_empty()).then(|| (position, text.to_owned()))
     };
     failed.filter_map(end).collect()
 }
 
-impl Programs for OfJob {
-    fn files(&self, digest: Digest) -> Result<Arc<Files>, NotRun> {
+impl ProgramRunner for JobPrograms {
+    fn files(&self, digest: Digest) -> Result<Arc<ProgramFiles>, NotRun> {
         // The lock is held during the fetch, so that concurrent tasks do not fetch the same files.
-        let mut kept = self.library.files.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, files)) = kept.iter().find(|(known, _)| *known == digest) {
+        let mut cache = self.library.files.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, files)) = cache.iter().find(|(known, _)| *known == digest) {
             return Ok(Arc::clone(files));
         }
         let bytes = self.library.fetch(BlobName::ExpressionFile(digest), EXPRESSION_FILE_BYTES_MAX)?;
         let failed = |reason: String| NotRun::Failed(format!("the job's files are invalid: {reason}"));
         let text = std::str::from_utf8(&bytes).map_err(|error| failed(error.to_string()))?;
-        let files = Arc::new(Files::open(text.into()).map_err(|error| failed(error.to_string()))?);
-        kept.push_front((digest, Arc::clone(&files)));
-        kept.truncate(FILES_MAX);
+        let files = Arc::new(ProgramFiles::open(text.into()).map_err(|error| failed(error.to_string()))?);
+        cache.push_front((digest, Arc::clone(&files)));
+        cache.truncate(FILES_MAX);
         Ok(files)
     }
 
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun> {
-        let failed = |reason: String| NotRun::Failed(format!("task {index}, on which this task depends: {reason}"));
+        let failed =
+            |reason: String| NotRun::Failed(format!("task {index}, on which this task depends: {reason}"));
         let proof =
             self.library.fetch(BlobName::Certificate(self.job, index), CERTIFICATE_BYTES_MAX as u64)?;
         let proof = Certificate::check(&proof, self.quorum).map_err(|error| failed(error.to_string()))?;
@@ -115,11 +117,11 @@ impl Programs for OfJob {
         &self,
         code: &Code,
         bounds: Bounds,
-        runs: Vec<Input>,
+        runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
-    ) -> Result<Vec<Told>, NotRun> {
-        let told = self.library.sandboxes.run(code, bounds, runs, is_wanted)?;
-        *self.stderr.lock().unwrap_or_else(PoisonError::into_inner) = stderr_of_failed(&told);
-        Ok(told)
+    ) -> Result<Vec<RunReport>, NotRun> {
+        let report = self.library.sandboxes.run(code, bounds, runs, is_wanted)?;
+        *self.stderr.lock().unwrap_or_else(PoisonError::into_inner) = stderr_of_failed(&report);
+        Ok(report)
     }
 }

@@ -15,7 +15,7 @@ use std::{
 };
 
 use compute::programs::NotRun;
-use job::programs::{Answer, Bounds, Code, Input, Module, Order, Told};
+use job::programs::{Bounds, Code, ProgramImage, RunInput, RunReport, SandboxRequest, SandboxResponse};
 use wire::{
     codec,
     digest::Digest,
@@ -25,14 +25,14 @@ use wire::{
 /// The sandbox binary, which is installed next to this one.
 const NAME: &str = "quorate-sandbox";
 /// How often a waiting task checks for cancellation.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A process that has loaded this many programs is replaced.
 const PROGRAMS_MAX: usize = 16;
 /// The maximum number of programs whose machine code is cached.
 const COMPILED_MAX: usize = 8;
 /// A response holds a task's outputs plus a small overhead for each.
-const ANSWER_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
-const _: () = assert!(ANSWER_BYTES_MAX <= OUTCOME_BYTES_MAX);
+const RESPONSE_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
+const _: () = assert!(RESPONSE_BYTES_MAX <= OUTCOME_BYTES_MAX);
 
 /// The sandbox binary is missing.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +46,7 @@ pub struct NoSandbox(PathBuf);
 #[derive(Debug)]
 pub struct Sandboxes {
     program: PathBuf,
-    idle: Arc<Mutex<Vec<Process>>>,
+    idle: Arc<Mutex<Vec<SandboxProcess>>>,
     /// The most recent compilations, newest first.
     compilations: Mutex<VecDeque<(Digest, Arc<Compilation>)>>,
 }
@@ -65,7 +65,11 @@ impl Compilation {
             if let Some(result) = &*result {
                 return result.clone();
             }
-            result = self.done.wait_timeout(result, LOOK_EVERY).unwrap_or_else(PoisonError::into_inner).0;
+            result = self
+                .done
+                .wait_timeout(result, CANCEL_POLL_INTERVAL)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
         Err(NotRun::Cancelled)
     }
@@ -80,7 +84,7 @@ impl Sandboxes {
     ///
     /// # Errors
     /// Returns [`NoSandbox`] if the binary is missing.
-    pub fn beside() -> Result<Self, NoSandbox> {
+    pub fn next_to_current_exe() -> Result<Self, NoSandbox> {
         let name = format!("{NAME}{}", std::env::consts::EXE_SUFFIX);
         let own = std::env::current_exe().unwrap_or_default();
         Self::of(own.with_file_name(name))
@@ -106,40 +110,41 @@ impl Sandboxes {
         &self,
         code: &Code,
         bounds: Bounds,
-        runs: Vec<Input>,
+        runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
-    ) -> Result<Vec<Told>, NotRun> {
+    ) -> Result<Vec<RunReport>, NotRun> {
         if runs.is_empty() {
             return Ok(Vec::new());
         }
-        let has_it = |process: &Process| process.programs.contains(&code.digest);
+        let has_it = |process: &SandboxProcess| process.programs.contains(&code.digest);
         let (mut process, program) = if let Some(process) = self.take_idle(has_it) {
             (process, None)
         } else {
             let compiled = self.compilation(code, bounds)?.wait(is_wanted)?;
-            let mut process = self.take_idle(|_| true).map_or_else(|| Process::start(&self.program), Ok)?;
-            let program = process.programs.insert(code.digest).then_some(Module::Compiled(compiled));
+            let mut process =
+                self.take_idle(|_| true).map_or_else(|| SandboxProcess::start(&self.program), Ok)?;
+            let program = process.programs.insert(code.digest).then_some(ProgramImage::Compiled(compiled));
             (process, program)
         };
         let count = runs.len();
-        let order = Order { digest: code.digest, program, bounds, runs };
-        let answer = process.ask(&order, is_wanted)?;
-        match answer {
-            Answer::Done(told) if told.len() == count => {
+        let request = SandboxRequest { digest: code.digest, program, bounds, runs };
+        let response = process.request(&request, is_wanted)?;
+        match response {
+            SandboxResponse::Done(reports) if reports.len() == count => {
                 if process.programs.len() < PROGRAMS_MAX {
                     self.idle.lock().unwrap_or_else(PoisonError::into_inner).push(process);
                 }
-                Ok(told)
+                Ok(reports)
             }
             // The process is discarded, because it is unknown which programs it has loaded.
-            Answer::Done(_) | Answer::Compiled(_) => {
+            SandboxResponse::Done(_) | SandboxResponse::Compiled(_) => {
                 Err(NotRun::Failed(format!("{NAME} returned the wrong number of results")))
             }
-            Answer::Failed(reason) => Err(NotRun::Failed(reason)),
+            SandboxResponse::Failed(reason) => Err(NotRun::Failed(reason)),
         }
     }
 
-    fn take_idle(&self, fits: impl Fn(&Process) -> bool) -> Option<Process> {
+    fn take_idle(&self, fits: impl Fn(&SandboxProcess) -> bool) -> Option<SandboxProcess> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         idle.iter().rposition(fits).map(|at| idle.swap_remove(at))
     }
@@ -155,17 +160,17 @@ impl Sandboxes {
         // Other sandboxes trust the machine code, so it must come from a process that has never run a
         // program. The new process replaces an idle one.
         drop(self.take_idle(|_| true));
-        let mut process = Process::start(&self.program)?;
-        let order = Order {
+        let mut process = SandboxProcess::start(&self.program)?;
+        let request = SandboxRequest {
             digest: code.digest,
-            program: Some(Module::Source(code.bytes.to_vec())),
+            program: Some(ProgramImage::Source(code.bytes.to_vec())),
             bounds,
             runs: Vec::new(),
         };
         let (compilation, idle) = (Arc::<Compilation>::default(), Arc::clone(&self.idle));
         let shared = Arc::clone(&compilation);
         let compile = move || {
-            let result = process.compile(&order);
+            let result = process.compile(&request);
             if result.is_ok() {
                 idle.lock().unwrap_or_else(PoisonError::into_inner).push(process);
             }
@@ -183,55 +188,62 @@ impl Sandboxes {
 
 /// A sandbox process. It is killed on drop.
 #[derive(Debug)]
-struct Process {
+struct SandboxProcess {
     child: Child,
-    orders: ChildStdin,
-    answers: Receiver<io::Result<Vec<u8>>>,
+    requests: ChildStdin,
+    responses: Receiver<io::Result<Vec<u8>>>,
     /// The programs that the process has loaded.
     programs: BTreeSet<Digest>,
 }
 
-impl Process {
+impl SandboxProcess {
     fn start(program: &Path) -> Result<Self, NotRun> {
         Self::spawn(program)
             .map_err(|error| NotRun::Failed(format!("{} does not start: {error}", program.display())))
     }
 
-    fn compile(&mut self, order: &Order) -> Result<Vec<u8>, NotRun> {
-        self.programs.insert(order.digest);
-        match self.ask(order, &|| true)? {
-            Answer::Compiled(code) => Ok(code),
-            Answer::Done(_) => Err(NotRun::Failed(format!("{NAME} has an incompatible version"))),
-            Answer::Failed(reason) => Err(NotRun::Failed(reason)),
+    fn compile(&mut self, request: &SandboxRequest) -> Result<Vec<u8>, NotRun> {
+        self.programs.insert(request.digest);
+        match self.request(request, &|| true)? {
+            SandboxResponse::Compiled(code) => Ok(code),
+            SandboxResponse::Done(_) => Err(NotRun::Failed(format!("{NAME} has an incompatible version"))),
+            SandboxResponse::Failed(reason) => Err(NotRun::Failed(reason)),
         }
     }
 
     fn spawn(program: &Path) -> io::Result<Self> {
         let mut child = Command::new(program).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (Some(orders), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
+        let (Some(requests), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };
-        let (sender, answers) = sync_channel(1);
-        thread::Builder::new().name("sandbox".to_owned()).spawn(move || read(output, &sender))?;
-        Ok(Self { child, orders, answers, programs: BTreeSet::new() })
+        let (sender, responses) = sync_channel(1);
+        thread::Builder::new()
+            .name("sandbox".to_owned())
+            .spawn(move || forward_responses(output, &sender))?;
+        Ok(Self { child, requests, responses, programs: BTreeSet::new() })
     }
 
-    fn ask(&mut self, order: &Order, is_wanted: &dyn Fn() -> bool) -> Result<Answer, NotRun> {
+    fn request(
+        &mut self,
+        request: &SandboxRequest,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<SandboxResponse, NotRun> {
         let ended = |error: &io::Error| {
             NotRun::Failed(format!(
                 "{NAME} ended while it ran the program, perhaps for lack of memory: {error}"
             ))
         };
-        let bytes = codec::encode(order);
+        let bytes = codec::encode(request);
         let length =
             u32::try_from(bytes.len()).map_err(|_| NotRun::Failed("the inputs are too long".to_owned()))?;
-        let sent = self.orders.write_all(&length.to_be_bytes()).and_then(|()| self.orders.write_all(&bytes));
-        sent.and_then(|()| self.orders.flush()).map_err(|error| ended(&error))?;
+        let sent =
+            self.requests.write_all(&length.to_be_bytes()).and_then(|()| self.requests.write_all(&bytes));
+        sent.and_then(|()| self.requests.flush()).map_err(|error| ended(&error))?;
         loop {
-            match self.answers.recv_timeout(LOOK_EVERY) {
-                Ok(answer) => {
-                    let answer = answer.map_err(|error| ended(&error))?;
-                    let read = codec::decode("answer", &answer, answer.len());
+            match self.responses.recv_timeout(CANCEL_POLL_INTERVAL) {
+                Ok(response) => {
+                    let response = response.map_err(|error| ended(&error))?;
+                    let read = codec::decode("answer", &response, response.len());
                     return read.map_err(|error| NotRun::Failed(format!("{NAME}: {error}")));
                 }
                 Err(RecvTimeoutError::Timeout) if is_wanted() => {}
@@ -244,7 +256,7 @@ impl Process {
     }
 }
 
-impl Drop for Process {
+impl Drop for SandboxProcess {
     fn drop(&mut self) {
         // The process may have exited already.
         let _ = self.child.kill();
@@ -253,24 +265,24 @@ impl Drop for Process {
 }
 
 /// Forwards the sandbox's responses until a read fails or the receiver is gone.
-fn read(mut output: ChildStdout, answers: &SyncSender<io::Result<Vec<u8>>>) {
+fn forward_responses(mut output: ChildStdout, responses: &SyncSender<io::Result<Vec<u8>>>) {
     loop {
-        let answer = next(&mut output);
-        let is_last = answer.is_err();
-        if answers.send(answer).is_err() || is_last {
+        let response = read_response(&mut output);
+        let is_last = response.is_err();
+        if responses.send(response).is_err() || is_last {
             return;
         }
     }
 }
 
-fn next(output: &mut ChildStdout) -> io::Result<Vec<u8>> {
+fn read_response(output: &mut ChildStdout) -> io::Result<Vec<u8>> {
     let mut length = [0; 4];
     output.read_exact(&mut length)?;
     let length = u64::from(u32::from_be_bytes(length));
-    if length > ANSWER_BYTES_MAX {
+    if length > RESPONSE_BYTES_MAX {
         return Err(io::Error::other("an answer is too long"));
     }
-    let mut answer = Vec::new();
-    output.take(length).read_to_end(&mut answer)?;
-    Ok(answer)
+    let mut response = Vec::new();
+    output.take(length).read_to_end(&mut response)?;
+    Ok(response)
 }

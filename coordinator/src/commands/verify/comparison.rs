@@ -18,22 +18,47 @@ pub(super) enum Compared {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Difference {
     /// The first difference. Bytes count from 0, lines from 1.
-    At { byte: u64, line: u64 },
+    At {
+        byte: u64,
+        line: u64,
+    },
     /// The file ends before the value does.
-    TooShort { bytes: u64 },
+    TooShort {
+        bytes: u64,
+    },
     /// The file continues after the end of the value.
-    TooLong { bytes: u64 },
+    TooLong {
+        bytes: u64,
+    },
     /// The decimal at position `number`, counted from 1, differs from the locally computed one.
-    Decimal { number: u64, found: char, computed: char },
+    Decimal {
+        number: u64,
+        found: char,
+        computed: char,
+    },
     /// The file has too few decimals. `before` is the length of the integer part and the point.
-    FewDecimals { found: u64, of: u64, before: u64 },
+    FewDecimals {
+        found: u64,
+        of: u64,
+        before: u64,
+    },
     /// More decimals follow the accepted ones.
-    MoreDecimals { accepted: u64 },
+    MoreDecimals {
+        accepted: u64,
+    },
     /// The first `decimals` decimals match the local computation, so the difference comes later.
-    After { decimals: u64 },
+    After {
+        decimals: u64,
+    },
     /// The digests differ, and the position of the difference is unknown.
-    Digest { found: Digest, accepted: Digest },
+    Digest {
+        found: Digest,
+        accepted: Digest,
+    },
     Empty,
     /// The file is too long to hold the value in any layout.
-    NoValue { bytes: u64, most: u64 },
+    Oversized {
+        bytes: u64,
+        most: u64,
+    },
 }

@@ -16,7 +16,7 @@ use super::comparison::{Compared, Difference};
 use crate::embedded::recheck::first_decimals;
 
 /// The number of leading decimals used to find where the value starts after a header.
-const BEGINNING_DECIMALS: u64 = 20;
+const PREFIX_DECIMALS: u64 = 20;
 /// The maximum number of digits in a header.
 const HEADER_DIGITS_MAX: usize = 1 << 16;
 /// The maximum number of decimals computed to locate a difference. They take about a second.
@@ -28,19 +28,19 @@ const COUNT_DIGITS_MAX: usize = 16;
 /// compute decimals, or if they cannot be computed here.
 pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Result<Option<Compared>> {
     let Some(decimals) = task.decimals() else { return Ok(None) };
-    let Some(beginning) = first_decimals(task, decimals.min(BEGINNING_DECIMALS)) else { return Ok(None) };
-    let Some((whole, first)) = beginning.split_once('.') else { return Ok(None) };
-    let start = start(digits(file, 0)?, whole.as_bytes(), first.as_bytes())?;
-    let before = whole.len() as u64 + 1;
+    let Some(beginning) = first_decimals(task, decimals.min(PREFIX_DECIMALS)) else { return Ok(None) };
+    let Some((integer_part, first)) = beginning.split_once('.') else { return Ok(None) };
+    let start = start(digits(file, 0)?, integer_part.as_bytes(), first.as_bytes())?;
+    let before = integer_part.len() as u64 + 1;
     let Ok(bytes) = u32::try_from(before + decimals) else { return Ok(None) };
 
     let mut hasher = DigitsHasher::new(bytes);
-    hasher.update(whole.as_bytes());
+    hasher.update(integer_part.as_bytes());
     hasher.update(b".");
-    let (mut found, mut piece, mut goes_on) = (0, Vec::with_capacity(1 << 16), false);
+    let (mut found, mut piece, mut has_more) = (0, Vec::with_capacity(1 << 16), false);
     for digit in digits(file, start)? {
         if found == decimals {
-            goes_on = true;
+            has_more = true;
             break;
         }
         found += 1;
@@ -52,7 +52,7 @@ pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Res
     }
     hasher.update(&piece);
     if found == decimals && hasher.finish() == accepted {
-        return Ok(Some(if goes_on {
+        return Ok(Some(if has_more {
             Compared::Differs(Difference::MoreDecimals { accepted: decimals })
         } else {
             Compared::Same { bytes: bytes.into(), is_exact: false }
@@ -75,9 +75,9 @@ fn first_difference(
     decimals: u64,
 ) -> io::Result<Option<Difference>> {
     let mut digits = digits;
-    let (mut number, mut reach) = (0, 1000);
+    let (mut number, mut precision) = (0, 1000);
     while number < decimals.min(COMPUTED_DECIMALS_MAX) {
-        let Some(computed) = first_decimals(task, decimals.min(reach)) else { return Ok(None) };
+        let Some(computed) = first_decimals(task, decimals.min(precision)) else { return Ok(None) };
         let Some((_, computed)) = computed.split_once('.') else { return Ok(None) };
         for computed in computed.bytes().skip(usize::try_from(number).unwrap_or(usize::MAX)) {
             let Some(found) = digits.next().transpose()? else {
@@ -89,44 +89,48 @@ fn first_difference(
                 return Ok(Some(Difference::Decimal { number, found, computed }));
             }
         }
-        reach *= 10;
+        precision *= 10;
     }
     Ok(Some(Difference::After { decimals: number }))
 }
 
 /// Returns the number of digits before the first decimal, from the header and the integer part.
-fn start(digits: impl Iterator<Item = io::Result<u8>>, whole: &[u8], first: &[u8]) -> io::Result<usize> {
+fn start(
+    digits: impl Iterator<Item = io::Result<u8>>,
+    integer_part: &[u8],
+    first: &[u8],
+) -> io::Result<usize> {
     let head: Vec<u8> = digits.take(HEADER_DIGITS_MAX).collect::<io::Result<_>>()?;
     let found = head.windows(first.len()).position(|window| window == first);
-    Ok(found.unwrap_or(if head.starts_with(whole) { whole.len() } else { 0 }))
+    Ok(found.unwrap_or(if head.starts_with(integer_part) { integer_part.len() } else { 0 }))
 }
 
 /// Iterates over the digits of a file, skipping the first `start`.
 fn digits(file: &mut File, start: usize) -> io::Result<impl Iterator<Item = io::Result<u8>>> {
     file.rewind()?;
-    Ok(Digits::of(file).skip(start))
+    Ok(DigitReader::of(file).skip(start))
 }
 
 /// Iterates over the digits of a text, skipping any count that follows a colon at the end of a line.
-struct Digits<R> {
+struct DigitReader<R> {
     bytes: Bytes<BufReader<R>>,
     /// Digits that followed a colon but were not a count.
-    held: VecDeque<u8>,
+    pending: VecDeque<u8>,
 }
 
-impl<R: Read> Digits<R> {
+impl<R: Read> DigitReader<R> {
     fn of(input: R) -> Self {
-        Self { bytes: BufReader::with_capacity(1 << 16, input).bytes(), held: VecDeque::new() }
+        Self { bytes: BufReader::with_capacity(1 << 16, input).bytes(), pending: VecDeque::new() }
     }
 
-    fn pass_count(&mut self) -> io::Result<()> {
-        while self.held.len() <= COUNT_DIGITS_MAX {
+    fn skip_count(&mut self) -> io::Result<()> {
+        while self.pending.len() <= COUNT_DIGITS_MAX {
             match self.bytes.next().transpose()? {
                 None | Some(b'\n' | b'\r') => {
-                    self.held.clear();
+                    self.pending.clear();
                     return Ok(());
                 }
-                Some(digit @ b'0'..=b'9') => self.held.push_back(digit),
+                Some(digit @ b'0'..=b'9') => self.pending.push_back(digit),
                 Some(b' ' | b',' | 0) => {}
                 Some(_) => return Ok(()),
             }
@@ -135,17 +139,17 @@ impl<R: Read> Digits<R> {
     }
 }
 
-impl<R: Read> Iterator for Digits<R> {
+impl<R: Read> Iterator for DigitReader<R> {
     type Item = io::Result<u8>;
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            if let Some(digit) = self.held.pop_front() {
+            if let Some(digit) = self.pending.pop_front() {
                 return Some(Ok(digit));
             }
             match self.bytes.next()? {
                 Ok(b':') => {
-                    if let Err(error) = self.pass_count() {
+                    if let Err(error) = self.skip_count() {
                         return Some(Err(error));
                     }
                 }
@@ -178,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_digits_are_known_in_every_layout() {
+    fn the_same_digits_are_recognised_in_every_layout() {
         let decimals = &PI[2..];
         let lines = |piece: usize, end: &str| {
             decimals
@@ -201,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn of_other_digits_the_first_place_is_named() {
+    fn the_first_wrong_decimal_is_reported() {
         let changed = |at: usize| format!("{}0{}", &PI[..at], &PI[at + 1..]);
         for (file, difference) in [
             (changed(2), Difference::Decimal { number: 1, found: '0', computed: '1' }),

@@ -2,9 +2,9 @@
 //! prove.
 
 mod comparison;
+mod explanation;
 mod layout;
 mod value;
-mod words;
 
 use std::{
     fs::File,
@@ -15,7 +15,7 @@ use std::{
 
 use indicatif::{ProgressBar, ProgressStyle};
 use job::{outcome::Outcome, plan::Plan};
-use record::certificate::{CertificateFault, Examination, Findings};
+use record::certificate::{CertificateFault, CertificateReader, Findings};
 use serde_json::json;
 use wire::digest::Digest;
 
@@ -27,26 +27,26 @@ use crate::{
 };
 
 /// The result of a successful verification.
-pub(super) struct Verified {
+pub(super) struct CertificateCheck {
     findings: Findings,
     /// The file given with `--value` and the result of comparing it.
     value: Option<(PathBuf, Compared)>,
     /// Present with `--recheck`.
     rechecked: Option<Rechecked>,
     /// A value file next to the certificate that was not compared.
-    value_beside: Option<PathBuf>,
+    uncompared_value: Option<PathBuf>,
 }
 
 /// The result of recomputing the accepted tasks.
 struct Rechecked {
     tasks: u64,
     /// Present if the tasks use an older version of answers.
-    today: Option<Today>,
+    version_changes: Option<VersionChanges>,
 }
 
 /// The differences between the certificate's version of answers and the newest one.
 #[derive(Default)]
-struct Today {
+struct VersionChanges {
     /// The number of tasks whose outcome differs.
     changed: u64,
     /// The location of the first difference.
@@ -57,9 +57,9 @@ pub(super) fn run(arguments: &Verify) -> Result<ExitCode, CommandError> {
     match verify(arguments) {
         Ok(verified) => {
             if arguments.json {
-                println!("{}", words::to_json(&verified));
+                println!("{}", explanation::to_json(&verified));
             } else {
-                print!("{}", words::to_text(&verified, &arguments.file));
+                print!("{}", explanation::to_text(&verified, &arguments.file));
             }
             Ok(ExitCode::from(DONE))
         }
@@ -71,20 +71,20 @@ pub(super) fn run(arguments: &Verify) -> Result<ExitCode, CommandError> {
     }
 }
 
-fn verify(arguments: &Verify) -> Result<Verified, CommandError> {
+fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
     let input = BufReader::with_capacity(1 << 16, open(&arguments.file)?);
-    let told = |fault: CertificateFault| match fault {
+    let to_error = |fault: CertificateFault| match fault {
         CertificateFault::Read(source) => {
             CommandError::File { action: "read", path: arguments.file.clone(), source }
         }
         fault => CommandError::Unproven(format!("{}: {fault}", arguments.file.display())),
     };
-    let mut examination = Examination::open(input, &arguments.trust).map_err(told)?;
+    let mut examination = CertificateReader::open(input, &arguments.trust).map_err(to_error)?;
     let plan = examination.plan().clone();
     let compared = match &arguments.value {
         Some(path) => {
             let compared = value::compare(&mut examination, path, &plan).map_err(|error| match error {
-                value::CompareError::Certificate(fault) => told(fault),
+                value::CompareError::Certificate(fault) => to_error(fault),
                 value::CompareError::File(source) => {
                     CommandError::File { action: "read", path: path.clone(), source }
                 }
@@ -100,14 +100,14 @@ fn verify(arguments: &Verify) -> Result<Verified, CommandError> {
         Vec::new()
     };
     // Only `finish` proves that the coordinator signed everything that was read.
-    let findings = examination.finish().map_err(told)?;
+    let findings = examination.finish().map_err(to_error)?;
     if let Some((path, Compared::Differs(difference))) = &compared {
         let shown = path.display();
         return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
     }
     let rechecked = if arguments.recheck { Some(recheck(&plan, &tasks, arguments.json)?) } else { None };
-    let value_beside = if compared.is_none() { beside(&arguments.file) } else { None };
-    Ok(Verified { findings, value: compared, rechecked, value_beside })
+    let uncompared_value = if compared.is_none() { sibling_value_file(&arguments.file) } else { None };
+    Ok(CertificateCheck { findings, value: compared, rechecked, uncompared_value })
 }
 
 fn open(path: &Path) -> Result<File, CommandError> {
@@ -119,7 +119,7 @@ fn open(path: &Path) -> Result<File, CommandError> {
 }
 
 /// Returns the path of `value.txt` in the certificate's directory, if that file exists.
-fn beside(certificate: &Path) -> Option<PathBuf> {
+fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
     let value = certificate.with_file_name("value.txt");
     value.is_file().then_some(value)
 }
@@ -127,18 +127,18 @@ fn beside(certificate: &Path) -> Option<PathBuf> {
 /// Recomputes every accepted task locally and compares the digests. A task with an older version of answers
 /// is also computed with the newest version.
 fn recheck(plan: &Plan, tasks: &[(u64, Digest)], quiet: bool) -> Result<Rechecked, CommandError> {
-    let mut rechecked = Rechecked { tasks: tasks.len() as u64, today: None };
+    let mut rechecked = Rechecked { tasks: tasks.len() as u64, version_changes: None };
     let bar = if quiet { ProgressBar::hidden() } else { ProgressBar::new(tasks.len() as u64) };
     if let Ok(style) =
         ProgressStyle::with_template("{bar:30} {pos} of {len} tasks computed again, {eta} left")
     {
         bar.set_style(style.progress_chars("=> "));
     }
-    let here = Recheck::of(plan).map_err(CommandError::Unproven)?;
+    let recomputer = Recheck::of(plan).map_err(CommandError::Unproven)?;
     for (index, accepted) in tasks {
         let Some(task) = plan.task(*index) else { continue };
         let outcome_of = |task| {
-            here.compute(*index, task).map_err(|reason| {
+            recomputer.compute(*index, task).map_err(|reason| {
                 CommandError::Unproven(format!("task {index} cannot be computed here: {reason}"))
             })
         };
@@ -152,10 +152,12 @@ fn recheck(plan: &Plan, tasks: &[(u64, Digest)], quiet: bool) -> Result<Rechecke
                 plan.summary(*index)
             )));
         }
-        if let Some(today) = task.today() {
-            let read = |bytes: &[u8]| Outcome::to_show(bytes, bytes.len()).ok().map(Outcome::without_words);
+        if let Some(today) = task.upgraded() {
+            let read = |bytes: &[u8]| {
+                Outcome::decode_for_display(bytes, bytes.len()).ok().map(Outcome::without_refusal_messages)
+            };
             let newer = outcome_of(&today)?;
-            let today = rechecked.today.get_or_insert_default();
+            let today = rechecked.version_changes.get_or_insert_default();
             if let (Some(outcome), Some(newer)) = (read(&outcome), read(&newer))
                 && outcome != newer
             {

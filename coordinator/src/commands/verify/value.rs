@@ -13,7 +13,7 @@ use std::{
 };
 
 use job::plan::{Plan, ResultAssembler};
-use record::certificate::{CertificateFault, DigitsHasher, Examination};
+use record::certificate::{CertificateFault, CertificateReader, DigitsHasher};
 use wire::digest::Digest;
 
 use super::{
@@ -24,7 +24,7 @@ use super::{
 /// The maximum number of bytes per digit in any layout: two for UTF-16, and two more for spaces and line
 /// ends.
 const LAYOUT_FACTOR: u64 = 4;
-const LAYOUT_BYTES_MAX: u64 = 1 << 20;
+const HEADER_BYTES_MAX: u64 = 1 << 20;
 
 /// An error that prevented the comparison.
 #[derive(Debug)]
@@ -75,7 +75,7 @@ impl fmt::Display for Difference {
                 write!(f, "its digest is {found}, but {accepted} was accepted")
             }
             Self::Empty => write!(f, "it is empty"),
-            Self::NoValue { bytes, most } => {
+            Self::Oversized { bytes, most } => {
                 write!(f, "it has {bytes} bytes, and the value in any layout at most {most}")
             }
         }
@@ -93,7 +93,7 @@ pub(super) fn open_file(path: &Path) -> io::Result<File> {
 
 /// Compares a file with the value that a certificate proves.
 pub(super) fn compare<R: Read>(
-    examination: &mut Examination<R>,
+    examination: &mut CertificateReader<R>,
     path: &Path,
     plan: &Plan,
 ) -> Result<Compared, CompareError> {
@@ -102,9 +102,9 @@ pub(super) fn compare<R: Read>(
     match examination.accepted(0) {
         Some(accepted) if !examination.holds_outcomes() => {
             let most =
-                LAYOUT_BYTES_MAX.saturating_add(plan.outcome_bytes_max(0).saturating_mul(LAYOUT_FACTOR));
+                HEADER_BYTES_MAX.saturating_add(plan.outcome_bytes_max(0).saturating_mul(LAYOUT_FACTOR));
             if bytes > most {
-                return Ok(Compared::Differs(Difference::NoValue { bytes, most }));
+                return Ok(Compared::Differs(Difference::Oversized { bytes, most }));
             }
             let compared = compare_digits(&file, bytes, accepted)?;
             let (Compared::Differs(Difference::Digest { .. }), Some(task)) = (&compared, plan.task(0)) else {
@@ -142,15 +142,15 @@ fn compare_digits(mut file: impl Read, bytes: u64, accepted: Digest) -> io::Resu
 }
 
 fn compare_outcomes<R: Read>(
-    examination: &mut Examination<R>,
+    examination: &mut CertificateReader<R>,
     file: impl BufRead,
     plan: &Plan,
 ) -> Result<Compared, CompareError> {
-    let mut comparison = Comparison::of(file)?;
+    let mut comparison = ValueComparer::of(file)?;
     let mut assembler = ResultAssembler::new(plan);
     while let Some((_, outcome)) = examination.next_outcome().map_err(CompareError::Certificate)? {
         assembler.push(outcome.as_ref(), &mut comparison)?;
-        assembler.skip(examination.pass_absent(), &mut comparison)?;
+        assembler.skip(examination.skip_absent(), &mut comparison)?;
     }
     assembler.finish(&mut comparison)?;
     Ok(comparison.end()?)
@@ -168,9 +168,9 @@ impl<R: Read> Read for PlainLines<R> {
         loop {
             let count = self.file.read(buffer)?;
             let mut kept = 0;
-            for place in 0..count {
-                if buffer[place] != b'\r' {
-                    buffer[kept] = buffer[place];
+            for index in 0..count {
+                if buffer[index] != b'\r' {
+                    buffer[kept] = buffer[index];
                     kept += 1;
                 }
             }
@@ -183,16 +183,16 @@ impl<R: Read> Read for PlainLines<R> {
 }
 
 /// Compares the bytes written to it with the content of a file.
-struct Comparison<R> {
+struct ValueComparer<R> {
     file: PlainLines<R>,
     bytes: u64,
     lines: u64,
     /// Whether the file ended with only a newline missing.
-    lacks_end: bool,
+    lacks_final_newline: bool,
     difference: Option<Difference>,
 }
 
-impl<R: Read> Write for Comparison<R> {
+impl<R: Read> Write for ValueComparer<R> {
     fn write(&mut self, written: &[u8]) -> io::Result<usize> {
         if self.difference.is_some() {
             return Ok(written.len());
@@ -207,10 +207,10 @@ impl<R: Read> Write for Comparison<R> {
             let byte = self.bytes + self.file.dropped;
             self.difference = Some(Difference::At { byte, line: self.lines });
         } else if same < written.len() {
-            if self.lacks_end || written[same..] != *b"\n" {
+            if self.lacks_final_newline || written[same..] != *b"\n" {
                 self.difference = Some(Difference::TooShort { bytes: self.bytes });
             }
-            self.lacks_end = true;
+            self.lacks_final_newline = true;
         }
         Ok(written.len())
     }
@@ -220,7 +220,7 @@ impl<R: Read> Write for Comparison<R> {
     }
 }
 
-impl<R: Read> Comparison<R> {
+impl<R: Read> ValueComparer<R> {
     /// Skips a byte-order mark at the start of `file`.
     fn of(mut file: R) -> io::Result<Self>
     where
@@ -230,14 +230,15 @@ impl<R: Read> Comparison<R> {
         let mark = if file.fill_buf()?.starts_with(MARK) { MARK.len() } else { 0 };
         file.consume(mark);
         let file = PlainLines { file, dropped: mark as u64 };
-        Ok(Self { file, bytes: 0, lines: 1, lacks_end: false, difference: None })
+        Ok(Self { file, bytes: 0, lines: 1, lacks_final_newline: false, difference: None })
     }
 
     fn end(mut self) -> io::Result<Compared> {
         if let Some(difference) = self.difference {
             return Ok(Compared::Differs(difference));
         }
-        let (bytes, mut is_exact) = (self.bytes + u64::from(self.lacks_end), !self.lacks_end);
+        let (bytes, mut is_exact) =
+            (self.bytes + u64::from(self.lacks_final_newline), !self.lacks_final_newline);
         for byte in BufReader::new(&mut self.file).bytes() {
             is_exact = false;
             if !byte?.is_ascii_whitespace() {
@@ -253,7 +254,7 @@ mod tests {
     use super::*;
 
     fn against(file: &str, value: &[&str]) -> Compared {
-        let mut comparison = Comparison::of(file.as_bytes()).expect("memory can be read");
+        let mut comparison = ValueComparer::of(file.as_bytes()).expect("memory can be read");
         for piece in value {
             comparison.write_all(piece.as_bytes()).expect("the write succeeds");
         }

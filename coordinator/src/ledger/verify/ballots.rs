@@ -17,7 +17,7 @@ const BUNDLES_MAX: usize = 1 << 16;
 #[derive(Debug, Default)]
 pub(super) struct Signatures {
     /// The bundles whose signature has been verified through one of their ballots.
-    bundles: HashSet<Bundle>,
+    bundles: HashSet<BundleKey>,
     pub(super) ballots: u64,
     pub(super) verified: u64,
 }
@@ -25,34 +25,34 @@ pub(super) struct Signatures {
 impl Signatures {
     /// Checks the ballots in these entries. Returns the positions of the entries with a forged ballot.
     pub(super) fn check(&mut self, entries: &[(u64, Entry)]) -> Vec<u64> {
-        let (mut first, mut rest): (Vec<Work<'_>>, Vec<Work<'_>>) = (Vec::new(), Vec::new());
-        let mut begun = HashSet::new();
+        let (mut first, mut rest): (Vec<BallotAt<'_>>, Vec<BallotAt<'_>>) = (Vec::new(), Vec::new());
+        let mut seen = HashSet::new();
         for (position, entry) in entries {
             for ballot in entry.record.ballots() {
-                let is_company =
-                    bundle_of(ballot).is_some_and(|b| self.bundles.contains(&b) || !begun.insert(b));
-                let list = if is_company { &mut rest } else { &mut first };
+                let is_repeat =
+                    bundle_of(ballot).is_some_and(|b| self.bundles.contains(&b) || !seen.insert(b));
+                let list = if is_repeat { &mut rest } else { &mut first };
                 list.push((*position, ballot));
             }
         }
         self.ballots += (first.len() + rest.len()) as u64;
         self.verified += first.len() as u64;
         let forged = failing(&first, SignedBallot::is_authentic);
-        for (place, (_, ballot)) in first.iter().enumerate() {
-            if let Some(bundle) = bundle_of(ballot).filter(|_| forged.binary_search(&place).is_err()) {
+        for (index, (_, ballot)) in first.iter().enumerate() {
+            if let Some(bundle) = bundle_of(ballot).filter(|_| forged.binary_search(&index).is_err()) {
                 self.bundles.insert(bundle);
             }
         }
         // If a bundle's signature is valid, its other ballots need only an inclusion check. Otherwise each is
         // checked in full, because the first ballot may have failed only by not being in the bundle.
         let bundles = &self.bundles;
-        let holds = |ballot: &SignedBallot| match bundle_of(ballot) {
-            Some(bundle) if bundles.contains(&bundle) => is_inside(ballot),
+        let is_valid = |ballot: &SignedBallot| match bundle_of(ballot) {
+            Some(bundle) if bundles.contains(&bundle) => is_in_bundle(ballot),
             _ => ballot.is_authentic(),
         };
-        let company = failing(&rest, holds);
-        let mut positions: Vec<u64> = forged.iter().map(|place| first[*place].0).collect();
-        positions.extend(company.into_iter().map(|place| rest[place].0));
+        let forged_repeats = failing(&rest, is_valid);
+        let mut positions: Vec<u64> = forged.iter().map(|index| first[*index].0).collect();
+        positions.extend(forged_repeats.into_iter().map(|index| rest[index].0));
         positions.sort_unstable();
         if self.bundles.len() >= BUNDLES_MAX {
             self.bundles.clear();
@@ -62,39 +62,39 @@ impl Signatures {
 }
 
 /// The position of an entry, and one of its ballots.
-type Work<'a> = (u64, &'a SignedBallot);
+type BallotAt<'a> = (u64, &'a SignedBallot);
 
 /// Identifies a bundle by its signer, tree size, root and signature.
-type Bundle = (NodeId, u64, [u8; 32], [u8; 64]);
+type BundleKey = (NodeId, u64, [u8; 32], [u8; 64]);
 
-fn bundle_of(ballot: &SignedBallot) -> Option<Bundle> {
+fn bundle_of(ballot: &SignedBallot) -> Option<BundleKey> {
     let TreeRoot { size, root } = ballot.bundle.as_ref()?.root;
     let Signature(signature) = ballot.signature;
     Some((ballot.ballot.worker, size, root.0, signature))
 }
 
 /// Returns the indices of the invalid ballots in ascending order. Checks them on all CPUs.
-fn failing(work: &[Work<'_>], holds: impl Fn(&SignedBallot) -> bool + Sync) -> Vec<usize> {
+fn failing(work: &[BallotAt<'_>], is_valid: impl Fn(&SignedBallot) -> bool + Sync) -> Vec<usize> {
     let threads = thread::available_parallelism().map_or(1, NonZero::get);
     let share = work.len().div_ceil(threads).max(1);
-    let holds = &holds;
+    let is_valid = &is_valid;
     thread::scope(|scope| {
         let shares: Vec<_> = work
             .chunks(share)
             .map(|share| {
-                scope.spawn(move || share.iter().map(|(_, ballot)| holds(ballot)).collect::<Vec<_>>())
+                scope.spawn(move || share.iter().map(|(_, ballot)| is_valid(ballot)).collect::<Vec<_>>())
             })
             .collect();
         // If a thread panicked, all ballots of its chunk count as forged.
         let held = shares.into_iter().zip(work.chunks(share));
         let held =
             held.flat_map(|(checked, part)| checked.join().unwrap_or_else(|_| vec![false; part.len()]));
-        held.enumerate().filter(|(_, held)| !held).map(|(place, _)| place).collect()
+        held.enumerate().filter(|(_, held)| !held).map(|(index, _)| index).collect()
     })
 }
 
 /// Checks a ballot's inclusion proof in its bundle. The caller has verified the bundle's signature.
-fn is_inside(ballot: &SignedBallot) -> bool {
+fn is_in_bundle(ballot: &SignedBallot) -> bool {
     ballot.bundle.as_ref().is_some_and(|bundled| {
         let digest = ballot.ballot.signing_digest();
         bundled.root.size <= BUNDLE_BALLOTS_MAX

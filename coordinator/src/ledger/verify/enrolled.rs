@@ -15,7 +15,7 @@ pub(super) struct Enrolled {
 
 impl Enrolled {
     /// Checks the next record and appends any faults.
-    pub(super) fn take(&mut self, record: &Record, faults: &mut Vec<String>) {
+    pub(super) fn check_record(&mut self, record: &Record, faults: &mut Vec<String>) {
         match record {
             Record::Enrolled(enrolment) => self.enrol(enrolment, faults),
             Record::ClientEnrolled { client, .. } => Self::check_key("client", client, faults),
@@ -44,7 +44,7 @@ impl Enrolled {
     /// Checks that the key is valid for enrolment.
     fn check_key(role: &str, key: &NodeId, faults: &mut Vec<String>) {
         let who = key.short();
-        if !key.is_sound() {
+        if !key.is_valid() {
             faults.push(format!(
                 "{role} {who} is enrolled, and its key is none that only its owner can sign with"
             ));
@@ -58,12 +58,12 @@ impl Enrolled {
         let Some(known) = self.workers.get(&worker) else {
             return faults.push(format!("{what} is of worker {who}, which was not enrolled"));
         };
-        let is_it = |(operator, engines): &(String, Vec<EngineIntroduction>)| {
+        let is_match = |(operator, engines): &(String, Vec<EngineIntroduction>)| {
             let of =
                 |known: &EngineIntroduction| known.engine == domain.engine && *known.device == *domain.device;
             **operator == *domain.operator && engines.iter().any(of)
         };
-        if !known.iter().any(is_it) {
+        if !known.iter().any(is_match) {
             let (operator, engine, device) = (&domain.operator, domain.engine, &domain.device);
             faults.push(format!(
                 "{what} of worker {who} claims operator `{operator}` and {engine} on `{device}`, and it was never \

@@ -16,21 +16,21 @@ use wire::{
     digest::Digest,
     head::SignedHead,
     identity::NodeId,
+    ids::JobId,
     merkle::{Frontier, NodeStore, leaf_digest},
-    names::JobId,
 };
 
-use self::{ballots::Signatures, rules::Rules};
-use super::{LedgerError, Reader, error::guarded, snapshot::Snapshot, tables::JobRow};
+use self::{ballots::Signatures, rules::RuleChecker};
+use super::{LedgerError, LedgerReader, error::guarded, snapshot::Snapshot, tables::JobRow};
 
 /// The number of entries whose ballots are checked together.
-const ENTRIES_AT_ONCE: usize = 1024;
+const SIGNATURE_BATCH_ENTRIES: usize = 1024;
 /// The maximum number of faults that are listed. Further faults are only counted.
 pub const FAULTS_SHOWN_MAX: usize = 100;
 
 /// The result of verifying a ledger, with counts of what was checked.
 #[derive(Debug, Clone, serde::Serialize)]
-pub struct Verified {
+pub struct LedgerFindings {
     /// The founder, or `None` if the founding entry is unreadable.
     pub coordinator: Option<NodeId>,
     /// The last signed head, or `None` if it is unreadable.
@@ -53,20 +53,20 @@ pub struct Verified {
     /// The number of expression files.
     pub files: u64,
     /// The first [`FAULTS_SHOWN_MAX`] faults.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<LedgerFault>,
     /// The total number of faults.
     pub faults_count: u64,
 }
 
 /// An inconsistency in a ledger.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
-pub struct Fault {
+pub struct LedgerFault {
     /// The entry at fault, or `None` if the fault is not in an entry.
     pub position: Option<u64>,
     pub what: String,
 }
 
-impl Verified {
+impl LedgerFindings {
     /// Returns whether no fault was found.
     pub fn is_sound(&self) -> bool {
         self.faults_count == 0
@@ -75,7 +75,7 @@ impl Verified {
     fn fault(&mut self, position: impl Into<Option<u64>>, what: impl Into<String>) {
         self.faults_count += 1;
         if self.faults.len() < FAULTS_SHOWN_MAX {
-            self.faults.push(Fault { position: position.into(), what: what.into() });
+            self.faults.push(LedgerFault { position: position.into(), what: what.into() });
         }
     }
 }
@@ -84,14 +84,14 @@ impl Verified {
 /// of entries done and the total.
 ///
 /// # Errors
-/// Only if the ledger cannot be read at all. Other problems are listed in [`Verified::faults`].
+/// Only if the ledger cannot be read at all. Other problems are listed in [`LedgerFindings::faults`].
 pub fn verify(
-    reader: &Reader,
+    reader: &LedgerReader,
     acknowledged: Option<&SignedHead>,
-    told: impl FnMut(u64, u64),
-) -> Result<Verified, LedgerError> {
+    on_progress: impl FnMut(u64, u64),
+) -> Result<LedgerFindings, LedgerError> {
     let snapshot = reader.snapshot()?;
-    let found = Verified {
+    let found = LedgerFindings {
         coordinator: None,
         head: None,
         entries: 0,
@@ -108,29 +108,29 @@ pub fn verify(
         faults: Vec::new(),
         faults_count: 0,
     };
-    let walk = Walk {
+    let verifier = LedgerVerifier {
         reader,
         snapshot: &snapshot,
         found,
         frontier: Frontier::default(),
         heads: VecDeque::new(),
-        rules: Rules::new(),
+        rules: RuleChecker::new(),
         signatures: Signatures::default(),
         unchecked: Vec::new(),
         missing_files: Vec::new(),
         runs: 0,
     };
-    guarded(reader.path(), || walk.run(acknowledged, told))
+    guarded(reader.path(), || verifier.run(acknowledged, on_progress))
 }
 
-struct Walk<'a> {
-    reader: &'a Reader,
+struct LedgerVerifier<'a> {
+    reader: &'a LedgerReader,
     snapshot: &'a Snapshot,
-    found: Verified,
+    found: LedgerFindings,
     frontier: Frontier,
     /// The heads not yet compared, smallest first.
     heads: VecDeque<SignedHead>,
-    rules: Rules,
+    rules: RuleChecker,
     signatures: Signatures,
     /// The number of index rows that pointed to an entry.
     runs: u64,
@@ -140,12 +140,12 @@ struct Walk<'a> {
     missing_files: Vec<(u64, JobId, Digest)>,
 }
 
-impl Walk<'_> {
+impl LedgerVerifier<'_> {
     fn run(
         mut self,
         acknowledged: Option<&SignedHead>,
-        mut told: impl FnMut(u64, u64),
-    ) -> Result<Verified, LedgerError> {
+        mut on_progress: impl FnMut(u64, u64),
+    ) -> Result<LedgerFindings, LedgerError> {
         if let Err(error) = super::check::check(self.reader, None, acknowledged) {
             self.found.fault(None, error.to_string());
         }
@@ -156,8 +156,8 @@ impl Walk<'_> {
         self.found.head = self.heads.back().copied();
         if let Some(acknowledged) = acknowledged.filter(|mark| !self.heads.contains(mark)) {
             let size = acknowledged.head.tree.size;
-            let place = self.heads.partition_point(|signed| signed.head.tree.size <= size);
-            self.heads.insert(place, *acknowledged);
+            let index = self.heads.partition_point(|signed| signed.head.tree.size <= size);
+            self.heads.insert(index, *acknowledged);
         }
         let size = self.snapshot.last_position()?.map_or(0, |last| last + 1);
         for position in 0..size {
@@ -165,13 +165,13 @@ impl Walk<'_> {
                 self.found.fault(position, "it is missing, and nothing after it was checked");
                 break;
             }
-            if self.unchecked.len() >= ENTRIES_AT_ONCE {
+            if self.unchecked.len() >= SIGNATURE_BATCH_ENTRIES {
                 self.check_ballots();
-                told(position + 1, size);
+                on_progress(position + 1, size);
             }
         }
         self.check_ballots();
-        told(size, size);
+        on_progress(size, size);
         self.check_ends();
         Ok(self.summary())
     }
@@ -229,7 +229,7 @@ impl Walk<'_> {
         }
         let from = if position == 0 { entry.at_ms } else { self.found.from_to_ms.0 };
         self.found.from_to_ms = (from, entry.at_ms);
-        for what in self.rules.take(&entry) {
+        for what in self.rules.check_entry(&entry) {
             self.found.fault(position, what);
         }
         if let Some(job) = entry.record.job()
@@ -348,7 +348,7 @@ impl Walk<'_> {
         }
     }
 
-    fn summary(mut self) -> Verified {
+    fn summary(mut self) -> LedgerFindings {
         self.found.ballots = self.signatures.ballots;
         self.found.signatures = self.signatures.verified;
         self.found.jobs = self.rules.state.jobs().count() as u64;

@@ -10,7 +10,7 @@ use std::{
 use job::{
     JobSpec,
     plan::Plan,
-    policy::{Policy, Ways},
+    policy::{Policy, TaskCapabilities},
 };
 use record::{
     ledger::{Decided, Entry, Record, Submitted},
@@ -21,13 +21,13 @@ use wire::{
     ballot::SignedBallot,
     digest::Digest,
     identity::NodeId,
-    names::{JobId, TaskId},
+    ids::{JobId, TaskId},
 };
 
 use super::enrolled::Enrolled;
 
 #[derive(Debug)]
-pub(super) struct Rules {
+pub(super) struct RuleChecker {
     pub(super) state: State,
     enrolled: Enrolled,
     jobs: BTreeMap<JobId, JobRules>,
@@ -43,7 +43,7 @@ struct JobRules {
     task_ids: BTreeMap<u64, TaskId>,
 }
 
-impl Rules {
+impl RuleChecker {
     pub(super) fn new() -> Self {
         Self {
             state: State::unbounded(),
@@ -54,12 +54,12 @@ impl Rules {
     }
 
     /// Applies the next entry and returns its faults.
-    pub(super) fn take(&mut self, entry: &Entry) -> Vec<String> {
+    pub(super) fn check_entry(&mut self, entry: &Entry) -> Vec<String> {
         let mut faults = Vec::new();
         if matches!(entry.record, Record::Founded { .. }) != (self.state.size() == 0) {
             faults.push("a ledger is founded by its first entry, and by no other".to_owned());
         }
-        self.enrolled.take(&entry.record, &mut faults);
+        self.enrolled.check_record(&entry.record, &mut faults);
         faults.extend(self.state.apply(entry).iter().map(ToString::to_string));
         match (&entry.record, entry.record.job().and_then(|job| self.jobs.get_mut(&job))) {
             (Record::Submitted(submitted), _) => self.submitted(submitted, &mut faults),
@@ -85,7 +85,7 @@ impl Rules {
     }
 
     fn submitted(&mut self, submitted: &Submitted, faults: &mut Vec<String>) {
-        if !submitted.is_sound() {
+        if !submitted.has_valid_id() {
             faults.push(format!("the id of job {} is not that of its text, file and nonce", submitted.job));
         }
         if JobSpec::parse_recorded(&submitted.text).is_ok_and(|spec| !spec.policy.allows(&submitted.policy)) {
@@ -97,7 +97,9 @@ impl Rules {
 
     /// Plans a submitted job with its expression `file`, if its voting rule depends on the plan.
     pub(super) fn plan(&mut self, submitted: &Submitted, file: Option<&[u8]>) {
-        if let Some(job) = self.jobs.get_mut(&submitted.job).filter(|_| submitted.policy.rests_on_ways()) {
+        if let Some(job) =
+            self.jobs.get_mut(&submitted.job).filter(|_| submitted.policy.depends_on_capabilities())
+        {
             let file = file.and_then(|bytes| str::from_utf8(bytes).ok()).map(Arc::from);
             job.plan = submitted.plan(file).ok().map(|(_, plan)| plan);
         }
@@ -127,7 +129,7 @@ impl JobRules {
             faults.push("two ballots are for the same replica".to_owned());
         }
         let digests: BTreeSet<Digest> = ballots().map(|ballot| ballot.digest).collect();
-        let is_rejected = audits().any(|ballot| !ballot.is_for_its_outcome());
+        let is_rejected = audits().any(|ballot| !ballot.supports_outcome());
         if ballots().any(|ballot| ballot.audit.is_some()) || audits().any(|ballot| ballot.audit.is_none()) {
             faults.push("an audit is among the ballots, or a ballot among the audits".to_owned());
         }
@@ -141,14 +143,14 @@ impl JobRules {
             _ => {}
         }
         if let Some(accepted) = decided.verdict.accepted() {
-            self.suffices(decided, accepted, faults);
+            self.check_quorum(decided, accepted, faults);
         }
         check_accusations(decided, faults);
     }
 
     /// Checks that the ballots satisfy the voting rule. If the job cannot be planned, the winners need not
     /// differ in how they computed.
-    fn suffices(&self, decided: &Decided, accepted: Digest, faults: &mut Vec<String>) {
+    fn check_quorum(&self, decided: &Decided, accepted: Digest, faults: &mut Vec<String>) {
         if decided.quorum < self.policy.quorum {
             let (quorum, asked) = (decided.quorum, self.policy.quorum);
             faults.push(format!(
@@ -156,7 +158,8 @@ impl JobRules {
             ));
         }
         let task = self.plan.as_ref().and_then(|plan| plan.task(decided.index));
-        let bar = decided.bar(&self.policy, task.map_or(Ways::ONE, |task| task.ways()));
+        let bar = decided
+            .acceptance_rule(&self.policy, task.map_or(TaskCapabilities::ONE, |task| task.capabilities()));
         let ballots = decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = decided.audits.iter().map(|counted| &counted.ballot.ballot);
         if let Err(shortfall) = bar.winners(&accepted, ballots, audits, 0) {

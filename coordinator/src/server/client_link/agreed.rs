@@ -3,12 +3,15 @@
 use transport::{Connection, Stream};
 use wire::message::Response;
 
-use super::{Asked, Shared, Unanswered, ask, prove};
+use super::{ClientRequestError, CoreRequest, ServerContext, call_core, prove};
 
 /// Returns the value of `key` with the inclusion proof of its ledger entry.
-pub(super) async fn proven(key: String, shared: &Shared) -> Result<Response, Unanswered> {
-    let asked = key.clone();
-    let Some(value) = ask(shared, |reply| Asked::Agreed { key: asked, reply }).await? else {
+pub(super) async fn get_with_proof(
+    key: String,
+    shared: &ServerContext,
+) -> Result<Response, ClientRequestError> {
+    let requested = key.clone();
+    let Some(value) = call_core(shared, |reply| CoreRequest::Agreed { key: requested, reply }).await? else {
         return Ok(Response::Error(format!("nothing was agreed on for `{key}`")));
     };
     Ok(match prove(shared, Some(value.position)).await? {
@@ -22,14 +25,16 @@ pub(super) async fn follow(
     stream: &mut Stream,
     prefix: String,
     connection: &Connection,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
     let (mut changes, mut position) = (shared.agreed.subscribe(), 0);
     loop {
         changes.borrow_and_update();
         loop {
-            let asked = prefix.clone();
-            let values = ask(shared, |reply| Asked::AgreedFrom { prefix: asked, position, reply }).await?;
+            let requested = prefix.clone();
+            let values =
+                call_core(shared, |reply| CoreRequest::AgreedFrom { prefix: requested, position, reply })
+                    .await?;
             let Some(last) = values.last() else { break };
             position = last.position + 1;
             for value in values {
@@ -38,7 +43,7 @@ pub(super) async fn follow(
         }
         stream.writer.flush().await?;
         tokio::select! {
-            news = changes.changed() => news.map_err(|_| Unanswered::Stopping)?,
+            changed = changes.changed() => changed.map_err(|_| ClientRequestError::Stopping)?,
             _ = connection.closed() => return Ok(()),
         }
     }

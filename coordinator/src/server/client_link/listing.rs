@@ -4,27 +4,32 @@
 use transport::{Stream, task};
 use wire::{
     codec,
-    message::{Response, Selection},
+    message::{EntrySelection, Response},
 };
 
-use super::Unanswered;
-use crate::ledger::{LedgerError, Listing, Reader};
+use super::ClientRequestError;
+use crate::ledger::{LedgerError, LedgerReader, Listing};
 
-pub(crate) async fn find_job(stream: &mut Stream, text: String, ledger: &Reader) -> Result<(), Unanswered> {
+pub(crate) async fn find_job(
+    stream: &mut Stream,
+    text: String,
+    ledger: &LedgerReader,
+) -> Result<(), ClientRequestError> {
     let ledger = ledger.clone();
-    let found =
-        task::spawn_blocking(move || ledger.find_job(&text)).await.map_err(|_| Unanswered::Stopping)?;
+    let found = task::spawn_blocking(move || ledger.find_job(&text))
+        .await
+        .map_err(|_| ClientRequestError::Stopping)?;
     finish(stream, found.map(Response::Match)).await
 }
 
 pub(crate) async fn list(
     stream: &mut Stream,
-    selection: Selection,
-    ledger: &Reader,
-) -> Result<(), Unanswered> {
+    selection: EntrySelection,
+    ledger: &LedgerReader,
+) -> Result<(), ClientRequestError> {
     match send_pages(stream, selection, ledger.clone()).await {
         Ok(()) => finish(stream, Ok(Response::Done)).await,
-        Err(Unanswered::Ledger(error)) => finish(stream, Err(error)).await,
+        Err(ClientRequestError::Ledger(error)) => finish(stream, Err(error)).await,
         Err(error) => Err(error),
     }
 }
@@ -33,29 +38,36 @@ pub(crate) async fn archive(
     stream: &mut Stream,
     folder: String,
     before_ms: u64,
-    ledger: &Reader,
-) -> Result<(), Unanswered> {
+    ledger: &LedgerReader,
+) -> Result<(), ClientRequestError> {
     let ledger = ledger.clone();
     let archived = task::spawn_blocking(move || ledger.archive(&folder, before_ms))
         .await
-        .map_err(|_| Unanswered::Stopping)?;
+        .map_err(|_| ClientRequestError::Stopping)?;
     finish(stream, archived.map(Response::Archived)).await
 }
 
-async fn finish(stream: &mut Stream, answer: Result<Response, LedgerError>) -> Result<(), Unanswered> {
+async fn finish(
+    stream: &mut Stream,
+    answer: Result<Response, LedgerError>,
+) -> Result<(), ClientRequestError> {
     stream.writer.feed(&answer.unwrap_or_else(|error| Response::Error(error.to_string()))).await?;
     Ok(stream.writer.finish().await?)
 }
 
-async fn send_pages(stream: &mut Stream, selection: Selection, ledger: Reader) -> Result<(), Unanswered> {
+async fn send_pages(
+    stream: &mut Stream,
+    selection: EntrySelection,
+    ledger: LedgerReader,
+) -> Result<(), ClientRequestError> {
     let mut listing = task::spawn_blocking(move || Listing::new(ledger, selection))
         .await
-        .map_err(|_| Unanswered::Stopping)??;
+        .map_err(|_| ClientRequestError::Stopping)??;
     loop {
         let page;
         (page, listing) = task::spawn_blocking(move || (listing.next_page(), listing))
             .await
-            .map_err(|_| Unanswered::Stopping)?;
+            .map_err(|_| ClientRequestError::Stopping)?;
         let page = page?;
         if page.is_empty() {
             return Ok(());

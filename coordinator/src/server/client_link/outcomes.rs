@@ -9,55 +9,56 @@ use tracing::warn;
 use transport::blob::{Blob, BlobSource};
 use wire::{
     digest::Digest,
+    ids::JobId,
     limits::{INLINE_OUTCOME_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
     message::{BlobName, NO_OUTCOME, OUTCOME_BY_NAME},
-    names::JobId,
 };
 
-use super::{SEND_TOGETHER_BYTES, Stream, Unanswered};
+use super::{ClientRequestError, SEND_BUFFER_BYTES, Stream};
 use crate::{
     ledger::certificate::Verdicts,
-    server::{Shared, core::JobResult},
+    server::{ServerContext, core::JobResult},
 };
 
 pub(super) async fn send(
     stream: &mut Stream,
     result: &JobResult,
     verdicts: &Verdicts,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
-    let mut row = Row { stream, shared, job: result.context.job, together: Vec::new(), absent: 0 };
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let mut encoder =
+        OutcomeEncoder { stream, shared, job: result.context.job, buffer: Vec::new(), absent: 0 };
     let (tasks, mut next) = (result.work.plan.tasks(), 0);
     // Another job may still hold the outcomes of a removed value.
     for (index, digest) in verdicts.accepted.range(..tasks).filter(|_| result.context.removed.is_none()) {
-        row.absent += index - next;
-        row.send(*digest).await?;
+        encoder.absent += index - next;
+        encoder.send(*digest).await?;
         next = index + 1;
     }
-    row.absent += tasks - next;
-    row.count_absent();
-    Ok(row.stream.writer.feed_bytes(&row.together).await?)
+    encoder.absent += tasks - next;
+    encoder.encode_absent_run();
+    Ok(encoder.stream.writer.feed_bytes(&encoder.buffer).await?)
 }
 
-struct Row<'s> {
+struct OutcomeEncoder<'s> {
     stream: &'s mut Stream,
-    shared: &'s Shared,
+    shared: &'s ServerContext,
     job: JobId,
-    together: Vec<u8>,
+    buffer: Vec<u8>,
     /// The length of the current run of tasks without an outcome.
     absent: u64,
 }
 
-impl Row<'_> {
-    fn count_absent(&mut self) {
+impl OutcomeEncoder<'_> {
+    fn encode_absent_run(&mut self) {
         if self.absent > 0 {
-            self.together.extend_from_slice(&NO_OUTCOME.to_be_bytes());
-            self.together.extend_from_slice(&self.absent.to_be_bytes());
+            self.buffer.extend_from_slice(&NO_OUTCOME.to_be_bytes());
+            self.buffer.extend_from_slice(&self.absent.to_be_bytes());
             self.absent = 0;
         }
     }
 
-    async fn send(&mut self, digest: Digest) -> Result<(), Unanswered> {
+    async fn send(&mut self, digest: Digest) -> Result<(), ClientRequestError> {
         let blob = self.shared.outcomes.open_blob_of(self.job, &digest).await.unwrap_or_else(|error| {
             warn!(%error, "an accepted outcome cannot be read");
             None
@@ -69,35 +70,35 @@ impl Row<'_> {
             }
             Some(Blob::Memory(bytes)) if bytes.len() <= ROW_OUTCOME_BYTES_MAX => bytes,
             Some(Blob::Memory(_) | Blob::Pieces(_) | Blob::File { .. }) => {
-                self.count_absent();
-                self.together.extend_from_slice(&OUTCOME_BY_NAME.to_be_bytes());
-                self.together.extend_from_slice(&digest.0);
+                self.encode_absent_run();
+                self.buffer.extend_from_slice(&OUTCOME_BY_NAME.to_be_bytes());
+                self.buffer.extend_from_slice(&digest.0);
                 return Ok(());
             }
         };
-        self.count_absent();
-        self.together.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
+        self.encode_absent_run();
+        self.buffer.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         if bytes.len() > INLINE_OUTCOME_BYTES_MAX {
             self.flush().await?;
             self.stream.writer.send_bytes(bytes).await?;
         } else {
-            self.together.extend_from_slice(&bytes);
-            if self.together.len() >= SEND_TOGETHER_BYTES {
+            self.buffer.extend_from_slice(&bytes);
+            if self.buffer.len() >= SEND_BUFFER_BYTES {
                 self.flush().await?;
             }
         }
         Ok(())
     }
 
-    async fn flush(&mut self) -> Result<(), Unanswered> {
-        Ok(self.stream.writer.send_bytes(Bytes::from(std::mem::take(&mut self.together))).await?)
+    async fn flush(&mut self) -> Result<(), ClientRequestError> {
+        Ok(self.stream.writer.send_bytes(Bytes::from(std::mem::take(&mut self.buffer))).await?)
     }
 }
 
 /// The blobs that a client may fetch: outcomes, expression files and the ledger's head.
-pub(super) struct ForClients(pub(super) Shared);
+pub(super) struct ClientBlobs(pub(super) ServerContext);
 
-impl BlobSource for ForClients {
+impl BlobSource for ClientBlobs {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         match name {
             BlobName::Outcome(digest) => self.0.outcomes.open_blob(&digest).await,

@@ -4,15 +4,15 @@
 use std::{io, sync::Arc};
 
 use bytes::Bytes;
-use client::report::{Part, Reporter, WrittenReport};
+use client::report::{ReportPart, Reporter, WrittenReport};
 use record::ledger::Entry;
 use transport::Stream;
 use wire::{message::Response, status::JobState};
 
-use super::{Unanswered, answers, outcomes, results::blocking, send_file};
+use super::{ClientRequestError, inspection, outcomes, results::blocking, send_file};
 use crate::{
     ledger::certificate::Verdicts,
-    server::{Shared, core::JobResult},
+    server::{ServerContext, core::JobResult},
 };
 
 pub(super) struct ReadyResult {
@@ -23,22 +23,25 @@ pub(super) struct ReadyResult {
 
 /// Returns whether the report needs neither the disk nor a worker, so that it can be rendered while the
 /// verdict is being committed.
-pub(super) fn is_at_hand(result: &JobResult) -> bool {
+pub(super) fn is_in_memory(result: &JobResult) -> bool {
     result.entries.is_some()
         && result.work.plan.files().is_none()
         && result.context.state == JobState::Reconciled
 }
 
-pub(super) async fn write(result: JobResult, shared: &Shared) -> Result<ReadyResult, Unanswered> {
-    let (job, is_at_hand) = (result.context.job, is_at_hand(&result));
-    let write = move |shared: &Shared| {
+pub(super) async fn write(
+    result: JobResult,
+    shared: &ServerContext,
+) -> Result<ReadyResult, ClientRequestError> {
+    let (job, in_memory) = (result.context.job, is_in_memory(&result));
+    let write = move |shared: &ServerContext| {
         write_now(result, shared)
-            .map_err(|error| Unanswered::Refused(format!("job {job} has no result: {error}")))
+            .map_err(|error| ClientRequestError::Refused(format!("job {job} has no result: {error}")))
     };
-    if is_at_hand { write(shared) } else { blocking(shared, write).await }
+    if in_memory { write(shared) } else { blocking(shared, write).await }
 }
 
-fn write_now(mut result: JobResult, shared: &Shared) -> io::Result<ReadyResult> {
+fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyResult> {
     let (job, entries, mut verdicts) = (result.context.job, result.entries.take(), Verdicts::default());
     let each_entry = |take: &mut dyn FnMut(Entry) -> io::Result<()>| match &entries {
         Some(entries) => entries.iter().cloned().try_for_each(take),
@@ -52,7 +55,7 @@ fn write_now(mut result: JobResult, shared: &Shared) -> io::Result<ReadyResult> 
         verdicts.add(&entry.record);
         Ok(())
     })?;
-    answers::inspect(&mut result, &verdicts, shared);
+    inspection::inspect(&mut result, &verdicts, shared);
     let reporter = Reporter {
         plan: (*result.work.plan).clone(),
         policy: result.work.submitted.policy.clone(),
@@ -66,8 +69,8 @@ pub(super) async fn send(
     stream: &mut Stream,
     ready: ReadyResult,
     (with_file, with_brief): (bool, bool),
-    shared: &Shared,
-) -> Result<(), Unanswered> {
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
     let ReadyResult { result, verdicts, written: WrittenReport { brief, report, ballots } } = ready;
     let (text, file, brief) = (
         &result.work.submitted.text,
@@ -78,8 +81,8 @@ pub(super) async fn send(
         job_bytes: text.len() as u64,
         file_bytes: file.as_ref().map(|file| file.len() as u64),
         brief_bytes: brief.as_ref().map_or(0, |brief| brief.len() as u64),
-        report_bytes: report.iter().map(Part::length_bytes).sum(),
-        ballots_bytes: ballots.iter().map(Part::length_bytes).sum(),
+        report_bytes: report.iter().map(ReportPart::length_bytes).sum(),
+        ballots_bytes: ballots.iter().map(ReportPart::length_bytes).sum(),
         tasks: result.work.plan.tasks(),
     };
     stream.writer.feed(&header).await?;
@@ -87,10 +90,10 @@ pub(super) async fn send(
     if let Some(file) = file {
         stream.writer.send_bytes(Bytes::from_owner(Arc::<[u8]>::from(file))).await?;
     }
-    for part in brief.map(Part::Bytes).into_iter().chain(report).chain(ballots) {
+    for part in brief.map(ReportPart::Bytes).into_iter().chain(report).chain(ballots) {
         match part {
-            Part::Bytes(bytes) => stream.writer.feed_bytes(&bytes).await?,
-            Part::File(file, _) => send_file(stream, file).await?,
+            ReportPart::Bytes(bytes) => stream.writer.feed_bytes(&bytes).await?,
+            ReportPart::File(file, _) => send_file(stream, file).await?,
         }
     }
     outcomes::send(stream, &result, &verdicts, shared).await?;

@@ -14,56 +14,60 @@ use tokio::{
 use transport::{Connection, Stream, task};
 use wire::{
     codec,
+    ids::JobId,
     message::Response,
-    names::JobId,
     status::{JobProgress, JobState},
 };
 
-use super::{Unanswered, answers, ask, outcomes, send_file};
+use super::{ClientRequestError, call_core, inspection, outcomes, send_file};
 use crate::{
     ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts},
     server::{
-        Shared,
-        core::{Asked, JobResult, Work},
+        ServerContext,
+        core::{CoreRequest, JobDefinition, JobResult},
     },
 };
 
 /// The interval at which new entries of a running job are sent to a waiting client.
-const EARLY_PAUSE: Duration = Duration::from_secs(1);
+const STREAM_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the result of a fully decided job waits for late ballots. This exceeds the vote's minimum grace
 /// period of one second, so that the job does not finish between building the result and building the
 /// certificate.
-const LAST_VOTES_PAUSE: Duration = Duration::from_secs(3);
+const LATE_BALLOTS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Waits for a job to finish on behalf of a client.
-struct Waiting<'c> {
+struct JobWaiter<'c> {
     connection: &'c Connection,
     /// `None` if the job is unknown.
     progress: Option<watch::Receiver<JobProgress>>,
-    pause: Duration,
+    interval: Duration,
 }
 
-impl<'c> Waiting<'c> {
-    async fn begin(job: JobId, connection: &'c Connection, shared: &Shared) -> Result<Self, Unanswered> {
-        let progress = ask(shared, |reply| Asked::Watch { job, reply }).await?;
-        Ok(Self { connection, progress, pause: Duration::ZERO })
+impl<'c> JobWaiter<'c> {
+    async fn begin(
+        job: JobId,
+        connection: &'c Connection,
+        shared: &ServerContext,
+    ) -> Result<Self, ClientRequestError> {
+        let progress = call_core(shared, |reply| CoreRequest::Watch { job, reply }).await?;
+        Ok(Self { connection, progress, interval: Duration::ZERO })
     }
 
     /// Waits for one interval (not at all on the first call), and returns whether the job is still running.
-    async fn goes_on(&mut self) -> Result<bool, Unanswered> {
+    async fn still_running(&mut self) -> Result<bool, ClientRequestError> {
         let Some(progress) = &mut self.progress else { return Ok(false) };
         tokio::select! {
             decided = progress.wait_for(|progress| progress.state != JobState::Running) => {
-                drop(decided.map_err(|_| Unanswered::Stopping)?);
+                drop(decided.map_err(|_| ClientRequestError::Stopping)?);
             }
-            () = sleep(self.pause) => {
-                self.pause = EARLY_PAUSE;
+            () = sleep(self.interval) => {
+                self.interval = STREAM_INTERVAL;
                 return Ok(true);
             }
-            _ = self.connection.closed() => return Err(Unanswered::Gone),
+            _ = self.connection.closed() => return Err(ClientRequestError::Gone),
         }
         // After the timeout, continue without the late ballots.
-        let _ = timeout(LAST_VOTES_PAUSE, progress.wait_for(|progress| progress.state.is_over())).await;
+        let _ = timeout(LATE_BALLOTS_TIMEOUT, progress.wait_for(|progress| progress.state.is_over())).await;
         Ok(false)
     }
 }
@@ -71,34 +75,36 @@ impl<'c> Waiting<'c> {
 pub(super) async fn until_decided(
     job: JobId,
     connection: &Connection,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
-    let mut waiting = Waiting::begin(job, connection, shared).await?;
-    while waiting.goes_on().await? {}
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let mut waiter = JobWaiter::begin(job, connection, shared).await?;
+    while waiter.still_running().await? {}
     Ok(())
 }
 
 pub(super) async fn blocking<T: Send + 'static>(
-    shared: &Shared,
-    work: impl FnOnce(&Shared) -> Result<T, Unanswered> + Send + 'static,
-) -> Result<T, Unanswered> {
+    shared: &ServerContext,
+    work: impl FnOnce(&ServerContext) -> Result<T, ClientRequestError> + Send + 'static,
+) -> Result<T, ClientRequestError> {
     let shared = shared.clone();
-    task::spawn_blocking(move || work(&shared)).await.map_err(|_| Unanswered::Stopping)?
+    task::spawn_blocking(move || work(&shared)).await.map_err(|_| ClientRequestError::Stopping)?
 }
 
 /// Returns the result of a job whose tasks are all decided. Plans the job again unless the caller passes its
 /// `work`.
 pub(super) async fn decided(
     job: JobId,
-    work: Option<Work>,
-    shared: &Shared,
-) -> Result<JobResult, Unanswered> {
-    let context = *ask(shared, |reply| Asked::Result { job, reply }).await?.map_err(Unanswered::Refused)?;
-    let refused = move |why: String| Unanswered::Refused(format!("job {job} has no result: {why}"));
+    work: Option<JobDefinition>,
+    shared: &ServerContext,
+) -> Result<JobResult, ClientRequestError> {
+    let context = *call_core(shared, |reply| CoreRequest::Result { job, reply })
+        .await?
+        .map_err(ClientRequestError::Refused)?;
+    let refused = move |why: String| ClientRequestError::Refused(format!("job {job} has no result: {why}"));
     let work = match work {
         None => {
             blocking(shared, move |shared| {
-                Work::recalled(job, &shared.ledger).map_err(|error| refused(error.to_string()))
+                JobDefinition::load(job, &shared.ledger).map_err(|error| refused(error.to_string()))
             })
             .await?
         }
@@ -111,13 +117,13 @@ pub(super) async fn decided(
     Ok(JobResult { work, context, entries: None })
 }
 
-fn unproven(job: JobId) -> impl Fn(CertificateError) -> Unanswered {
-    move |error| Unanswered::Refused(format!("job {job} has no certificate: {error}"))
+fn no_certificate(job: JobId) -> impl Fn(CertificateError) -> ClientRequestError {
+    move |error| ClientRequestError::Refused(format!("job {job} has no certificate: {error}"))
 }
 
-fn with_signers<T>(shared: &Shared, write: impl FnOnce(Signers<'_>) -> T) -> T {
-    let cosign = |tree| Handle::current().block_on(shared.colleagues.as_ref()?.cosign(tree));
-    write(Signers { coordinator: shared.admission.key(), others: &cosign })
+fn with_signers<T>(shared: &ServerContext, write: impl FnOnce(Signers<'_>) -> T) -> T {
+    let cosign = |tree| Handle::current().block_on(shared.peers.as_ref()?.cosign(tree));
+    write(Signers { coordinator: shared.admission.key(), cosign: &cosign })
 }
 
 /// Serves a request for a certified result. `awaited_by` is the client's connection if the client waits for
@@ -126,14 +132,16 @@ pub(super) async fn send(
     stream: &mut Stream,
     (job, with_file): (JobId, bool),
     awaited_by: Option<&Connection>,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
     let (mut draft, mut sent_work) = (Draft::of(job), None);
     if let Some(connection) = awaited_by {
-        let mut waiting = Waiting::begin(job, connection, shared).await?;
-        while waiting.goes_on().await? {
-            draft = follow(job, draft, shared).await?;
-            let Some(running) = ask(shared, |reply| Asked::Running { job, reply }).await? else { continue };
+        let mut waiter = JobWaiter::begin(job, connection, shared).await?;
+        while waiter.still_running().await? {
+            draft = update_draft(job, draft, shared).await?;
+            let Some(running) = call_core(shared, |reply| CoreRequest::Running { job, reply }).await? else {
+                continue;
+            };
             if sent_work.is_none() {
                 send_job(stream, sent_work.insert(running.work), with_file).await?;
             }
@@ -153,16 +161,16 @@ pub(super) async fn send(
     if !is_job_sent {
         send_job(stream, &result.work, with_file).await?;
     }
-    draft = follow(job, draft, shared).await?;
+    draft = update_draft(job, draft, shared).await?;
     (result, draft) = blocking(shared, move |shared| {
-        answers::inspect(&mut result, &draft.verdicts, shared);
+        inspection::inspect(&mut result, &draft.verdicts, shared);
         Ok((result, draft))
     })
     .await?;
     send_context(stream, &result.context, &draft.verdicts).await?;
     draft = send_entries(stream, draft, shared).await?;
     let (entries, (rest, verdicts)) =
-        blocking(shared, move |shared| sign(job, draft, shared).map_err(unproven(job))).await?;
+        blocking(shared, move |shared| sign(job, draft, shared).map_err(no_certificate(job))).await?;
     send_framed(stream, |length_bytes| Response::Entries { length_bytes }, entries).await?;
     send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, rest).await?;
     outcomes::send(stream, &result, &verdicts, shared).await?;
@@ -173,12 +181,12 @@ pub(super) async fn send(
 type Signed = (Vec<u8>, Verdicts);
 
 /// Signs the certificate. Also returns the late entries that the client does not have yet.
-fn sign(job: JobId, mut draft: Draft, shared: &Shared) -> Result<(Vec<u8>, Signed), CertificateError> {
-    let (end, mut entries) = (draft.follow(&shared.ledger)?, Vec::new());
-    while let piece = draft.give()?
-        && !piece.is_empty()
+fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<(Vec<u8>, Signed), CertificateError> {
+    let (end, mut entries) = (draft.update(&shared.ledger)?, Vec::new());
+    while let chunk = draft.take_chunk()?
+        && !chunk.is_empty()
     {
-        entries.extend(piece);
+        entries.extend(chunk);
     }
     let outcome = |digest: &_| shared.outcomes.get(job, digest);
     Ok((
@@ -189,20 +197,29 @@ fn sign(job: JobId, mut draft: Draft, shared: &Shared) -> Result<(Vec<u8>, Signe
     ))
 }
 
-async fn follow(job: JobId, mut draft: Draft, shared: &Shared) -> Result<Draft, Unanswered> {
-    blocking(shared, move |shared| draft.follow(&shared.ledger).map(|_| draft).map_err(unproven(job))).await
+async fn update_draft(
+    job: JobId,
+    mut draft: Draft,
+    shared: &ServerContext,
+) -> Result<Draft, ClientRequestError> {
+    blocking(shared, move |shared| draft.update(&shared.ledger).map(|_| draft).map_err(no_certificate(job)))
+        .await
 }
 
 async fn send_framed(
     stream: &mut Stream,
     header: fn(u64) -> Response,
     bytes: Vec<u8>,
-) -> Result<(), Unanswered> {
+) -> Result<(), ClientRequestError> {
     stream.writer.feed(&header(bytes.len() as u64)).await?;
     Ok(stream.writer.send_bytes(bytes.into()).await?)
 }
 
-async fn send_job(stream: &mut Stream, work: &Work, with_file: bool) -> Result<(), Unanswered> {
+async fn send_job(
+    stream: &mut Stream,
+    work: &JobDefinition,
+    with_file: bool,
+) -> Result<(), ClientRequestError> {
     let (submitted, file) = (codec::encode(&work.submitted), work.file.clone().filter(|_| with_file));
     let file_bytes = file.as_ref().map(|file| file.len() as u64);
     stream.writer.feed(&Response::Job { submitted_bytes: submitted.len() as u64, file_bytes }).await?;
@@ -214,7 +231,7 @@ async fn send_context(
     stream: &mut Stream,
     context: &ReportContext,
     verdicts: &Verdicts,
-) -> Result<(), Unanswered> {
+) -> Result<(), ClientRequestError> {
     // A finished job may still get late ballots from workers that have not voted on it, so its context lists
     // all workers.
     let is_named = |worker| context.state != JobState::Running || verdicts.voters.contains(worker);
@@ -227,14 +244,18 @@ async fn send_context(
     send_framed(stream, |length_bytes| Response::Context { length_bytes }, bytes).await
 }
 
-async fn send_entries(stream: &mut Stream, mut draft: Draft, shared: &Shared) -> Result<Draft, Unanswered> {
+async fn send_entries(
+    stream: &mut Stream,
+    mut draft: Draft,
+    shared: &ServerContext,
+) -> Result<Draft, ClientRequestError> {
     loop {
-        let piece;
-        (piece, draft) = blocking(shared, move |_| Ok((draft.give()?, draft))).await?;
-        if piece.is_empty() {
+        let chunk;
+        (chunk, draft) = blocking(shared, move |_| Ok((draft.take_chunk()?, draft))).await?;
+        if chunk.is_empty() {
             return Ok(draft);
         }
-        send_framed(stream, |length_bytes| Response::Entries { length_bytes }, piece).await?;
+        send_framed(stream, |length_bytes| Response::Entries { length_bytes }, chunk).await?;
     }
 }
 
@@ -243,12 +264,12 @@ pub(super) async fn send_certificate(
     stream: &mut Stream,
     job: JobId,
     extent: Extent,
-    shared: &Shared,
-) -> Result<(), Unanswered> {
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
     let (file, length_bytes) = blocking(shared, move |shared| {
         let outcome = |digest: &_| shared.outcomes.get(job, digest);
         with_signers(shared, |signers| Draft::of(job).write_to_file(&shared.ledger, signers, extent, outcome))
-            .map_err(unproven(job))
+            .map_err(no_certificate(job))
     })
     .await?;
     stream.writer.send(&Response::Certificate { length_bytes }).await?;

@@ -10,38 +10,38 @@ use std::{
 use bytes::Bytes;
 use record::{
     ledger::{Decided, Record},
-    stretch::Stretch,
+    segment::LedgerSegment,
     verdict::Verdict,
 };
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 use tracing::warn;
 use transport::{Connection, FrameError, Stream, task};
-use wire::{codec, digest::Digest, merkle::TreeRoot, message::Response, names::JobId};
+use wire::{codec, digest::Digest, ids::JobId, merkle::TreeRoot, message::Response};
 
-use super::{STALL, Unanswered};
+use super::{ClientRequestError, STALL_TIMEOUT};
 use crate::{
-    ledger::{JobRows, LedgerError, Progress, Reader},
+    ledger::{CommitProgress, JobRows, LedgerError, LedgerReader},
     server::outcomes::AcceptedOutcomes,
 };
 
 /// The approximate size of one segment.
-const TOGETHER_BYTES: usize = 1024 * 1024;
+const SEGMENT_BYTES: usize = 1024 * 1024;
 /// Commits within this delay are sent together, so that the ledger's database need not be updated for every
 /// commit.
-const PAUSE: Duration = Duration::from_millis(100);
+const BATCH_DELAY: Duration = Duration::from_millis(100);
 /// How often to poll for awaited outcomes, which arrive without a ledger entry.
-const AWAITED_PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The size limit for the list of outcomes that a backup lacks, enough for a million.
 const AWAITED_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// The maximum number of awaited outcomes per job that one poll looks up.
-const LOOKED_FOR: usize = 256;
+const LOOKUPS_MAX: usize = 256;
 
 /// The ledger and the outcomes to stream.
-pub(crate) struct Source {
-    pub(crate) ledger: Reader,
+pub(crate) struct StandbySource {
+    pub(crate) ledger: LedgerReader,
     pub(crate) outcomes: Arc<AcceptedOutcomes>,
-    pub(crate) progress: watch::Receiver<Progress>,
+    pub(crate) progress: watch::Receiver<CommitProgress>,
 }
 
 /// Streams everything after the prefix `copy` of the ledger, until the backup disconnects.
@@ -49,60 +49,60 @@ pub(crate) async fn follow(
     stream: &mut Stream,
     (copy, awaited_bytes): (TreeRoot, u64),
     connection: &Connection,
-    Source { ledger, outcomes, mut progress }: Source,
-) -> Result<(), Unanswered> {
-    let names = stream.reader.exact_bytes(awaited_bytes, AWAITED_BYTES_MAX, STALL).await?;
+    StandbySource { ledger, outcomes, mut progress }: StandbySource,
+) -> Result<(), ClientRequestError> {
+    let names = stream.reader.exact_bytes(awaited_bytes, AWAITED_BYTES_MAX, STALL_TIMEOUT).await?;
     let names: Vec<(JobId, Digest)> =
         codec::decode("names of outcomes", &names, names.len()).map_err(FrameError::from)?;
     let mut awaited: BTreeMap<JobId, VecDeque<Digest>> = BTreeMap::new();
     for (job, digest) in names {
         awaited.entry(job).or_default().push_back(digest);
     }
-    let here = ledger.clone();
-    let is_ours = task::spawn_blocking(move || is_beginning(&here, &copy)).await;
-    if !is_ours.map_err(|_| Unanswered::Stopping)?? {
+    let reader = ledger.clone();
+    let is_ours = task::spawn_blocking(move || is_prefix(&reader, &copy)).await;
+    if !is_ours.map_err(|_| ClientRequestError::Stopping)?? {
         let reason = "this coordinator's ledger does not continue that copy of it: make a new one with `coordinator \
                       backup`, and let no coordinator run on it while this one does";
         stream.writer.send(&Response::Error(reason.to_owned())).await?;
         return Ok(stream.writer.finish().await?);
     }
-    let mut following = Following { ledger, outcomes, next: copy.size, awaited, is_current: true };
-    let nothing = Stretch { is_last: true, ..Stretch::default() };
-    let mut is_told_all = false;
+    let mut cursor = StandbyCursor { ledger, outcomes, next: copy.size, awaited, is_current: true };
+    let empty = LedgerSegment { is_last: true, ..LedgerSegment::default() };
+    let mut sent_last = false;
     loop {
         progress.borrow_and_update();
         loop {
-            let read = task::spawn_blocking(move || (following.read(), following)).await;
-            let (stretch, still) = read.map_err(|_| Unanswered::Stopping)?;
-            following = still;
-            let stretch = stretch?;
-            if stretch != nothing || !is_told_all {
-                let bytes = codec::encode(&stretch);
+            let read = task::spawn_blocking(move || (cursor.read(), cursor)).await;
+            let (segment, returned) = read.map_err(|_| ClientRequestError::Stopping)?;
+            cursor = returned;
+            let segment = segment?;
+            if segment != empty || !sent_last {
+                let bytes = codec::encode(&segment);
                 stream.writer.feed(&Response::Stretch { length_bytes: bytes.len() as u64 }).await?;
                 stream.writer.send_bytes(Bytes::from(bytes)).await?;
-                is_told_all = stretch.is_last;
+                sent_last = segment.is_last;
             }
-            if following.is_current {
+            if cursor.is_current {
                 break;
             }
         }
         tokio::select! {
-            news = progress.changed() => news.map_err(|_| Unanswered::Stopping)?,
+            changed = progress.changed() => changed.map_err(|_| ClientRequestError::Stopping)?,
             // No entry announces the arrival of a long outcome, so poll.
-            () = tokio::time::sleep(AWAITED_PAUSE), if !following.awaited.is_empty() => {}
+            () = tokio::time::sleep(POLL_INTERVAL), if !cursor.awaited.is_empty() => {}
             _ = connection.closed() => return Ok(()),
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(BATCH_DELAY).await;
     }
 }
 
-fn is_beginning(ledger: &Reader, copy: &TreeRoot) -> Result<bool, LedgerError> {
+fn is_prefix(ledger: &LedgerReader, copy: &TreeRoot) -> Result<bool, LedgerError> {
     Ok(copy.size <= ledger.head()?.head.tree.size && ledger.root(copy.size)? == *copy)
 }
 
 /// The position of one backup in the stream.
-struct Following {
-    ledger: Reader,
+struct StandbyCursor {
+    ledger: LedgerReader,
     outcomes: Arc<AcceptedOutcomes>,
     /// The position of the first entry that the backup lacks.
     next: u64,
@@ -113,31 +113,31 @@ struct Following {
     is_current: bool,
 }
 
-impl Following {
+impl StandbyCursor {
     /// Reads the next segment. Blocks on the disk.
-    fn read(&mut self) -> Result<Stretch, LedgerError> {
+    fn read(&mut self) -> Result<LedgerSegment, LedgerError> {
         let entries = self.ledger.entries(self.next..)?;
         // Open the rows after the entries, so that they include every outcome that was committed with those
         // entries.
         let rows = self.ledger.job_rows()?;
         let outcomes = Arc::clone(&self.outcomes);
-        let mut gathered = Gathered {
+        let mut builder = SegmentBuilder {
             rows,
             outcomes: &outcomes,
-            given: HashSet::new(),
+            added: HashSet::new(),
             length_bytes: 0,
-            stretch: Stretch::default(),
+            segment: LedgerSegment::default(),
         };
         if self.is_current {
-            self.look_for_awaited(&mut gathered);
+            self.poll_awaited(&mut builder);
         }
         for found in entries {
-            if gathered.is_full() {
+            if builder.is_full() {
                 break;
             }
             let (_, entry) = found?;
             if let Record::Decided(Decided { job, verdict: Verdict::Accepted(digest), .. }) = &entry.record
-                && !gathered.give(*job, *digest)
+                && !builder.add_outcome(*job, *digest)
             {
                 self.awaited.entry(*job).or_default().push_back(*digest);
             }
@@ -146,10 +146,10 @@ impl Following {
             {
                 // Send a job's available outcomes before its end. Lost or removed outcomes are skipped for
                 // good.
-                while !gathered.is_full()
+                while !builder.is_full()
                     && let Some(digest) = awaited.pop_front()
                 {
-                    gathered.give(*job, digest);
+                    builder.add_outcome(*job, digest);
                 }
                 if !awaited.is_empty() {
                     break;
@@ -157,22 +157,22 @@ impl Following {
                 self.awaited.remove(job);
             }
             let bytes = entry.to_bytes();
-            gathered.length_bytes += bytes.len();
-            gathered.stretch.entries.push(ByteBuf::from(bytes));
+            builder.length_bytes += bytes.len();
+            builder.segment.entries.push(ByteBuf::from(bytes));
             self.next += 1;
         }
-        self.is_current = !gathered.is_full();
-        let mut stretch = gathered.stretch;
-        stretch.is_last = self.is_current;
-        Ok(stretch)
+        self.is_current = !builder.is_full();
+        let mut segment = builder.segment;
+        segment.is_last = self.is_current;
+        Ok(segment)
     }
 
-    fn look_for_awaited(&mut self, gathered: &mut Gathered<'_>) {
+    fn poll_awaited(&mut self, builder: &mut SegmentBuilder<'_>) {
         for (job, digests) in &mut self.awaited {
-            for _ in 0..digests.len().min(LOOKED_FOR) {
-                if !gathered.is_full()
+            for _ in 0..digests.len().min(LOOKUPS_MAX) {
+                if !builder.is_full()
                     && let Some(digest) = digests.pop_front()
-                    && !gathered.give(*job, digest)
+                    && !builder.add_outcome(*job, digest)
                 {
                     digests.push_back(digest);
                 }
@@ -183,35 +183,35 @@ impl Following {
 }
 
 /// A segment under construction.
-struct Gathered<'o> {
+struct SegmentBuilder<'o> {
     rows: JobRows,
     outcomes: &'o AcceptedOutcomes,
-    given: HashSet<(JobId, Digest)>,
+    added: HashSet<(JobId, Digest)>,
     length_bytes: usize,
-    stretch: Stretch,
+    segment: LedgerSegment,
 }
 
-impl Gathered<'_> {
+impl SegmentBuilder<'_> {
     fn is_full(&self) -> bool {
-        self.length_bytes >= TOGETHER_BYTES
+        self.length_bytes >= SEGMENT_BYTES
     }
 
     /// Adds an accepted outcome to the segment. Returns `false` if the coordinator does not have the outcome.
-    fn give(&mut self, job: JobId, digest: Digest) -> bool {
-        if self.given.contains(&(job, digest)) {
+    fn add_outcome(&mut self, job: JobId, digest: Digest) -> bool {
+        if self.added.contains(&(job, digest)) {
             return true;
         }
         match self.rows.short_outcome(job, digest) {
             Ok(Some(outcome)) => {
                 self.length_bytes += outcome.len();
-                self.stretch.outcomes.push((job, digest, ByteBuf::from(outcome)));
+                self.segment.outcomes.push((job, digest, ByteBuf::from(outcome)));
             }
-            Ok(None) if self.outcomes.is_long(&digest) => self.stretch.long.push(digest),
+            Ok(None) if self.outcomes.is_long(&digest) => self.segment.long.push(digest),
             Ok(None) => return false,
             // Skip the outcome: the backup is then no worse than this ledger.
             Err(error) => warn!(%error, "an accepted outcome cannot be read"),
         }
-        self.given.insert((job, digest));
+        self.added.insert((job, digest));
         true
     }
 }

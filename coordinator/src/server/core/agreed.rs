@@ -2,14 +2,14 @@
 //! cluster's settings.
 
 use record::{
-    agreed::SETTINGS,
+    agreed::SETTINGS_PREFIX,
     ledger::Record,
-    setting::{ON, Setting},
+    setting::{ClusterSetting, ON},
 };
 use wire::{agreed::AgreedValue, identity::NodeId, limits::SHARE_MAX};
 
-use super::{Answer, Core};
-use crate::room::Room;
+use super::{Core, DeferredAction};
+use crate::byte_size::ByteSize;
 
 impl Core {
     /// Validates and records a proposal. Returns the new value, or the reason for rejecting it.
@@ -24,7 +24,7 @@ impl Core {
             self.state().agreed().propose(proposed, if_version, by).map_err(|error| error.to_string())?;
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));
-        self.driver.when_durable_by_itself(Answer::Agreed);
+        self.driver.when_durable_lazily(DeferredAction::Agreed);
         if let Some(setting) = setting {
             self.apply_setting(&setting);
         }
@@ -32,9 +32,9 @@ impl Core {
     }
 
     /// Notifies subscribers and enforces the storage limit after an agreed value is committed.
-    pub(super) fn heed_agreed(&mut self) {
+    pub(super) fn on_agreed_committed(&mut self) {
         self.agreed_changes.send_replace(());
-        self.make_room();
+        self.evict_if_full();
     }
 
     /// Validates a proposal that changes a cluster setting, and returns that setting. Returns `None` for
@@ -43,13 +43,13 @@ impl Core {
         &self,
         (key, value): &(String, String),
         client: Option<NodeId>,
-    ) -> Result<Option<Setting>, String> {
-        if !key.starts_with(SETTINGS) {
+    ) -> Result<Option<ClusterSetting>, String> {
+        if !key.starts_with(SETTINGS_PREFIX) {
             return Ok(None);
         }
-        let setting = Setting::of(key);
-        if let Some(Setting::Paused(job)) = setting {
-            self.check_may(job, client, "pause and resume it")?;
+        let setting = ClusterSetting::of(key);
+        if let Some(ClusterSetting::Paused(job)) = setting {
+            self.check_permission(job, client, "pause and resume it")?;
             if self.state().end_of(job).is_some() {
                 return Err(format!("job {job} is over"));
             }
@@ -59,7 +59,7 @@ impl Core {
                  state directory is"
             ));
         }
-        let keep = Setting::Keep.key();
+        let keep = ClusterSetting::Keep.key();
         let expected = match &setting {
             None => {
                 return Err(format!(
@@ -67,15 +67,15 @@ impl Core {
                 ));
             }
             Some(_) if value.is_empty() => None,
-            Some(Setting::Keep) => value
-                .parse::<Room>()
+            Some(ClusterSetting::Keep) => value
+                .parse::<ByteSize>()
                 .err()
                 .map(|error| format!("how much room the results may take: {error}")),
-            Some(Setting::Share(_)) => {
+            Some(ClusterSetting::Share(_)) => {
                 let is_share = value.parse::<u32>().is_ok_and(|share| (1..=SHARE_MAX).contains(&share));
                 (!is_share).then(|| format!("a whole number from 1 to {SHARE_MAX}"))
             }
-            Some(Setting::Paused(_) | Setting::Drained(_)) => {
+            Some(ClusterSetting::Paused(_) | ClusterSetting::Drained(_)) => {
                 (value != ON).then(|| format!("`{ON}` or empty"))
             }
         };

@@ -9,16 +9,16 @@ use vote::Input;
 use wire::{
     digest::Digest,
     identity::NodeId,
+    ids::JobId,
     message::{AuditOrder, BlobName},
-    names::JobId,
 };
 
-use super::{Core, Event, errands::fetch_and_keep};
+use super::{Core, CoreEvent, fetch::fetch_and_store};
 use crate::server::{outcomes::AcceptedOutcomes, witnesses::Witnesses};
 
 /// The result of fetching the evidence for an audit.
 #[derive(Debug)]
-pub struct Obtained {
+pub struct EvidenceFetched {
     pub job: JobId,
     pub index: u64,
     /// Identifies the outcome and its prover.
@@ -30,19 +30,19 @@ pub struct Obtained {
 impl Core {
     /// Starts fetching the evidence: the outcome unless it is already stored, and the witness if `witness` is
     /// set.
-    pub(super) fn obtain(&mut self, job: JobId, index: u64, order: AuditOrder, witness: bool) {
-        self.keep_inline(job, index, order.outcome);
+    pub(super) fn fetch_evidence(&mut self, job: JobId, index: u64, order: AuditOrder, witness: bool) {
+        self.store_inline(job, index, order.outcome);
         let (Some(sender), Some(record)) = (self.sender.upgrade(), self.jobs.get_mut(&job)) else { return };
-        let is_here = record.kept.contains(&order.outcome);
-        if is_here && !witness {
-            return self.tell_or_log(Input::EvidenceHeld { job, index, prover: order.prover });
+        let is_stored = record.stored.contains(&order.outcome);
+        if is_stored && !witness {
+            return self.apply_or_log(Input::EvidenceHeld { job, index, prover: order.prover });
         }
         let Some(plan) = record.work.as_ref().map(|work| Arc::clone(&work.plan)) else { return };
         if witness {
             record.witnesses.entry(index).or_default().push((order.outcome, order.prover));
         }
-        let errand = Errand {
-            connection: self.peers.get(&order.prover).map(|peer| peer.connection.clone()),
+        let fetch = EvidenceFetch {
+            connection: self.connected.get(&order.prover).map(|peer| peer.connection.clone()),
             outcomes: Arc::clone(&self.outcomes),
             witnesses: Arc::clone(&self.witnesses),
             plan,
@@ -50,26 +50,27 @@ impl Core {
             order,
         };
         task::spawn(async move {
-            let result = errand.run(is_here, witness).await;
+            let result = fetch.run(is_stored, witness).await;
             // The send fails only if the coordinator is stopping.
-            let _ = sender.send(Event::Obtained(Obtained { job, index, order, result })).await;
+            let _ =
+                sender.send(CoreEvent::EvidenceFetched(EvidenceFetched { job, index, order, result })).await;
         });
     }
 
-    pub(super) fn obtained(&mut self, obtained: Obtained) {
-        let Obtained { job, index, order, result } = obtained;
+    pub(super) fn on_evidence_fetched(&mut self, fetched: EvidenceFetched) {
+        let EvidenceFetched { job, index, order, result } = fetched;
         let AuditOrder { outcome, prover, .. } = order;
         match result {
             Ok(was_fetched) => {
                 if was_fetched {
-                    self.keep_fetched(job, outcome);
+                    self.store_fetched(job, outcome);
                 }
                 info!(prover = %prover.short(), index, "an outcome is audited");
-                self.tell_or_log(Input::EvidenceHeld { job, index, prover });
+                self.apply_or_log(Input::EvidenceHeld { job, index, prover });
             }
             Err(reason) => {
                 warn!(worker = %prover.short(), index, %reason, "a worker did not serve the evidence for an audit");
-                self.tell_or_log(Input::EvidenceWithheld { job, index, prover });
+                self.apply_or_log(Input::EvidenceWithheld { job, index, prover });
             }
         }
         if self
@@ -79,13 +80,13 @@ impl Core {
             .is_none_or(|job| job.tally(index).is_none_or(|tally| !tally.is_open()))
         {
             // The task was decided during the fetch, so the cleanup at the verdict missed this witness.
-            self.forget_witnesses(job, index);
+            self.drop_witnesses(job, index);
             self.witnesses.remove(outcome, prover);
         }
     }
 
     /// Deletes the witnesses of a task whose audits are finished.
-    pub(super) fn forget_witnesses(&mut self, job: JobId, index: u64) {
+    pub(super) fn drop_witnesses(&mut self, job: JobId, index: u64) {
         let given = self.jobs.get_mut(&job).and_then(|record| record.witnesses.remove(&index));
         for (outcome, prover) in given.into_iter().flatten() {
             self.witnesses.remove(outcome, prover);
@@ -94,7 +95,7 @@ impl Core {
 }
 
 /// A background fetch of evidence from a prover.
-struct Errand {
+struct EvidenceFetch {
     connection: Option<Connection>,
     outcomes: Arc<AcceptedOutcomes>,
     witnesses: Arc<Witnesses>,
@@ -103,9 +104,9 @@ struct Errand {
     order: AuditOrder,
 }
 
-impl Errand {
+impl EvidenceFetch {
     /// Returns whether the outcome was fetched.
-    async fn run(self, is_here: bool, witness: bool) -> Result<bool, String> {
+    async fn run(self, is_stored: bool, witness: bool) -> Result<bool, String> {
         let Self { connection, outcomes, witnesses, plan, index, order } = self;
         let connection = connection.ok_or_else(|| "the worker is not connected".to_owned())?;
         let AuditOrder { outcome, prover, .. } = order;
@@ -113,10 +114,10 @@ impl Errand {
             let limit_bytes = plan.task(index).map_or(0, |task| task.witness_bytes_max());
             fetch_witness(&connection, witnesses, (outcome, prover), limit_bytes).await?;
         }
-        if !is_here {
-            fetch_and_keep(&connection, &outcomes, &plan, index, outcome).await?;
+        if !is_stored {
+            fetch_and_store(&connection, &outcomes, &plan, index, outcome).await?;
         }
-        Ok(!is_here)
+        Ok(!is_stored)
     }
 }
 
@@ -128,6 +129,8 @@ async fn fetch_witness(
 ) -> Result<(), String> {
     let name = BlobName::Witness(outcome, prover);
     let witness = blob::fetch(connection, name, limit_bytes).await.map_err(|error| error.to_string())?;
-    let kept = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
-    kept.map_err(|error| error.to_string())?.map_err(|error| format!("the witness cannot be stored: {error}"))
+    let stored = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
+    stored
+        .map_err(|error| error.to_string())?
+        .map_err(|error| format!("the witness cannot be stored: {error}"))
 }

@@ -9,13 +9,13 @@ use record::{
     verdict::Verdict,
 };
 use tracing::warn;
-use wire::{digest::Digest, limits::INLINE_OUTCOME_BYTES_MAX, names::JobId, status::JobProgress};
+use wire::{digest::Digest, ids::JobId, limits::INLINE_OUTCOME_BYTES_MAX, status::JobProgress};
 
 use super::{Core, submission::JobRecord};
-use crate::ledger::{Batch, Committer, LedgerError, Progress, Refused, ShortOutcome};
+use crate::ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, ShortOutcome};
 
 /// An action of the core that waits until the preceding entries are committed.
-pub(super) enum Answer {
+pub(super) enum DeferredAction {
     /// Deletes the removed value of a job from the disk.
     Removed(JobId),
     /// Sends a reply to a client.
@@ -28,7 +28,7 @@ pub(super) enum Answer {
 
 /// Changes to the outcome rows, committed atomically with the entries.
 #[derive(Default)]
-pub(super) struct Beside {
+pub(super) struct RowChanges {
     /// Accepted outcomes that must survive a restart.
     pub(super) outcomes: Vec<ShortOutcome>,
     /// Jobs whose outcome rows are to be deleted.
@@ -39,13 +39,13 @@ pub(super) struct Beside {
 type Rows = Vec<(JobId, Digest)>;
 
 /// Adapts the ledger to the driver's `Log` trait.
-pub(super) struct Journal {
+pub(super) struct LedgerLog {
     pub(super) writer: Box<dyn Committer>,
     /// The medium outcomes of each uncommitted batch, by batch number. They stay in memory until the commit.
     rows: VecDeque<(u64, Rows)>,
 }
 
-impl Journal {
+impl LedgerLog {
     pub(super) fn new(writer: Box<dyn Committer>) -> Self {
         Self { writer, rows: VecDeque::new() }
     }
@@ -57,13 +57,16 @@ impl Journal {
     }
 }
 
-impl Log<Beside> for Journal {
-    fn append(&mut self, batch: driver::Batch<Beside>) -> Result<(), driver::Batch<Beside>> {
-        let driver::Batch { entries, beside: Beside { outcomes, forget } } = batch;
+impl Log<RowChanges> for LedgerLog {
+    fn append(
+        &mut self,
+        batch: driver::CommitBatch<RowChanges>,
+    ) -> Result<(), driver::CommitBatch<RowChanges>> {
+        let driver::CommitBatch { entries, extra: RowChanges { outcomes, forget } } = batch;
         let is_row = |outcome: &&ShortOutcome| outcome.bytes.len() > INLINE_OUTCOME_BYTES_MAX;
         let rows: Rows =
             outcomes.iter().filter(is_row).map(|outcome| (outcome.job, outcome.digest)).collect();
-        match self.writer.try_submit(Batch { entries, outcomes, forget, ..Batch::default() }) {
+        match self.writer.try_submit(LedgerBatch { entries, outcomes, forget, ..LedgerBatch::default() }) {
             Ok(number) => {
                 if !rows.is_empty() {
                     self.rows.push_back((number, rows));
@@ -71,9 +74,9 @@ impl Log<Beside> for Journal {
                 Ok(())
             }
             // The event loop detects a stopped writer through its progress channel.
-            Err(Refused::Full(batch) | Refused::Stopped(batch)) => {
-                let Batch { entries, outcomes, forget, .. } = *batch;
-                Err(driver::Batch { entries, beside: Beside { outcomes, forget } })
+            Err(BatchRefused::Full(batch) | BatchRefused::Stopped(batch)) => {
+                let LedgerBatch { entries, outcomes, forget, .. } = *batch;
+                Err(driver::CommitBatch { entries, extra: RowChanges { outcomes, forget } })
             }
         }
     }
@@ -83,7 +86,7 @@ impl Core {
     /// Appends a record. All later replies wait for its commit.
     pub(super) fn record(&mut self, record: Record) {
         self.driver.record(record, self.now_ms());
-        self.obey();
+        self.run_steps();
     }
 
     /// Adds an entry that the vote's state machine has applied to the next commit, together with the outcome
@@ -92,7 +95,7 @@ impl Core {
         if let Record::Decided(decided) = &entry.record {
             self.note_stderr(decided);
             match decided.verdict {
-                Verdict::Accepted(accepted) => self.keep_inline(decided.job, decided.index, accepted),
+                Verdict::Accepted(accepted) => self.store_inline(decided.job, decided.index, accepted),
                 Verdict::Undecided | Verdict::Failed(_) => {
                     if let Some(job) = self.jobs.get_mut(&decided.job) {
                         job.inline.remove(&decided.index);
@@ -104,41 +107,41 @@ impl Core {
             self.retain_value(job);
         }
         self.watched.extend(entry.record.job());
-        self.admission.note(&entry);
-        if let Some(past) = entry.record.job().and_then(|job| self.jobs.get_mut(&job)?.past.as_mut())
-            && past.last().is_none_or(|last| !matches!(last.record, Record::Over { .. }))
+        self.admission.apply(&entry);
+        if let Some(entries) = entry.record.job().and_then(|job| self.jobs.get_mut(&job)?.entries.as_mut())
+            && entries.last().is_none_or(|last| !matches!(last.record, Record::Over { .. }))
         {
-            past.push(entry.clone());
+            entries.push(entry.clone());
         }
-        self.driver.write_down(entry);
+        self.driver.append(entry);
     }
 
     /// Submits the pending batch to the ledger if it is due.
-    pub(super) fn write_down(&mut self) {
+    pub(super) fn flush_entries(&mut self) {
         let now_ms = self.now_ms();
-        self.driver.commit(&mut self.journal, now_ms);
+        self.driver.commit(&mut self.log, now_ms);
     }
 
     /// Runs the actions that waited for the newly committed batches.
     ///
     /// # Errors
     /// Returns the error that stopped the ledger.
-    pub(super) fn committed(&mut self, progress: &Progress) -> Result<(), Arc<LedgerError>> {
+    pub(super) fn on_committed(&mut self, progress: &CommitProgress) -> Result<(), Arc<LedgerError>> {
         if let Some(error) = &progress.failed {
             return Err(Arc::clone(error));
         }
-        self.driver.durable(progress.batches);
+        self.driver.mark_durable(progress.batches);
         self.outcomes_written(progress.batches);
-        self.obey();
+        self.run_steps();
         Ok(())
     }
 
-    pub(super) fn answer(&mut self, answer: Answer) {
-        match answer {
-            Answer::Reply(reply) => reply(),
-            Answer::Removed(job) => self.removed(job),
-            Answer::Agreed => self.heed_agreed(),
-            Answer::Progress(job, progress) => {
+    pub(super) fn run_deferred(&mut self, action: DeferredAction) {
+        match action {
+            DeferredAction::Reply(reply) => reply(),
+            DeferredAction::Removed(job) => self.on_removal_committed(job),
+            DeferredAction::Agreed => self.on_agreed_committed(),
+            DeferredAction::Progress(job, progress) => {
                 if let Some(record) = self.jobs.get(&job) {
                     record.progress.send_replace(*progress);
                 }
@@ -147,7 +150,7 @@ impl Core {
     }
 
     /// Stores the accepted outcome of a task if it arrived inline with a ballot.
-    pub(super) fn keep_inline(&mut self, job: JobId, index: u64, accepted: Digest) {
+    pub(super) fn store_inline(&mut self, job: JobId, index: u64, accepted: Digest) {
         let is_removed = self.is_removed(job);
         let Some(record) = self.jobs.get_mut(&job) else { return };
         let Some(held) = record.inline.get_mut(&index) else { return };
@@ -158,39 +161,39 @@ impl Core {
         if is_removed {
             return;
         }
-        let Some(bytes) = bytes.filter(|_| record.kept.insert(accepted)) else { return };
+        let Some(bytes) = bytes.filter(|_| record.stored.insert(accepted)) else { return };
         match self.outcomes.put(accepted, bytes.clone().into()) {
             Ok(()) => {
                 record.short_bytes += bytes.len() as u64;
-                self.driver.beside().outcomes.push(ShortOutcome { job, digest: accepted, bytes });
+                self.driver.extra_data().outcomes.push(ShortOutcome { job, digest: accepted, bytes });
             }
             Err(error) => {
                 warn!(%error, "an accepted outcome cannot be stored");
-                record.kept.remove(&accepted);
+                record.stored.remove(&accepted);
             }
         }
     }
 
     /// Assigns a fetched outcome to its job. Drops the reference if the job already holds the outcome, was
     /// dropped, or had its value removed.
-    pub(super) fn keep_fetched(&mut self, job: JobId, digest: Digest) {
+    pub(super) fn store_fetched(&mut self, job: JobId, digest: Digest) {
         let is_removed = self.is_removed(job);
-        let is_wanted = |record: &&mut JobRecord| !record.kept.contains(&digest) && !is_removed;
+        let is_wanted = |record: &&mut JobRecord| !record.stored.contains(&digest) && !is_removed;
         let Some(record) = self.jobs.get_mut(&job).filter(is_wanted) else {
             return self.outcomes.remove(&digest, None);
         };
-        record.kept.insert(digest);
-        if let Some(bytes) = self.outcomes.for_the_ledger(&digest) {
+        record.stored.insert(digest);
+        if let Some(bytes) = self.outcomes.ledger_bytes(&digest) {
             record.short_bytes += bytes.len() as u64;
-            self.driver.beside().outcomes.push(ShortOutcome { job, digest, bytes: bytes.to_vec() });
+            self.driver.extra_data().outcomes.push(ShortOutcome { job, digest, bytes: bytes.to_vec() });
         }
     }
 
     /// Frees the memory of the outcomes whose rows are now committed.
     fn outcomes_written(&mut self, batches: u64) {
-        for (job, digest) in self.journal.written_rows(batches) {
-            if self.jobs.get(&job).is_some_and(|record| record.kept.contains(&digest)) {
-                self.outcomes.written(job, &digest);
+        for (job, digest) in self.log.written_rows(batches) {
+            if self.jobs.get(&job).is_some_and(|record| record.stored.contains(&digest)) {
+                self.outcomes.mark_written(job, &digest);
             }
         }
     }

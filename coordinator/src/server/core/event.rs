@@ -10,36 +10,41 @@ use transport::Connection;
 use wire::{
     agreed::AgreedValue,
     ballot::{AuthenticBallot, ReplicaId},
-    bundle::Said,
+    bundle::BundleItem,
     digest::Digest,
     identity::NodeId,
+    ids::JobId,
     message::{CoordinatorMessage, RunStderr, WorkerIntroduction},
-    names::JobId,
-    status::{ClientStatus, JobProgress, JobStatus, ResultsRoom, WorkerStatus},
+    status::{ClientStatus, JobProgress, JobStatus, ResultsUsage, WorkerStatus},
 };
 
-use super::{auditing::Obtained, work::Work};
+use super::{auditing::EvidenceFetched, job_definition::JobDefinition};
 
 #[derive(Debug)]
-pub enum Event {
+pub enum CoreEvent {
     /// A fetch of evidence for an audit has finished.
-    Obtained(Obtained),
-    WorkerIn(WorkerIn),
-    WorkerOut {
+    EvidenceFetched(EvidenceFetched),
+    WorkerConnected(AdmittedWorker),
+    WorkerDisconnected {
         worker: NodeId,
         /// Distinguishes this connection from a newer one of the same worker.
         session: u64,
     },
-    ClientIn {
+    ClientConnected {
         operator: String,
         /// Closed if the client's key is revoked.
         connection: Connection,
         /// Identifies this connection among all connections to the coordinator.
         session: u64,
     },
-    ClientOut { session: u64 },
+    ClientDisconnected {
+        session: u64,
+    },
     /// A worker sent a message.
-    Heard { worker: NodeId, word: Word },
+    FromWorker {
+        worker: NodeId,
+        report: ValidatedMessage,
+    },
     /// A fetch of a task's accepted outcome has finished.
     Fetched {
         job: JobId,
@@ -55,14 +60,14 @@ pub enum Event {
         replica: ReplicaId,
         accepted: Digest,
         /// Describes where the outcomes differ. `None` if they could not be compared.
-        place: Option<String>,
+        difference: Option<String>,
     },
-    Asked(Asked),
+    Request(CoreRequest),
 }
 
 /// A newly admitted worker.
 #[derive(Debug)]
-pub struct WorkerIn {
+pub struct AdmittedWorker {
     pub worker: NodeId,
     pub operator: String,
     pub introduction: WorkerIntroduction,
@@ -76,13 +81,13 @@ pub struct WorkerIn {
 
 /// A worker's message, after validation by its connection task.
 #[derive(Debug)]
-pub enum Word {
+pub enum ValidatedMessage {
     /// Ballots with a verified signature. Each inline outcome matches its ballot's digest.
-    Cast(Vec<Said<AuthenticBallot>>),
+    Cast(Vec<BundleItem<AuthenticBallot>>),
     /// The worker cannot run a replica.
     Failed { replica: ReplicaId, reason: String },
     /// The worker is alive and is running these replicas.
-    Heartbeat { under_way: Vec<(ReplicaId, u16)>, draining: bool, stderr: Vec<RunStderr> },
+    Heartbeat { in_progress: Vec<(ReplicaId, u16)>, draining: bool, stderr: Vec<RunStderr> },
     /// The worker replaced its outcome after a correction.
     Corrected {
         replica: ReplicaId,
@@ -106,16 +111,16 @@ pub struct Submission {
 
 /// The result of a submission.
 #[derive(Debug)]
-pub enum Received {
-    New(Taken),
+pub enum SubmitResult {
+    New(AdmittedJob),
     /// The job already exists. The client retried because it missed the first response.
-    Again(JobId),
+    Duplicate(JobId),
 }
 
 /// A job and the data for its report.
 #[derive(Debug)]
 pub struct JobResult {
-    pub work: Work,
+    pub work: JobDefinition,
     pub context: ReportContext,
     /// The job's entries, if they are in memory. Otherwise they are read from the ledger.
     pub entries: Option<Vec<Entry>>,
@@ -123,7 +128,7 @@ pub struct JobResult {
 
 /// A newly admitted job and the channels to follow it.
 #[derive(Debug)]
-pub struct Taken {
+pub struct AdmittedJob {
     pub job: JobId,
     pub is_question: bool,
     /// Resolves when the submission is committed. The job must not be reported to the client before that.
@@ -138,12 +143,12 @@ pub struct Taken {
 
 /// A request to the core, with the channel for the reply.
 #[derive(Debug)]
-pub enum Asked {
+pub enum CoreRequest {
     Submit {
         submission: Box<Submission>,
         /// Whether the client waits for the job's result, and not only for its admission.
         follow: bool,
-        reply: oneshot::Sender<Result<Received, String>>,
+        reply: oneshot::Sender<Result<SubmitResult, String>>,
     },
     /// Subscribes to a job's progress.
     Watch {
@@ -162,7 +167,10 @@ pub enum Asked {
     Status(oneshot::Sender<Vec<JobStatus>>),
     Workers(oneshot::Sender<Vec<WorkerStatus>>),
     /// Returns the provisional result of a running job, or `None` if the job is not running.
-    Running { job: JobId, reply: oneshot::Sender<Option<Box<JobResult>>> },
+    Running {
+        job: JobId,
+        reply: oneshot::Sender<Option<Box<JobResult>>>,
+    },
     /// Returns the report context of a decided job.
     Result {
         job: JobId,
@@ -179,7 +187,7 @@ pub enum Asked {
     /// Returns the age of the oldest unanswered question, in milliseconds.
     OldestQuestion(oneshot::Sender<Option<u64>>),
     /// Returns the disk usage of the stored results.
-    Room(oneshot::Sender<ResultsRoom>),
+    StorageUsage(oneshot::Sender<ResultsUsage>),
     /// Returns the certificate of a task, if the task is accepted.
     Certificate {
         job: JobId,
@@ -193,9 +201,15 @@ pub enum Asked {
     },
     Clients(oneshot::Sender<Vec<ClientStatus>>),
     /// Removes disconnected workers from the list.
-    Remove { workers: Vec<NodeId>, reply: oneshot::Sender<Result<(), String>> },
+    Remove {
+        workers: Vec<NodeId>,
+        reply: oneshot::Sender<Result<(), String>>,
+    },
     /// Releases a worker's engines from quarantine.
-    Readmit { worker: NodeId, reply: oneshot::Sender<Result<(), String>> },
+    Readmit {
+        worker: NodeId,
+        reply: oneshot::Sender<Result<(), String>>,
+    },
     /// Sets an agreed value.
     Propose {
         /// The key and its new value.
@@ -207,10 +221,17 @@ pub enum Asked {
         reply: oneshot::Sender<Result<AgreedValue, String>>,
     },
     /// Reads an agreed value.
-    Agreed { key: String, reply: oneshot::Sender<Option<AgreedValue>> },
+    Agreed {
+        key: String,
+        reply: oneshot::Sender<Option<AgreedValue>>,
+    },
     /// Returns the next page of agreed values whose keys start with `prefix`, from ledger position `position`
     /// on. The page is empty at the end.
-    AgreedFrom { prefix: String, position: u64, reply: oneshot::Sender<Vec<AgreedValue>> },
+    AgreedFrom {
+        prefix: String,
+        position: u64,
+        reply: oneshot::Sender<Vec<AgreedValue>>,
+    },
     /// Revokes a key.
     Revoke {
         node: NodeId,

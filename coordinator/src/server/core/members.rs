@@ -9,7 +9,7 @@ use tracing::info;
 use transport::{CloseCode, Connection};
 use wire::{identity::NodeId, status::ClientStatus};
 
-use super::{Answer, Core};
+use super::{Core, DeferredAction};
 use crate::server::queries;
 
 /// The close reason for a node whose key is revoked while it is connected.
@@ -17,19 +17,19 @@ const REVOKED: &str = "the key is revoked; ask the coordinator's operator";
 
 impl Core {
     /// Records the keys from the legacy revocation file in the ledger.
-    pub(crate) fn take_over_revoked(&mut self, keys: Vec<NodeId>) {
+    pub(crate) fn import_revoked(&mut self, keys: Vec<NodeId>) {
         for node in keys {
             if !self.admission.is_revoked(&node) {
                 self.record(Record::Revoked { node });
             }
         }
-        self.driver.hurry();
-        self.write_down();
+        self.driver.make_urgent();
+        self.flush_entries();
     }
 
     /// Closes the connection and returns `true` if the node's key was revoked between its admission and this
     /// event.
-    pub(super) fn is_turned_away(&self, connection: &Connection) -> bool {
+    pub(super) fn close_if_revoked(&self, connection: &Connection) -> bool {
         let is_revoked = self.admission.is_revoked(&connection.peer());
         if is_revoked {
             connection.close(CloseCode::Refused, REVOKED);
@@ -37,8 +37,8 @@ impl Core {
         is_revoked
     }
 
-    pub(super) fn client_in(&mut self, operator: String, connection: Connection, session: u64) {
-        if self.is_turned_away(&connection) {
+    pub(super) fn on_client_connected(&mut self, operator: String, connection: Connection, session: u64) {
+        if self.close_if_revoked(&connection) {
             return;
         }
         let client = connection.peer();
@@ -59,10 +59,10 @@ impl Core {
             info!(%node, "key revoked");
             self.record(Record::Revoked { node });
         }
-        let worker = self.peers.get(&node).map(|peer| &peer.connection);
+        let worker = self.connected.get(&node).map(|peer| &peer.connection);
         let clients = self.clients.values().filter(|connection| connection.peer() == node);
         let connections: Vec<Connection> = worker.into_iter().chain(clients).cloned().collect();
-        self.driver.when_durable(Answer::Reply(Box::new(move || {
+        self.driver.when_durable(DeferredAction::Reply(Box::new(move || {
             for connection in connections {
                 connection.close(CloseCode::Refused, REVOKED);
             }
@@ -73,7 +73,7 @@ impl Core {
 
     /// Removes workers from the list. If any of them is connected, removes none.
     pub(super) fn remove(&mut self, workers: Vec<NodeId>) -> Result<(), String> {
-        if let Some(present) = workers.iter().find(|worker| self.peers.contains_key(worker)) {
+        if let Some(present) = workers.iter().find(|worker| self.connected.contains_key(worker)) {
             let name = self.state().name_of(present);
             return Err(format!(
                 "worker {name} is connected, and only workers that are gone are taken off the list; stop it first"

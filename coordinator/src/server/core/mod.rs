@@ -9,18 +9,18 @@
 mod agreed;
 mod auditing;
 mod durable;
-mod errands;
 mod event;
+mod fetch;
+mod job_definition;
 mod members;
 mod notes;
-mod noting;
 mod orders;
-mod reporting;
+mod requests;
 mod retention;
+mod scheduling;
 mod submission;
 mod takeover;
-mod turns;
-mod work;
+mod worker_log;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,10 +28,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use driver::{Driver, Order, Step};
+use driver::{Driver, DriverStep, Order};
 use record::{
-    ledger::{Enrolment, Record, Topic},
-    setting::Setting,
+    ledger::{Enrolment, NoteTopic, Record},
+    setting::ClusterSetting,
     state::State,
     verdict::Verdict,
 };
@@ -42,42 +42,45 @@ use transport::{CloseCode, Connection};
 use vote::{Abilities, Input, Machine, Output, Rejected};
 use wire::{
     ballot::AuthenticBallot,
-    bundle::Said,
+    bundle::BundleItem,
     digest::Digest,
     identity::NodeId,
+    ids::JobId,
     message::{CoordinatorMessage, Lease},
-    names::JobId,
 };
 
-pub use auditing::Obtained;
-pub use event::{Asked, Event, JobResult, Received, Submission, Taken, Word, WorkerIn};
+pub use auditing::EvidenceFetched;
+pub use event::{
+    AdmittedJob, AdmittedWorker, CoreEvent, CoreRequest, JobResult, Submission, SubmitResult,
+    ValidatedMessage,
+};
+pub use job_definition::JobDefinition;
 pub use takeover::RestoreError;
-pub use work::Work;
 
 use crate::{
     ledger::LedgerError,
     server::{admission::Admission, long_tasks::LongTasks, outcomes::AcceptedOutcomes, witnesses::Witnesses},
 };
-use durable::{Answer, Beside, Journal};
+use durable::{DeferredAction, LedgerLog, RowChanges};
 use retention::Retention;
 use submission::JobRecord;
 
 /// The maximum number of events that are handled before watchers are notified.
-const EVENTS_PER_TURN: usize = 256;
+const EVENTS_PER_ROUND: usize = 256;
 
 /// The timer's delay when no timeout is pending.
-const NO_ALARM: Duration = Duration::from_hours(24);
+const IDLE_TIMEOUT: Duration = Duration::from_hours(24);
 
 /// Owns the vote's state machine for one term.
 pub struct Core {
-    driver: Driver<Machine, Answer, Lease, Beside>,
-    journal: Journal,
+    driver: Driver<Machine, DeferredAction, Lease, RowChanges>,
+    log: LedgerLog,
     /// The enrolled and revoked keys, shared with the connection tasks.
     admission: Arc<Admission>,
     outcomes: Arc<AcceptedOutcomes>,
     witnesses: Arc<Witnesses>,
     long_tasks: Arc<LongTasks>,
-    peers: BTreeMap<NodeId, Peer>,
+    connected: BTreeMap<NodeId, ConnectedWorker>,
     /// Client connections by session number.
     clients: BTreeMap<u64, Connection>,
     /// The jobs that the vote's state machine holds.
@@ -88,16 +91,16 @@ pub struct Core {
     agreed_changes: watch::Sender<()>,
     /// The jobs that have a watcher, or that have new entries since their last progress update.
     watched: BTreeSet<JobId>,
-    events: mpsc::Receiver<Event>,
+    events: mpsc::Receiver<CoreEvent>,
     /// Lets background tasks send their results to the core.
-    sender: mpsc::WeakSender<Event>,
+    sender: mpsc::WeakSender<CoreEvent>,
     started: Instant,
     /// The Unix time of `started`, but never earlier than the ledger's last entry.
     started_ms: u64,
 }
 
 /// A connected worker.
-struct Peer {
+struct ConnectedWorker {
     /// The queue of outgoing messages. They are boxed because a channel allocates 32 slots and is usually
     /// empty.
     outbox: mpsc::Sender<Box<CoordinatorMessage>>,
@@ -119,42 +122,42 @@ impl Core {
     /// # Errors
     /// Fails if entries cannot be committed. No uncommitted entry has been reported to a worker or client.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), Arc<LedgerError>> {
-        let mut batch = Vec::with_capacity(EVENTS_PER_TURN);
-        let mut progress = self.journal.writer.progress();
-        let mut alarm = std::pin::pin!(tokio::time::sleep(NO_ALARM));
+        let mut batch = Vec::with_capacity(EVENTS_PER_ROUND);
+        let mut progress = self.log.writer.progress();
+        let mut timer = std::pin::pin!(tokio::time::sleep(IDLE_TIMEOUT));
         loop {
             // Only move the timer earlier. A spurious wake-up is cheaper than resetting the timer in every
             // round.
-            if let Some(due) = self.due().filter(|due| *due < alarm.deadline()) {
-                alarm.as_mut().reset(due);
+            if let Some(due) = self.next_deadline().filter(|due| *due < timer.deadline()) {
+                timer.as_mut().reset(due);
             }
             tokio::select! {
                 () = stop.cancelled() => break,
                 Ok(()) = progress.changed() => {
                     let progress = progress.borrow_and_update().clone();
-                    self.committed(&progress)?;
+                    self.on_committed(&progress)?;
                 }
-                count = self.events.recv_many(&mut batch, EVENTS_PER_TURN), if self.driver.has_room() => {
+                count = self.events.recv_many(&mut batch, EVENTS_PER_ROUND), if self.driver.has_capacity() => {
                     if count == 0 {
                         break;
                     }
                     for event in batch.drain(..) {
                         self.handle(event);
-                        self.obey();
+                        self.run_steps();
                     }
                 }
-                () = &mut alarm => {
-                    alarm.as_mut().reset(tokio::time::Instant::now() + NO_ALARM);
+                () = &mut timer => {
+                    timer.as_mut().reset(tokio::time::Instant::now() + IDLE_TIMEOUT);
                     self.driver.handle_timeout(self.now_ms());
-                    self.obey();
+                    self.run_steps();
                 }
             }
-            self.tell_watchers();
-            self.write_down();
+            self.notify_watchers();
+            self.flush_entries();
             self.send_orders();
         }
-        self.driver.hurry();
-        self.write_down();
+        self.driver.make_urgent();
+        self.flush_entries();
         Ok(())
     }
 
@@ -164,7 +167,7 @@ impl Core {
     }
 
     /// Returns the deadline of the next timeout.
-    fn due(&self) -> Option<tokio::time::Instant> {
+    fn next_deadline(&self) -> Option<tokio::time::Instant> {
         self.driver.next_timeout_ms().map(|at_ms| self.instant(at_ms))
     }
 
@@ -179,67 +182,67 @@ impl Core {
     }
 
     /// Passes an input to the vote's state machine and executes the outputs.
-    fn tell(&mut self, input: Input) -> Result<(), Rejected> {
+    fn apply_input(&mut self, input: Input) -> Result<(), Rejected> {
         let now_ms = self.now_ms();
-        let result = self.driver.tell(input, now_ms);
-        self.obey();
+        let result = self.driver.handle(input, now_ms);
+        self.run_steps();
         result
     }
 
-    fn handle(&mut self, event: Event) {
+    fn handle(&mut self, event: CoreEvent) {
         match event {
-            Event::WorkerIn(worker) => self.worker_in(worker),
-            Event::WorkerOut { worker, session } => {
-                if self.peers.get(&worker).is_some_and(|peer| peer.session == session) {
-                    self.peers.remove(&worker);
+            CoreEvent::WorkerConnected(worker) => self.on_worker_connected(worker),
+            CoreEvent::WorkerDisconnected { worker, session } => {
+                if self.connected.get(&worker).is_some_and(|peer| peer.session == session) {
+                    self.connected.remove(&worker);
                     info!(worker = %worker.short(), "worker left");
-                    self.tell_or_log(Input::WorkerLost { worker });
+                    self.apply_or_log(Input::WorkerLost { worker });
                 }
             }
-            Event::ClientIn { operator, connection, session } => {
-                self.client_in(operator, connection, session);
+            CoreEvent::ClientConnected { operator, connection, session } => {
+                self.on_client_connected(operator, connection, session);
             }
-            Event::ClientOut { session } => {
+            CoreEvent::ClientDisconnected { session } => {
                 self.clients.remove(&session);
             }
-            Event::Heard { worker, word } => self.heard(worker, word),
-            Event::Fetched { job, index, worker, result } => self.fetched(job, index, worker, result),
-            Event::Obtained(obtained) => self.obtained(obtained),
-            Event::Compared { worker, replica, accepted, place } => {
-                if let Some(text) = place {
+            CoreEvent::FromWorker { worker, report } => self.on_worker_report(worker, report),
+            CoreEvent::Fetched { job, index, worker, result } => self.on_fetched(job, index, worker, result),
+            CoreEvent::EvidenceFetched(obtained) => self.on_evidence_fetched(obtained),
+            CoreEvent::Compared { worker, replica, accepted, difference } => {
+                if let Some(text) = difference {
                     let (job, index) = (replica.job, replica.index);
-                    self.record(Record::Noted { job, index, worker, topic: Topic::Difference, text });
+                    self.record(Record::Noted { job, index, worker, topic: NoteTopic::Difference, text });
                 }
                 self.driver.order(worker, Order::Correct { replica, accepted });
             }
-            Event::Asked(asked) => self.asked(asked),
+            CoreEvent::Request(request) => self.on_request(request),
         }
     }
 
-    fn fetched(&mut self, job: JobId, index: u64, worker: NodeId, result: Result<Digest, String>) {
+    fn on_fetched(&mut self, job: JobId, index: u64, worker: NodeId, result: Result<Digest, String>) {
         match result {
             Ok(digest) => {
                 // The fetch added a reference, although the job may already hold the outcome or may have been
                 // dropped.
-                self.keep_fetched(job, digest);
-                self.tell_or_log(Input::OutcomeHeld { job, index });
+                self.store_fetched(job, digest);
+                self.apply_or_log(Input::OutcomeHeld { job, index });
             }
             Err(reason) => {
                 warn!(worker = %worker.short(), index, %reason, "a worker did not serve its outcome");
-                self.tell_or_log(Input::OutcomeWithheld { job, index, worker });
+                self.apply_or_log(Input::OutcomeWithheld { job, index, worker });
             }
         }
     }
 
-    fn tell_or_log(&mut self, input: Input) {
-        if let Err(rejected) = self.tell(input) {
+    fn apply_or_log(&mut self, input: Input) {
+        if let Err(rejected) = self.apply_input(input) {
             debug!(%rejected, "rejected");
         }
     }
 
-    fn worker_in(&mut self, worker_in: WorkerIn) {
-        let WorkerIn { worker, operator, introduction, outbox, connection, session } = worker_in;
-        if self.is_turned_away(&connection) {
+    fn on_worker_connected(&mut self, worker_in: AdmittedWorker) {
+        let AdmittedWorker { worker, operator, introduction, outbox, connection, session } = worker_in;
+        if self.close_if_revoked(&connection) {
             return;
         }
         let engines = introduction.engines.clone();
@@ -252,13 +255,20 @@ impl Core {
             self.record(Record::Enrolled(enrolment));
         }
         let memory_bytes = introduction.memory_bytes;
-        let peer =
-            Peer { outbox, connection, session, rejected: 0, bundles: 0, memory_bytes, is_leaving: false };
-        if let Some(before) = self.peers.insert(worker, peer) {
-            before.connection.close(CloseCode::Finished, "the same worker has connected again");
+        let peer = ConnectedWorker {
+            outbox,
+            connection,
+            session,
+            rejected: 0,
+            bundles: 0,
+            memory_bytes,
+            is_leaving: false,
+        };
+        if let Some(previous) = self.connected.insert(worker, peer) {
+            previous.connection.close(CloseCode::Finished, "the same worker has connected again");
         }
-        self.apply_setting(&Setting::Drained(worker));
-        self.tell_or_log(Input::WorkerJoined {
+        self.apply_setting(&ClusterSetting::Drained(worker));
+        self.apply_or_log(Input::WorkerJoined {
             worker,
             operator,
             engines,
@@ -268,75 +278,75 @@ impl Core {
         });
     }
 
-    fn heard(&mut self, worker: NodeId, word: Word) {
-        let said = match word {
-            Word::Cast(said) => {
-                if let Some(peer) = self.peers.get_mut(&worker) {
+    fn on_worker_report(&mut self, worker: NodeId, report: ValidatedMessage) {
+        let said = match report {
+            ValidatedMessage::Cast(said) => {
+                if let Some(peer) = self.connected.get_mut(&worker) {
                     peer.bundles += 1;
                 }
-                return said.into_iter().for_each(|said| self.cast(worker, said));
+                return said.into_iter().for_each(|said| self.on_ballot(worker, said));
             }
-            Word::Failed { replica, reason } => {
+            ValidatedMessage::Failed { replica, reason } => {
                 let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone() };
                 self.note_failure(worker, &replica, &reason);
-                self.tell(failed).inspect(|()| {
+                self.apply_input(failed).inspect(|()| {
                     let (worker, index) = (worker.short(), replica.index);
                     warn!(%worker, index, %reason, "a worker cannot run a replica");
                 })
             }
-            Word::Heartbeat { under_way, draining, stderr } => {
+            ValidatedMessage::Heartbeat { in_progress, draining, stderr } => {
                 if draining {
-                    self.worker_is_leaving(worker);
+                    self.on_worker_leaving(worker);
                 }
                 for run in stderr {
                     self.hold_stderr(worker, run);
                 }
-                self.tell(Input::Heartbeat { worker, under_way })
+                self.apply_input(Input::Heartbeat { worker, in_progress })
             }
-            Word::Corrected { replica, digest } => {
-                self.tell(Input::CorrectionAcknowledged { worker, replica, digest })
+            ValidatedMessage::Corrected { replica, digest } => {
+                self.apply_input(Input::CorrectionAcknowledged { worker, replica, digest })
             }
         };
-        self.note_if_rejected(worker, said);
+        self.count_if_rejected(worker, said);
     }
 
-    fn note_if_rejected(&mut self, worker: NodeId, said: Result<(), Rejected>) {
+    fn count_if_rejected(&mut self, worker: NodeId, said: Result<(), Rejected>) {
         if let Err(rejected) = said {
             debug!(worker = %worker.short(), %rejected, "rejected");
-            self.note_rejection(worker, &rejected.to_string());
+            self.count_rejection(worker, &rejected.to_string());
         }
     }
 
     /// Counts a ballot. Its inline outcome is retained only if the ballot counts, so a worker can make the
     /// coordinator hold at most one short outcome per leased replica.
-    fn cast(&mut self, worker: NodeId, said: Said<AuthenticBallot>) {
-        let Said { ballot, outcome, compute_us } = said;
+    fn on_ballot(&mut self, worker: NodeId, said: BundleItem<AuthenticBallot>) {
+        let BundleItem { ballot, outcome, compute_us } = said;
         let (replica, digest) = (ballot.ballot().replica, ballot.ballot().digest);
         let input = Input::BallotCast { ballot, outcome_held: outcome.is_some(), compute_us };
         let now_ms = self.now_ms();
-        if let Err(rejected) = self.driver.tell(input, now_ms) {
-            return self.note_if_rejected(worker, Err(rejected));
+        if let Err(rejected) = self.driver.handle(input, now_ms) {
+            return self.count_if_rejected(worker, Err(rejected));
         }
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
         if let (Some(bytes), Some(tally), Some(record)) = (outcome, tally, self.jobs.get_mut(&replica.job)) {
             let counted = tally.ballots().get(&worker).map(|cast| cast.ballot.ballot().digest);
             // Skip an outcome that is already stored for an earlier ballot or another task.
-            if counted == Some(digest) && !record.kept.contains(&digest) {
+            if counted == Some(digest) && !record.stored.contains(&digest) {
                 record.inline.entry(replica.index).or_default().insert(digest, bytes);
             }
             if tally.decision().is_some_and(|decision| decision.accepted == digest) {
-                self.keep_inline(replica.job, replica.index, digest);
+                self.store_inline(replica.job, replica.index, digest);
             }
         }
-        self.obey();
+        self.run_steps();
     }
 
     /// Executes all pending steps of the driver.
-    fn obey(&mut self) {
+    fn run_steps(&mut self) {
         while let Some(step) = self.driver.next_step() {
             match step {
-                Step::Output(output) => self.execute(output),
-                Step::Answer(answer) => self.answer(answer),
+                DriverStep::Output(output) => self.execute(output),
+                DriverStep::Deferred(answer) => self.run_deferred(answer),
             }
         }
     }
@@ -368,20 +378,22 @@ impl Core {
             }
             Output::Announce { job, index, verdict } => self.announce(job, index, &verdict),
             Output::Fetch { worker, job, index, digest } => self.fetch(worker, job, index, digest),
-            Output::Obtain { job, index, order, witness } => self.obtain(job, index, order, witness),
+            Output::FetchEvidence { job, index, order, witness } => {
+                self.fetch_evidence(job, index, order, witness)
+            }
             Output::Correct { worker, replica, accepted } => self.compare(worker, replica, accepted),
-            Output::Note { worker, liveness } => self.note(worker, liveness),
-            Output::Quarantine { worker, engine, reason } => self.note_quarantine(worker, engine, &reason),
-            Output::Readmit { worker, engine } => self.note_readmission(worker, engine),
+            Output::LivenessChanged { worker, liveness } => self.log_liveness(worker, liveness),
+            Output::Quarantine { worker, engine, reason } => self.log_quarantine(worker, engine, &reason),
+            Output::Readmit { worker, engine } => self.log_readmission(worker, engine),
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
-                self.give_result(job);
+                self.deliver_result(job);
                 if let Some(record) = self.jobs.get_mut(&job) {
                     record.inline.clear();
                     record.work = None;
                 }
                 self.long_tasks.release_all(job);
-                self.make_room();
+                self.evict_if_full();
                 self.drop_old_jobs();
             }
         }
@@ -390,13 +402,13 @@ impl Core {
     fn announce(&mut self, job: JobId, index: u64, verdict: &Verdict) {
         debug!(%job, index, ?verdict, "decided");
         self.long_tasks.release(job, index);
-        self.forget_witnesses(job, index);
+        self.drop_witnesses(job, index);
     }
 
     /// Publishes the progress of watched jobs. An update is published only when it is durable, so clients see
     /// committed progress even while the disk is stalled.
-    fn tell_watchers(&mut self) {
-        let mut news = Vec::new();
+    fn notify_watchers(&mut self) {
+        let mut updates = Vec::new();
         let mut watched = std::mem::take(&mut self.watched);
         watched.retain(|job| {
             let progress = self.progress(*job);
@@ -405,21 +417,21 @@ impl Core {
                 && record.progress_queued.as_ref() != Some(&progress)
             {
                 record.progress_queued = Some(progress.clone());
-                news.push((*job, progress));
+                updates.push((*job, progress));
             }
             record.progress.receiver_count() > 0
         });
         self.watched = watched;
-        for (job, progress) in news {
+        for (job, progress) in updates {
             let is_over = progress.state.is_over();
-            let answer = Answer::Progress(job, Box::new(progress));
+            let answer = DeferredAction::Progress(job, Box::new(progress));
             if is_over {
                 self.driver.when_durable(answer);
-                self.give_result(job);
+                self.deliver_result(job);
             } else {
-                self.driver.when_durable_by_itself(answer);
+                self.driver.when_durable_lazily(answer);
             }
         }
-        self.obey();
+        self.run_steps();
     }
 }

@@ -2,13 +2,13 @@
 //! of failed runs. They are ledger entries, so they survive a restart.
 
 use record::{
-    ledger::{Decided, Record, Topic},
+    ledger::{Decided, NoteTopic, Record},
     state::NOTES_MAX,
     verdict::Verdict,
 };
 use wire::{
-    ballot::ReplicaId, formula::Formula, identity::NodeId, limits::REFUSED_RUNS_NAMED_MAX,
-    message::RunStderr, names::JobId,
+    ballot::ReplicaId, formula::Formula, identity::NodeId, ids::JobId, limits::REFUSED_RUNS_NAMED_MAX,
+    message::RunStderr,
 };
 
 use super::Core;
@@ -33,7 +33,7 @@ impl Core {
         if record.notes.failures.len() < NOTES_MAX && !record.notes.failures.contains_key(&index) {
             let name = self.state().name_of(&worker);
             let text = format!("{name} failed by {formula}: {reason}");
-            self.record(Record::Noted { job, index, worker, topic: Topic::Failure, text });
+            self.record(Record::Noted { job, index, worker, topic: NoteTopic::Failure, text });
         }
     }
 
@@ -72,8 +72,10 @@ impl Core {
         };
         for (run, text) in runs {
             // Only queue the note, because the verdict must reach the log first.
-            self.driver
-                .record(Record::Noted { job, index, worker, topic: Topic::Stderr(run), text }, self.now_ms());
+            self.driver.record(
+                Record::Noted { job, index, worker, topic: NoteTopic::Stderr(run), text },
+                self.now_ms(),
+            );
         }
     }
 }

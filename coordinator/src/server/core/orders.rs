@@ -12,9 +12,9 @@ use wire::{
     message::{CoordinatorMessage, Lease},
 };
 
-use super::{Core, Peer};
+use super::{ConnectedWorker, Core};
 
-struct Connected<'c>(&'c BTreeMap<NodeId, Peer>);
+struct Connected<'c>(&'c BTreeMap<NodeId, ConnectedWorker>);
 
 impl Peers<Lease> for Connected<'_> {
     /// A full queue means that the worker has stopped reading. Its connection is closed, and its leases go to
@@ -39,7 +39,7 @@ impl Core {
     /// Queues the orders that are due on the workers' connections.
     pub(super) fn send_orders(&mut self) {
         let now_ms = self.now_ms();
-        while self.driver.send_next(&mut Connected(&self.peers), now_ms) {}
+        while self.driver.send_next(&mut Connected(&self.connected), now_ms) {}
     }
 
     pub(super) fn lease(&mut self, worker: NodeId, mut lease: Lease) {
@@ -62,7 +62,7 @@ fn frames(orders: Orders<Lease>) -> Vec<CoordinatorMessage> {
     let Orders { mut leases, cancels, counted, corrections } = orders;
     let mut messages = Vec::new();
     while !leases.is_empty() {
-        let rest = leases.split_off(fitting(&leases));
+        let rest = leases.split_off(leases_per_frame(&leases));
         messages.push(CoordinatorMessage::Lease(mem::replace(&mut leases, rest)));
     }
     for replicas in cancels.chunks(FRAME_ITEMS_MAX) {
@@ -77,7 +77,7 @@ fn frames(orders: Orders<Lease>) -> Vec<CoordinatorMessage> {
 }
 
 /// Returns how many leases from the start of the slice fit into one frame, but at least one.
-fn fitting(leases: &[Lease]) -> usize {
+fn leases_per_frame(leases: &[Lease]) -> usize {
     let mut bytes = 0;
     let fits = |lease: &&Lease| {
         bytes += lease.task.as_ref().map_or(0, Vec::len);

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use record::ledger::Record;
 use tracing::info;
-use wire::{identity::NodeId, names::JobId, status::ResultsRoom};
+use wire::{identity::NodeId, ids::JobId, status::ResultsUsage};
 
-use super::{Answer, Core};
+use super::{Core, DeferredAction};
 use crate::{
     ledger::{Applied, JobRows, LedgerError, StoredValue},
     server::{outcomes::AcceptedOutcomes, queries},
@@ -23,7 +23,7 @@ pub(super) struct Retention {
     values: BTreeMap<u64, (JobId, StoredValue)>,
     short_bytes: u64,
     /// Values whose removal is not committed yet.
-    leaving: BTreeMap<JobId, StoredValue>,
+    pending_removal: BTreeMap<JobId, StoredValue>,
     /// Jobs whose value an old version removed without an entry.
     pub(super) missing: BTreeSet<JobId>,
 }
@@ -40,8 +40,8 @@ impl Retention {
         rows: &JobRows,
         outcomes: &AcceptedOutcomes,
     ) -> Result<(), LedgerError> {
-        let files = outcomes.left_behind();
-        for (position, id) in queries::kept_results(&applied.state) {
+        let files = outcomes.on_disk();
+        for (position, id) in queries::stored_results(&applied.state) {
             if let Some(mut value) = applied.stored_value(id, rows, &files)? {
                 value.long.retain(|digest| outcomes.adopt_unread(*digest));
                 self.add(position, id, value);
@@ -78,7 +78,7 @@ impl Core {
         };
         if job.state() == wire::status::JobState::Abandoned {
             self.abandoned_task_counts.insert(id, job.task_count());
-            self.journal.writer.reader().note_task_count(id, job.task_count());
+            self.log.writer.reader().note_task_count(id, job.task_count());
         }
         if !job.is_question() {
             self.retention.add(
@@ -101,26 +101,26 @@ impl Core {
             }
             let position = self.end_position(id);
             if let Some((_, value)) = position.and_then(|position| self.retention.values.get_mut(&position)) {
-                value.long.extend(self.outcomes.keep_long_of(id, record.kept));
+                value.long.extend(self.outcomes.retain_only_long(id, record.stored));
                 continue;
             }
             if position.is_none() {
                 self.abandoned_task_counts.remove(&id);
             }
-            for digest in &record.kept {
+            for digest in &record.stored {
                 self.outcomes.remove(digest, Some(id));
             }
-            self.driver.beside().forget.push(id);
+            self.driver.extra_data().forget.push(id);
         }
     }
 
     /// Removes the value of a job at the request of its submitter or the operator.
     pub(super) fn forget(&mut self, id: JobId, by: NodeId, is_owner: bool) -> Result<(), String> {
-        self.check_may(id, (!is_owner).then_some(by), "remove its result")?;
+        self.check_permission(id, (!is_owner).then_some(by), "remove its result")?;
         let job = self.state().job(id).filter(|job| job.end.is_some());
         let job =
             job.ok_or_else(|| format!("job {id} is still running; `coordinator abandon {id}` stops it"))?;
-        if let Some(why) = queries::why_removed(job, self.retention.missing.contains(&id)) {
+        if let Some(why) = queries::removal_reason(job, self.retention.missing.contains(&id)) {
             return Err(format!("job {id} has no value any more: {why}"));
         }
         self.remove_value(id, Some(by));
@@ -132,26 +132,29 @@ impl Core {
         let value = self.end_position(job).and_then(|position| self.retention.values.remove(&position));
         let value = value.map(|(_, value)| value).unwrap_or_default();
         self.retention.short_bytes -= value.short_bytes;
-        self.retention.leaving.insert(job, value);
-        self.driver.beside().forget.push(job);
+        self.retention.pending_removal.insert(job, value);
+        self.driver.extra_data().forget.push(job);
         self.record(Record::Forgotten { job, by });
-        self.driver.when_durable_by_itself(Answer::Removed(job));
+        self.driver.when_durable_lazily(DeferredAction::Removed(job));
     }
 
     /// Deletes a job's outcomes after their removal is committed.
-    pub(super) fn removed(&mut self, job: JobId) {
-        let kept = self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.kept)).unwrap_or_default();
-        for digest in kept.into_iter().chain(self.retention.leaving.remove(&job).unwrap_or_default().long) {
+    pub(super) fn on_removal_committed(&mut self, job: JobId) {
+        let digests =
+            self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.stored)).unwrap_or_default();
+        for digest in
+            digests.into_iter().chain(self.retention.pending_removal.remove(&job).unwrap_or_default().long)
+        {
             self.outcomes.remove(&digest, Some(job));
         }
-        self.make_room();
+        self.evict_if_full();
     }
 
     /// Evicts the oldest value if the total exceeds the storage limit. The newest value is never evicted.
-    pub(super) fn make_room(&mut self) {
-        if self.retention.leaving.is_empty()
+    pub(super) fn evict_if_full(&mut self) {
+        if self.retention.pending_removal.is_empty()
             && self.retention.values.len() > 1
-            && let ResultsRoom { held_bytes, keep_bytes, .. } = self.room()
+            && let ResultsUsage { held_bytes, keep_bytes, .. } = self.storage_usage()
             && held_bytes > keep_bytes
             && let Some((oldest, _)) = self.retention.values.values().next()
         {
@@ -159,8 +162,8 @@ impl Core {
         }
     }
 
-    pub(super) fn room(&self) -> ResultsRoom {
-        queries::room(
+    pub(super) fn storage_usage(&self) -> ResultsUsage {
+        queries::storage_usage(
             self.state(),
             self.retention.short_bytes + self.outcomes.long_bytes(),
             self.retention.keep_bytes,

@@ -10,22 +10,22 @@ use vote::Input;
 use wire::{
     digest::Digest,
     identity::NodeId,
+    ids::JobId,
     limits::{JOB_FILES_HELD_BYTES_MAX, JOBS_OPEN_MAX},
-    names::JobId,
     status::JobProgress,
 };
 
 use super::{
-    Answer, Core, JobResult, Submission,
-    event::{Received, Taken},
-    turns::submitter,
-    work::{PlannedTasks, Work},
+    Core, DeferredAction, JobResult, Submission,
+    event::{AdmittedJob, SubmitResult},
+    job_definition::{JobDefinition, PlannedTasks},
+    scheduling::submitter,
 };
 
 /// The core's data for one job.
 pub(super) struct JobRecord {
     /// The job's text and plan. `None` once the job is finished.
-    pub(super) work: Option<Work>,
+    pub(super) work: Option<JobDefinition>,
     pub(super) progress: watch::Sender<JobProgress>,
     /// The last progress that was published or is waiting for its commit.
     pub(super) progress_queued: Option<JobProgress>,
@@ -34,22 +34,22 @@ pub(super) struct JobRecord {
     /// The standard error of failed runs in undecided tasks, by task, worker and run.
     pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
     /// The digests of the stored outcomes, both accepted and audited ones.
-    pub(super) kept: BTreeSet<Digest>,
+    pub(super) stored: BTreeSet<Digest>,
     /// The total size of the stored outcomes that are rows of the ledger.
     pub(super) short_bytes: u64,
     /// The outcome digest and prover of each fetched witness, by task index.
     pub(super) witnesses: BTreeMap<u64, Vec<(Digest, NodeId)>>,
     /// The entries of a small job up to its end, cached so that its result needs no disk read.
-    pub(super) past: Option<Vec<Entry>>,
+    pub(super) entries: Option<Vec<Entry>>,
     /// Receives the result as soon as the job is finished.
-    pub(super) follower: Option<oneshot::Sender<Box<JobResult>>>,
+    pub(super) result_sender: Option<oneshot::Sender<Box<JobResult>>>,
 }
 
 impl Core {
-    pub(super) fn submit(&mut self, submission: Submission, follow: bool) -> Result<Received, String> {
+    pub(super) fn submit(&mut self, submission: Submission, follow: bool) -> Result<SubmitResult, String> {
         let job = submission.submitted.job;
         if self.state().job(job).is_some() {
-            return Ok(Received::Again(job));
+            return Ok(SubmitResult::Duplicate(job));
         }
         let open = self.driver.machine().open_jobs();
         if open >= JOBS_OPEN_MAX {
@@ -57,12 +57,12 @@ impl Core {
                 "{open} jobs are open, which is the limit; wait for one to end, or abandon one"
             ));
         }
-        let more = submission.file.as_ref().map_or(0, |file| file.len());
+        let added = submission.file.as_ref().map_or(0, |file| file.len());
         let files = self.jobs.values().filter_map(|record| Some(record.work.as_ref()?.file.as_ref()?.len()));
-        let held: usize = if more == 0 { 0 } else { files.sum() };
-        if held + more > JOB_FILES_HELD_BYTES_MAX {
+        let held: usize = if added == 0 { 0 } else { files.sum() };
+        if held + added > JOB_FILES_HELD_BYTES_MAX {
             return Err(format!(
-                "the expression files of the open jobs have {held} bytes and yours has {more}, over the limit of \
+                "the expression files of the open jobs have {held} bytes and yours has {added}, over the limit of \
                  {JOB_FILES_HELD_BYTES_MAX}; wait for one of these jobs to end, or abandon one"
             ));
         }
@@ -70,54 +70,56 @@ impl Core {
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = job::is_question(&submitted.text);
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
-        let work = Work { submitted: submitted.clone(), file, plan, priority: spec.priority };
+        let work = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
         let tasks = Box::new(PlannedTasks::new(&work, submitter(self.state(), submitted.submitter, user)));
         let mut record = JobRecord::new(Some(work));
         let progress = record.progress.subscribe();
-        let (follower, result) = oneshot::channel();
-        let (durably, is_durable) = oneshot::channel();
+        let (result_sender, result) = oneshot::channel();
+        let (durable_sender, is_durable) = oneshot::channel();
         if follow {
-            record.past = few_tasks.then(Vec::new);
-            record.follower = Some(follower);
+            record.entries = few_tasks.then(Vec::new);
+            record.result_sender = Some(result_sender);
         }
         self.jobs.insert(job, record);
         self.watched.insert(job);
-        if let Err(rejected) = self.tell(Input::JobSubmitted { submitted: Box::new(submitted), tasks }) {
+        if let Err(rejected) = self.apply_input(Input::JobSubmitted { submitted: Box::new(submitted), tasks })
+        {
             self.jobs.remove(&job);
             return Err(rejected.to_string());
         }
         // The submitter may have disconnected.
-        self.driver
-            .when_durable_by_itself(Answer::Reply(Box::new(move || durably.send(()).unwrap_or_default())));
-        Ok(Received::New(Taken { job, is_question, is_durable, progress, result }))
+        self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(move || {
+            durable_sender.send(()).unwrap_or_default()
+        })));
+        Ok(SubmitResult::New(AdmittedJob { job, is_question, is_durable, progress, result }))
     }
 
     /// Passes the result of a finished job to the submitter's connection task, which sends it once the end is
     /// committed.
-    pub(super) fn give_result(&mut self, job: JobId) {
+    pub(super) fn deliver_result(&mut self, job: JobId) {
         let Some(record) = self.jobs.get_mut(&job) else { return };
-        let past = record.past.take();
-        let Some(follower) = record.follower.take() else { return };
-        if let (Some(work), Some(context)) = (record.work.clone(), self.past(job)) {
+        let entries = record.entries.take();
+        let Some(result_sender) = record.result_sender.take() else { return };
+        if let (Some(work), Some(context)) = (record.work.clone(), self.report_context(job)) {
             // The submitter may have disconnected.
-            let _ = follower.send(Box::new(JobResult { work, context, entries: past }));
+            let _ = result_sender.send(Box::new(JobResult { work, context, entries }));
         }
     }
 }
 
 impl JobRecord {
-    pub(super) fn new(work: Option<Work>) -> Self {
+    pub(super) fn new(work: Option<JobDefinition>) -> Self {
         Self {
             work,
             progress: watch::Sender::new(JobProgress::starting()),
             progress_queued: None,
             inline: BTreeMap::new(),
             stderr: BTreeMap::new(),
-            kept: BTreeSet::new(),
+            stored: BTreeSet::new(),
             short_bytes: 0,
             witnesses: BTreeMap::new(),
-            past: None,
-            follower: None,
+            entries: None,
+            result_sender: None,
         }
     }
 }

@@ -8,23 +8,23 @@ use std::{
 };
 
 use driver::Driver;
-use record::{ledger::may_follow, state::Votes};
+use record::{ledger::may_follow, state::JobVotes};
 use tokio::sync::mpsc;
 use tracing::info;
 use vote::{Machine, Takeover, TakeoverError, Tasks};
-use wire::names::JobId;
+use wire::ids::JobId;
 
 use super::{
-    Core, Event,
-    durable::Journal,
+    Core, CoreEvent,
+    durable::LedgerLog,
+    job_definition::{JobDefinition, PlannedTasks},
     retention::Retention,
+    scheduling::submitter,
     submission::JobRecord,
-    turns::submitter,
-    work::{PlannedTasks, Work},
 };
 use crate::{
-    ledger::{Applied, Committer, JobRows, LedgerError, Reader, ShortOutcome, unix_now_ms},
-    server::{Behaviour, Shared, outcomes::AcceptedOutcomes},
+    ledger::{Applied, Committer, JobRows, LedgerError, LedgerReader, ShortOutcome, unix_now_ms},
+    server::{ServerContext, ServerOptions, outcomes::AcceptedOutcomes},
 };
 
 /// Why a coordinator cannot resume from its ledger.
@@ -41,27 +41,27 @@ pub enum RestoreError {
 impl Core {
     /// `seed` is the secret seed of the RNG that assigns replicas to workers.
     pub(in crate::server) fn take_over(
-        behaviour: Behaviour,
+        options: ServerOptions,
         seed: [u8; 32],
         log: Box<dyn Committer>,
-        shared: &Shared,
-        events: mpsc::Receiver<Event>,
+        shared: &ServerContext,
+        events: mpsc::Receiver<CoreEvent>,
     ) -> Result<Self, RestoreError> {
         let (applied, rows) = (shared.ledger.applied()?, shared.ledger.job_rows()?);
         let (last_ms, now_ms) = (shared.ledger.head()?.head.at_ms, unix_now_ms());
         shared.admission.set_members((**applied.state.members()).clone());
         let mut core = Self {
-            driver: Driver::new(Machine::new(behaviour.vote, seed)),
-            journal: Journal::new(log),
+            driver: Driver::new(Machine::new(options.vote, seed)),
+            log: LedgerLog::new(log),
             admission: Arc::clone(&shared.admission),
             outcomes: Arc::clone(&shared.outcomes),
             witnesses: Arc::clone(&shared.witnesses),
             long_tasks: Arc::clone(&shared.long_tasks),
-            peers: BTreeMap::new(),
+            connected: BTreeMap::new(),
             clients: BTreeMap::new(),
             jobs: BTreeMap::new(),
             abandoned_task_counts: BTreeMap::new(),
-            retention: Retention::new(behaviour.keep_bytes),
+            retention: Retention::new(options.keep_bytes),
             agreed_changes: shared.agreed.clone(),
             watched: BTreeSet::new(),
             events,
@@ -71,63 +71,63 @@ impl Core {
         };
         let takeover = core.read_jobs(applied, &shared.ledger, &rows)?;
         core.driver.take_over(takeover, core.now_ms());
-        core.outcomes.remove_strays();
+        core.outcomes.remove_orphans();
         shared.ledger.files().retain(core.state().files());
         if core.driver.machine().open_jobs() > 0 {
             info!(jobs = core.driver.machine().open_jobs(), "resuming the unfinished jobs");
         }
-        core.obey();
-        core.heed_agreed();
+        core.run_steps();
+        core.on_agreed_committed();
         core.restore_settings();
         core.abandon_orphaned_questions();
         core.watched.extend(core.jobs.keys());
-        core.tell_watchers();
-        core.write_down();
+        core.notify_watchers();
+        core.flush_entries();
         Ok(core)
     }
 
     fn read_jobs(
         &mut self,
         applied: Applied,
-        ledger: &Reader,
+        ledger: &LedgerReader,
         rows: &JobRows,
     ) -> Result<Takeover, RestoreError> {
-        let (mut plans, mut unheld) = (BTreeMap::<JobId, Box<dyn Tasks>>::new(), BTreeSet::new());
+        let (mut plans, mut missing) = (BTreeMap::<JobId, Box<dyn Tasks>>::new(), BTreeSet::new());
         for (id, job) in applied.state.jobs() {
             if job.end.is_some() && job.task_count().is_none() {
                 self.abandoned_task_counts.insert(id, ledger.task_count(&applied.state, id));
             }
             let Some(votes) = &job.votes else { continue };
             let mut record =
-                JobRecord::new(if job.end.is_none() { Work::recalled(id, ledger)? } else { None });
+                JobRecord::new(if job.end.is_none() { JobDefinition::load(id, ledger)? } else { None });
             if let Some(work) = &record.work {
                 plans.insert(
                     id,
                     Box::new(PlannedTasks::new(work, submitter(&applied.state, job.submitter, 0))),
                 );
                 record.short_bytes = rows.short_outcomes_bytes(id)?;
-                if work.plan.after(work.plan.tasks().saturating_sub(1)) > 0 {
+                if work.plan.prerequisites(work.plan.tasks().saturating_sub(1)) > 0 {
                     // Later tasks fetch the outcomes of earlier ones by digest.
                     for outcome in ledger.short_outcomes(id)? {
                         let outcome = outcome?;
-                        record.kept.insert(outcome.digest);
+                        record.stored.insert(outcome.digest);
                         self.outcomes.restore(outcome);
                     }
                 }
                 for (digest, positions) in applied.outcomes_outside(id) {
                     if self.outcomes.adopt(*digest) {
-                        record.kept.insert(*digest);
+                        record.stored.insert(*digest);
                     } else {
-                        unheld.extend(positions);
+                        missing.extend(positions);
                     }
                 }
             }
-            offer_to_dissenters(id, votes, &mut record, rows, &self.outcomes)?;
+            restore_for_dissenters(id, votes, &mut record, rows, &self.outcomes)?;
             self.jobs.insert(id, record);
         }
         self.retention.restore(&applied, rows, &self.outcomes)?;
         let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());
-        Takeover::read(applied.state, &unheld, plan, |position| match rows.entry(position) {
+        Takeover::read(applied.state, &missing, plan, |position| match rows.entry(position) {
             // Only finished jobs are archived, and their dissenters can wait for the next leader.
             Err(LedgerError::ArchiveMissing { .. }) => Ok(None),
             entry => Ok(Some(entry?)),
@@ -137,16 +137,16 @@ impl Core {
 
 /// Indexes in memory the outcome rows that uncorrected dissenters still need, because a dissenter fetches the
 /// accepted outcome by digest alone.
-fn offer_to_dissenters(
+fn restore_for_dissenters(
     job: JobId,
-    votes: &Votes,
+    votes: &JobVotes,
     record: &mut JobRecord,
     rows: &JobRows,
     outcomes: &AcceptedOutcomes,
 ) -> Result<(), LedgerError> {
     for digest in votes.recent.values().filter_map(|task| task.uncorrected().next().and(task.accepted)) {
         if let Some(bytes) = rows.short_outcome(job, digest)?
-            && record.kept.insert(digest)
+            && record.stored.insert(digest)
         {
             outcomes.restore(ShortOutcome { job, digest, bytes });
         }

@@ -22,10 +22,10 @@ use record::{
 use serde::Serialize;
 use wire::{ballot::SignedBallot, status::JobState};
 
-pub use self::undecided::{Parted, Side};
+pub use self::undecided::{AxisSplit, SplitSide};
 use self::{
     sums::ReportSums,
-    tasks::{PastTask, Strays, Window},
+    tasks::{FinishedTask, TaskWindow, UnmatchedEvents},
 };
 
 /// Up to this number of tasks, the report is indented for reading.
@@ -49,13 +49,13 @@ pub struct Reporter {
 
 /// A piece of JSON output with a known length.
 #[derive(Debug)]
-pub enum Part {
+pub enum ReportPart {
     Bytes(Vec<u8>),
     /// A rewound file and its length.
     File(File, u64),
 }
 
-impl Part {
+impl ReportPart {
     #[must_use]
     pub fn length_bytes(&self) -> u64 {
         match self {
@@ -70,9 +70,9 @@ pub struct WrittenReport {
     /// A copy of a long report with only the first few verdicts, as JSON. `None` if the report is short.
     pub brief: Option<Vec<u8>>,
     /// The report, as JSON.
-    pub report: Vec<Part>,
+    pub report: Vec<ReportPart>,
     /// The signed ballots, as JSON. Empty if the job has too many tasks.
-    pub ballots: Vec<Part>,
+    pub ballots: Vec<ReportPart>,
 }
 
 /// The signed ballots of one task, in the format of `ballots.json`.
@@ -88,7 +88,7 @@ pub struct TaskBallots {
 }
 
 impl TaskBallots {
-    fn of(task: PastTask) -> Self {
+    fn of(task: FinishedTask) -> Self {
         let certificate = task.decided.certificate();
         let is_certified = certificate.is_some();
         let others = task.ballots.into_values().filter(|(_, late)| *late || !is_certified);
@@ -106,7 +106,7 @@ impl TaskBallots {
 pub struct ReportDraft {
     /// Whether the job was still running when the draft began.
     is_early: bool,
-    window: Window,
+    window: TaskWindow,
     sums: ReportSums,
     verdicts: JsonList<TaskReport>,
     first: FirstVerdicts,
@@ -120,7 +120,7 @@ impl Reporter {
         let tasks = self.plan.tasks();
         Ok(ReportDraft {
             is_early: self.context.state == JobState::Running,
-            window: Window::default(),
+            window: TaskWindow::default(),
             sums: ReportSums::default(),
             verdicts: JsonList::new(tasks)?,
             first: FirstVerdicts::default(),
@@ -133,7 +133,7 @@ impl Reporter {
     /// # Errors
     /// As [`Reporter::begin`].
     pub fn add(&self, draft: &mut ReportDraft, entry: Entry) -> io::Result<()> {
-        draft.window.take(entry).map_or(Ok(()), |task| self.add_task(draft, task))
+        draft.window.push(entry).map_or(Ok(()), |task| self.add_task(draft, task))
     }
 
     /// Completes a draft that has all entries. `add_all` must add all entries to a new draft. It is called if
@@ -148,22 +148,22 @@ impl Reporter {
         mut add_all: impl FnMut(&mut ReportDraft) -> io::Result<()>,
     ) -> io::Result<WrittenReport> {
         let ReportContext { removed, state, outcomes, .. } = &self.context;
-        let has_news = removed.is_some()
+        let is_outdated = removed.is_some()
             || matches!(state, JobState::Incomplete | JobState::Abandoned)
-            || !outcomes.partings.is_empty();
-        let mut pass = |strays| {
-            let mut draft = ReportDraft { window: Window::knowing(strays), ..self.begin()? };
+            || !outcomes.differences.is_empty();
+        let mut pass = |unmatched| {
+            let mut draft = ReportDraft { window: TaskWindow::with_known(unmatched), ..self.begin()? };
             add_all(&mut draft)?;
             self.complete(draft)
         };
-        let (written, strays) = match draft.filter(|draft| !(draft.is_early && has_news)) {
+        let (written, unmatched) = match draft.filter(|draft| !(draft.is_early && is_outdated)) {
             Some(draft) => self.complete(draft)?,
-            None => pass(Strays::new())?,
+            None => pass(UnmatchedEvents::new())?,
         };
-        Ok(if strays.is_empty() { written } else { pass(strays)?.0 })
+        Ok(if unmatched.is_empty() { written } else { pass(unmatched)?.0 })
     }
 
-    fn complete(&self, mut draft: ReportDraft) -> io::Result<(WrittenReport, Strays)> {
+    fn complete(&self, mut draft: ReportDraft) -> io::Result<(WrittenReport, UnmatchedEvents)> {
         while let Some(task) = draft.window.pop() {
             self.add_task(&mut draft, task)?;
         }
@@ -175,10 +175,10 @@ impl Reporter {
             report: verdicts.finish_report(report)?,
             ballots: ballots.map(JsonList::finish).transpose()?.unwrap_or_default(),
         };
-        Ok((written, window.into_strays()))
+        Ok((written, window.into_unmatched()))
     }
 
-    fn add_task(&self, draft: &mut ReportDraft, task: PastTask) -> io::Result<()> {
+    fn add_task(&self, draft: &mut ReportDraft, task: FinishedTask) -> io::Result<()> {
         draft.sums.add(self, &task);
         let reason = match &task.decided.verdict {
             Verdict::Accepted(_) if self.context.outcomes.lost.contains(task.decided.index) => {
@@ -189,7 +189,7 @@ impl Reporter {
             Verdict::Undecided => Some(self.why_undecided(&task)),
         };
         let verdict = self.task_report(&task, reason, draft.ballots.is_some());
-        draft.first.look_at(&verdict);
+        draft.first.offer(&verdict);
         draft.verdicts.push(verdict)?;
         draft.ballots.as_mut().map_or(Ok(()), |ballots| ballots.push(TaskBallots::of(task)))
     }
@@ -203,7 +203,7 @@ struct FirstVerdicts {
 }
 
 impl FirstVerdicts {
-    fn look_at(&mut self, verdict: &TaskReport) {
+    fn offer(&mut self, verdict: &TaskReport) {
         let is_accepted = verdict.verdict == "accepted";
         let alike = if is_accepted { self.accepted } else { self.held.len() - self.accepted };
         if alike < BRIEF_VERDICTS_MAX {
@@ -241,11 +241,11 @@ impl<T: Serialize> JsonList<T> {
         Ok(())
     }
 
-    fn finish(self) -> io::Result<Vec<Part>> {
+    fn finish(self) -> io::Result<Vec<ReportPart>> {
         Ok(match self {
-            Self::Short(items) => vec![Part::Bytes(pretty(&items)?)],
+            Self::Short(items) => vec![ReportPart::Bytes(pretty(&items)?)],
             Self::Long(file, _) => {
-                vec![Part::Bytes(b"[".to_vec()), file_part(file)?, Part::Bytes(b"]".to_vec())]
+                vec![ReportPart::Bytes(b"[".to_vec()), file_part(file)?, ReportPart::Bytes(b"]".to_vec())]
             }
         })
     }
@@ -253,17 +253,17 @@ impl<T: Serialize> JsonList<T> {
 
 impl JsonList<TaskReport> {
     /// Serialises `report` with this list as its last field.
-    fn finish_report(self, mut report: JobReport) -> io::Result<Vec<Part>> {
+    fn finish_report(self, mut report: JobReport) -> io::Result<Vec<ReportPart>> {
         let items = match self {
             Self::Short(verdicts) => {
                 report.verdicts = verdicts;
-                return Ok(vec![Part::Bytes(pretty(&report)?)]);
+                return Ok(vec![ReportPart::Bytes(pretty(&report)?)]);
             }
             Self::Long(file, _) => file_part(file)?,
         };
         let mut before = serde_json::to_vec(&report)?;
         let after = before.split_off(before.len().saturating_sub(b"]}".len()));
-        Ok(vec![Part::Bytes(before), items, Part::Bytes(after)])
+        Ok(vec![ReportPart::Bytes(before), items, ReportPart::Bytes(after)])
     }
 }
 
@@ -273,11 +273,11 @@ fn pretty(value: &impl Serialize) -> serde_json::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn file_part(file: BufWriter<File>) -> io::Result<Part> {
+fn file_part(file: BufWriter<File>) -> io::Result<ReportPart> {
     let mut file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
     let length = file.stream_position()?;
     file.rewind()?;
-    Ok(Part::File(file, length))
+    Ok(ReportPart::File(file, length))
 }
 
 #[cfg(test)]
@@ -285,7 +285,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_are_told_the_first_verdicts_and_the_first_that_were_not_accepted() {
+    fn a_brief_has_the_first_accepted_and_the_first_unaccepted_verdicts() {
         let verdict = |index: u64| TaskReport {
             index,
             task: String::new(),
@@ -298,7 +298,7 @@ mod tests {
             ballots: Vec::new(),
         };
         let mut first = FirstVerdicts::default();
-        (0..10_000).for_each(|index| first.look_at(&verdict(index)));
+        (0..10_000).for_each(|index| first.offer(&verdict(index)));
         let held: Vec<u64> = first.held.iter().map(|verdict| verdict.index).collect();
         let count = BRIEF_VERDICTS_MAX as u64;
         assert_eq!(held, (0..count).chain(5_000..5_000 + count).collect::<Vec<_>>());

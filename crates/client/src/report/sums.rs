@@ -12,7 +12,7 @@ use record::{
 };
 use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId};
 
-use super::{Reporter, tasks::PastTask};
+use super::{Reporter, tasks::FinishedTask};
 
 /// The totals of all audits.
 #[derive(Debug, Default)]
@@ -39,10 +39,10 @@ pub(super) struct ReportSums {
 }
 
 impl AuditSums {
-    fn add(&mut self, task: &PastTask) {
+    fn add(&mut self, task: &FinishedTask) {
         for (cast, _) in &task.audits {
             let ballot = &cast.ballot.ballot;
-            if ballot.is_for_its_outcome() {
+            if ballot.supports_outcome() {
                 self.passes += 1;
             } else {
                 self.rejections += 1;
@@ -65,7 +65,7 @@ impl AuditSums {
 }
 
 impl ReportSums {
-    pub(super) fn add(&mut self, job: &Reporter, task: &PastTask) {
+    pub(super) fn add(&mut self, job: &Reporter, task: &FinishedTask) {
         self.disputes += u64::from(task.decided.disputed);
         self.corrections += task.corrected.len() as u64;
         self.compute_us += task.ballots.values().map(|(cast, _)| cast.compute_us).sum::<u64>();
@@ -75,10 +75,10 @@ impl ReportSums {
         }
         let Some(accepted) = task.accepted() else { return };
         self.accepted += 1;
-        let said = task.ballots.values().chain(&task.audits).map(|(cast, _)| &cast.ballot.ballot);
-        let winners: Vec<_> = said.filter(|ballot| ballot.digest == accepted).collect();
-        let voices: BTreeSet<NodeId> = winners.iter().map(|ballot| ballot.worker).collect();
-        self.fewest = Some(self.fewest.map_or(voices.len(), |fewest| fewest.min(voices.len())));
+        let ballots = task.ballots.values().chain(&task.audits).map(|(cast, _)| &cast.ballot.ballot);
+        let winners: Vec<_> = ballots.filter(|ballot| ballot.digest == accepted).collect();
+        let voters: BTreeSet<NodeId> = winners.iter().map(|ballot| ballot.worker).collect();
+        self.fewest = Some(self.fewest.map_or(voters.len(), |fewest| fewest.min(voters.len())));
         self.alike.extend(Axis::ALL.into_iter().filter(|axis| {
             let mut values = winners.iter().map(|ballot| axis.value_in(&ballot.domain));
             let first = values.next();
@@ -89,7 +89,7 @@ impl ReportSums {
         }
     }
 
-    fn add_dissent(&mut self, job: &Reporter, task: &PastTask, worker: NodeId, cast: &CountedBallot) {
+    fn add_dissent(&mut self, job: &Reporter, task: &FinishedTask, worker: NodeId, cast: &CountedBallot) {
         let index = task.decided.index;
         let acknowledged_ms = task.corrected.get(&worker);
         let report = self.dissenter(job, worker);
@@ -130,7 +130,7 @@ impl ReportSums {
     pub(super) fn into_report(mut self, job: &Reporter, tasks: u64) -> JobReport {
         for (worker, report) in &mut self.dissenters {
             for dissent in &mut report.where_first {
-                dissent.place = job.context.notes.places.get(&(*worker, dissent.task_index)).cloned();
+                dissent.place = job.context.notes.differences.get(&(*worker, dissent.task_index)).cloned();
             }
         }
         for (worker, reason) in &job.context.notes.quarantines {
@@ -166,7 +166,7 @@ impl Reporter {
     /// only if `with_all_ballots` is set.
     pub(super) fn task_report(
         &self,
-        task: &PastTask,
+        task: &FinishedTask,
         reason: Option<String>,
         with_all_ballots: bool,
     ) -> TaskReport {
@@ -178,7 +178,7 @@ impl Reporter {
             Verdict::Undecided => "undecided",
         };
         let cast = || task.ballots.values().chain(&task.audits);
-        let is_told =
+        let lists_ballots =
             with_all_ballots || cast().any(|(cast, _)| !matches!(standing(cast, task), "agrees" | "passes"));
         TaskReport {
             index,
@@ -190,13 +190,13 @@ impl Reporter {
             reason,
             elapsed_s: seconds(task.decided_ms.saturating_sub(decided.opened_ms)),
             ballots: cast()
-                .filter(|_| is_told)
+                .filter(|_| lists_ballots)
                 .map(|(cast, late)| self.ballot_report(cast, *late, task))
                 .collect(),
         }
     }
 
-    fn ballot_report(&self, cast: &CountedBallot, late: bool, task: &PastTask) -> BallotReport {
+    fn ballot_report(&self, cast: &CountedBallot, late: bool, task: &FinishedTask) -> BallotReport {
         let ballot = &cast.ballot.ballot;
         let worker = ballot.worker;
         BallotReport {
@@ -218,10 +218,10 @@ impl Reporter {
 }
 
 /// Classifies a ballot relative to its task's verdict.
-fn standing(cast: &CountedBallot, task: &PastTask) -> &'static str {
+fn standing(cast: &CountedBallot, task: &FinishedTask) -> &'static str {
     let ballot = &cast.ballot.ballot;
     match task.accepted() {
-        _ if ballot.audit.is_some() && ballot.is_for_its_outcome() => "passes",
+        _ if ballot.audit.is_some() && ballot.supports_outcome() => "passes",
         _ if ballot.audit.is_some() => "rejects",
         _ if task.equivocations.contains_key(&ballot.worker) => "equivocates",
         Some(accepted) if accepted == ballot.digest => "agrees",
@@ -240,9 +240,9 @@ fn describe_worth(fewest: Option<usize>, accepted: u64, alike: &BTreeSet<Axis>, 
         (Some(fewest), _) => format!("At least {fewest} workers"),
     };
     let on_what = if accepted == 1 { "" } else { " on each value" };
-    let same = in_words(|axis| alike.contains(&axis), ["owner", "hardware", "engine", "device", "formula"]);
+    let same = list_axes(|axis| alike.contains(&axis), ["owner", "hardware", "engine", "device", "formula"]);
     let different =
-        in_words(|axis| !alike.contains(&axis), ["owners", "hardware", "engines", "devices", "formulas"]);
+        list_axes(|axis| !alike.contains(&axis), ["owners", "hardware", "engines", "devices", "formulas"]);
     let mut text = match different {
         Some(different) => format!("{agreed} with different {different} agree{on_what}."),
         None => format!("{agreed} agree{on_what}."),
@@ -258,7 +258,7 @@ fn describe_worth(fewest: Option<usize>, accepted: u64, alike: &BTreeSet<Axis>, 
 }
 
 /// Lists the axes for which `counts` is true. Engine and device together are called hardware.
-fn in_words(counts: impl Fn(Axis) -> bool, names: [&'static str; 5]) -> Option<String> {
+fn list_axes(counts: impl Fn(Axis) -> bool, names: [&'static str; 5]) -> Option<String> {
     let [owner, hardware, engine, device, formula] = names;
     let mut words = Vec::new();
     words.extend(counts(Axis::Operator).then_some(owner));
@@ -291,7 +291,7 @@ mod tests {
     fn a_report_says_what_agreeing_workers_have_in_common() {
         let all: BTreeSet<Axis> = Axis::ALL.into_iter().collect();
         let alike = |axes: &[Axis]| axes.iter().copied().collect::<BTreeSet<_>>();
-        for (worth, says) in [
+        for (worth, expected) in [
             (
                 describe_worth(Some(2), 1, &all, false),
                 "2 workers agree. Same owner, hardware and formula, so a shared fault would go unnoticed.",
@@ -313,7 +313,7 @@ mod tests {
             (describe_worth(Some(1), 1, &all, false), "One worker answered, and nobody checked it."),
             (describe_worth(None, 0, &alike(&[]), false), "No value was accepted."),
         ] {
-            assert_eq!(worth, says);
+            assert_eq!(worth, expected);
         }
     }
 }

@@ -17,7 +17,7 @@ const WINDOW_TASKS: usize = 8 * 1024;
 
 /// A decided task with its later ballots and corrections.
 #[derive(Debug)]
-pub(super) struct PastTask {
+pub(super) struct FinishedTask {
     pub(super) decided: Decided,
     pub(super) decided_ms: u64,
     /// The counted ballots, by worker, and whether each came after the verdict.
@@ -32,70 +32,72 @@ pub(super) struct PastTask {
 
 /// An event that follows a task's verdict.
 #[derive(Debug, Clone)]
-pub(super) enum Sequel {
+pub(super) enum LateEvent {
     Late(Box<CountedBallot>),
     Corrected(NodeId, u64),
 }
 
 /// The events that arrived after their task had left the window, by task index.
-pub(super) type Strays = BTreeMap<u64, Vec<Sequel>>;
+pub(super) type UnmatchedEvents = BTreeMap<u64, Vec<LateEvent>>;
 
 /// Holds the most recently decided tasks, so that late events can be attached to them.
 #[derive(Debug, Default)]
-pub(super) struct Window {
-    tasks: BTreeMap<u64, PastTask>,
+pub(super) struct TaskWindow {
+    tasks: BTreeMap<u64, FinishedTask>,
     /// The unmatched events from the previous pass.
-    known: Strays,
+    known: UnmatchedEvents,
     /// The new unmatched events. If there are any, their tasks are incomplete and a second pass is needed.
-    strays: Strays,
+    unmatched: UnmatchedEvents,
 }
 
-impl Window {
+impl TaskWindow {
     /// Creates the window for a second pass, given the unmatched events of the first.
-    pub(super) fn knowing(known: Strays) -> Self {
+    pub(super) fn with_known(known: UnmatchedEvents) -> Self {
         Self { known, ..Self::default() }
     }
 
     /// Adds one of the job's entries. Returns the task that is evicted, if the window is full.
-    pub(super) fn take(&mut self, entry: Entry) -> Option<PastTask> {
-        let (index, sequel) = match entry.record {
+    pub(super) fn push(&mut self, entry: Entry) -> Option<FinishedTask> {
+        let (index, event) = match entry.record {
             Record::Decided(decided) => {
-                self.tasks.insert(decided.index, PastTask::new(decided, entry.at_ms));
+                self.tasks.insert(decided.index, FinishedTask::new(decided, entry.at_ms));
                 return if self.tasks.len() > WINDOW_TASKS { self.pop() } else { None };
             }
-            Record::Late(counted) => (counted.ballot.ballot.replica.index, Sequel::Late(Box::new(counted))),
-            Record::Corrected { index, worker, .. } => (index, Sequel::Corrected(worker, entry.at_ms)),
+            Record::Late(counted) => {
+                (counted.ballot.ballot.replica.index, LateEvent::Late(Box::new(counted)))
+            }
+            Record::Corrected { index, worker, .. } => (index, LateEvent::Corrected(worker, entry.at_ms)),
             _ => return None,
         };
         match self.tasks.get_mut(&index) {
-            Some(task) => task.follow(sequel),
+            Some(task) => task.apply(event),
             None if self.known.contains_key(&index) => {}
-            None => self.strays.entry(index).or_default().push(sequel),
+            None => self.unmatched.entry(index).or_default().push(event),
         }
         None
     }
 
     /// Removes the task with the lowest index, and applies its events from the previous pass.
-    pub(super) fn pop(&mut self) -> Option<PastTask> {
+    pub(super) fn pop(&mut self) -> Option<FinishedTask> {
         let (index, mut task) = self.tasks.pop_first()?;
-        self.known.get(&index).into_iter().flatten().for_each(|sequel| task.follow(sequel.clone()));
+        self.known.get(&index).into_iter().flatten().for_each(|event| task.apply(event.clone()));
         Some(task)
     }
 
     /// Returns the unmatched events that were new in this pass.
-    pub(super) fn into_strays(self) -> Strays {
-        self.strays
+    pub(super) fn into_unmatched(self) -> UnmatchedEvents {
+        self.unmatched
     }
 }
 
-impl PastTask {
+impl FinishedTask {
     fn new(decided: Decided, decided_ms: u64) -> Self {
         let ballots = decided.ballots.iter();
-        let doubled = decided.equivocations.iter();
+        let equivocations = decided.equivocations.iter();
         Self {
             audits: decided.audits.iter().map(|audit| (audit.clone(), false)).collect(),
             ballots: ballots.map(|cast| (cast.ballot.ballot.worker, (cast.clone(), false))).collect(),
-            equivocations: doubled.map(|pair| (pair[0].ballot.worker, pair.clone())).collect(),
+            equivocations: equivocations.map(|pair| (pair[0].ballot.worker, pair.clone())).collect(),
             corrected: BTreeMap::new(),
             decided,
             decided_ms,
@@ -103,13 +105,13 @@ impl PastTask {
     }
 
     /// A worker's first ballot counts. A second one is an equivocation.
-    fn follow(&mut self, sequel: Sequel) {
-        match sequel {
-            Sequel::Corrected(worker, at_ms) => drop(self.corrected.insert(worker, at_ms)),
-            Sequel::Late(counted) if counted.ballot.ballot.audit.is_some() => {
+    fn apply(&mut self, event: LateEvent) {
+        match event {
+            LateEvent::Corrected(worker, at_ms) => drop(self.corrected.insert(worker, at_ms)),
+            LateEvent::Late(counted) if counted.ballot.ballot.audit.is_some() => {
                 self.audits.push((*counted, true));
             }
-            Sequel::Late(counted) => {
+            LateEvent::Late(counted) => {
                 let worker = counted.ballot.ballot.worker;
                 match self.ballots.get(&worker) {
                     Some((first, _)) => {

@@ -6,35 +6,35 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::{policy::Policy, policy::Ways};
+use job::{policy::Policy, policy::TaskCapabilities};
 use record::ledger::Decided;
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, status::JobState};
 
-use super::{Reporter, tasks::PastTask};
+use super::{Reporter, tasks::FinishedTask};
 
 /// An answer and the workers that gave it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Side {
+pub struct SplitSide {
     pub digest: Digest,
     pub workers: Vec<NodeId>,
 }
 
 /// Two different answers from workers that differ on an axis that the policy requires to be distinct.
-pub struct Parted {
+pub struct AxisSplit {
     axis: Axis,
     values: [String; 2],
-    pub sides: [Side; 2],
+    pub sides: [SplitSide; 2],
 }
 
 impl Reporter {
-    pub(super) fn why_undecided(&self, task: &PastTask) -> String {
+    pub(super) fn why_undecided(&self, task: &FinishedTask) -> String {
         let index = task.decided.index;
-        let mut reason = match Parted::of(&task.decided, &self.policy) {
-            Some(Parted { axis, values: [one, other], .. }) => {
+        let mut reason = match AxisSplit::of(&task.decided, &self.policy) {
+            Some(AxisSplit { axis, values: [one, other], .. }) => {
                 let place = self
                     .context
                     .outcomes
-                    .partings
+                    .differences
                     .get(&index)
                     .map(|place| format!(", first at {place}"))
                     .unwrap_or_default();
@@ -55,7 +55,7 @@ impl Reporter {
     }
 }
 
-impl Parted {
+impl AxisSplit {
     /// Finds a `distinct` axis on which all voters of each answer have the same value. Returns the answer
     /// with the most ballots, and the next strongest one with a different value on that axis.
     pub fn of(decided: &Decided, policy: &Policy) -> Option<Self> {
@@ -71,29 +71,33 @@ impl Parted {
                     ballots.iter().map(|ballot| axis.value_in(&ballot.domain)).collect();
                 let [value] = values.into_iter().collect::<Vec<_>>().try_into().ok()?;
                 let workers = ballots.iter().map(|ballot| ballot.worker).collect();
-                Some((value, Side { digest: *digest, workers }))
+                Some((value, SplitSide { digest: *digest, workers }))
             });
-            let mut shown = shown.collect::<Option<Vec<(String, Side)>>>()?.into_iter();
+            let mut shown = shown.collect::<Option<Vec<(String, SplitSide)>>>()?.into_iter();
             let (one, side) = shown.next()?;
             let (other, other_side) = shown.find(|(value, _)| *value != one)?;
-            Some(Parted { axis: *axis, values: [one, other], sides: [side, other_side] })
+            Some(AxisSplit { axis: *axis, values: [one, other], sides: [side, other_side] })
         })
     }
 }
 
 impl Reporter {
     /// Explains why the answer with the most ballots did not win.
-    fn shortfall(&self, task: &PastTask) -> String {
-        let ways = self.plan.task(task.decided.index).map_or(Ways::ONE, |task| task.ways());
-        let bar = task.decided.bar(&self.policy, ways);
+    fn shortfall(&self, task: &FinishedTask) -> String {
+        let ways =
+            self.plan.task(task.decided.index).map_or(TaskCapabilities::ONE, |task| task.capabilities());
+        let bar = task.decided.acceptance_rule(&self.policy, ways);
         let audits = || task.audits.iter().filter(|(_, late)| !late).map(|(cast, _)| &cast.ballot.ballot);
-        let agreeing = |digest: Digest| timely(task).filter(|ballot| ballot.digest == digest).count();
-        let strongest = timely(task).map(|ballot| ballot.digest).max_by_key(|digest| agreeing(*digest));
-        let lacks = strongest.and_then(|digest| bar.winners(&digest, timely(task), audits(), 0).err());
+        let agreeing =
+            |digest: Digest| ballots_before_verdict(task).filter(|ballot| ballot.digest == digest).count();
+        let strongest =
+            ballots_before_verdict(task).map(|ballot| ballot.digest).max_by_key(|digest| agreeing(*digest));
+        let lacks = strongest
+            .and_then(|digest| bar.winners(&digest, ballots_before_verdict(task), audits(), 0).err());
         lacks.map_or_else(|| "too few workers gave the same answer".to_owned(), |lacks| lacks.to_string())
     }
 }
 
-fn timely(task: &PastTask) -> impl Iterator<Item = &Ballot> + Clone {
+fn ballots_before_verdict(task: &FinishedTask) -> impl Iterator<Item = &Ballot> + Clone {
     task.ballots.values().filter(|(_, late)| !late).map(|(cast, _)| &cast.ballot.ballot)
 }

@@ -8,9 +8,9 @@ use std::{
 };
 
 use record::certificate::{
-    ABRIDGED_LEAD_BYTES, BuildError, Completion, CompletionError, SIGNATURE_BYTES, preamble_bytes,
+    ABRIDGED_HEADER_BYTES, BuildError, Completion, CompletionError, SIGNATURE_BYTES, preamble_bytes,
 };
-use wire::{identity::Signature, names::JobId};
+use wire::{identity::Signature, ids::JobId};
 
 use super::FILE_BUFFER_BYTES;
 use crate::{Client, certificate::CertificateStream, exit::CommandError};
@@ -42,7 +42,7 @@ impl<'c> CertificateFile<'c> {
         path: PathBuf,
     ) -> Result<Self, CommandError> {
         let damaged = || CommandError::Broken("the certificate is damaged".to_owned());
-        let lead = stream.take(ABRIDGED_LEAD_BYTES).await?;
+        let lead = stream.take(ABRIDGED_HEADER_BYTES).await?;
         let preamble = stream.take(preamble_bytes(&lead).ok_or_else(damaged)?).await?;
         let failed = |error| failed(error, &path);
         let out = File::create(&path).map_err(|error| failed(error.into()))?;
@@ -81,7 +81,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// If reading or writing fails.
-    pub fn outcomes_of(&mut self, earlier: &Path, from: u64) -> Result<(), CommandError> {
+    pub fn copy_outcomes(&mut self, earlier: &Path, from: u64) -> Result<(), CommandError> {
         let unread = |source| CommandError::File { action: "read", path: earlier.to_owned(), source };
         let mut file = File::open(earlier).map_err(unread)?;
         let end = file.metadata().map_err(unread)?.len().saturating_sub(SIGNATURE_BYTES);
@@ -125,7 +125,7 @@ impl<'c> CertificateFile<'c> {
     ///
     /// # Errors
     /// If writing fails.
-    pub fn finish_with_these(self) -> Result<bool, CommandError> {
+    pub fn try_finish(self) -> Result<bool, CommandError> {
         match self.completion.finish(self.client.coordinator(), self.signature) {
             Ok(_) => Ok(true),
             Err(CompletionError::Build(error)) => Err(failed(error, &self.path)),
@@ -140,7 +140,7 @@ impl<'c> CertificateFile<'c> {
     /// If the connection breaks or writing fails.
     pub async fn finish(self) -> Result<(), CommandError> {
         let (client, job, path) = (self.client, self.job, self.path.clone());
-        if self.finish_with_these()? {
+        if self.try_finish()? {
             return Ok(());
         }
         let failed = |error| failed(BuildError::Write(error), &path);

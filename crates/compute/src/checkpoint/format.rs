@@ -22,17 +22,18 @@ const DIGEST_BYTES: usize = 32;
 /// The value of the error field for an exact number.
 const EXACT: u64 = u64::MAX;
 /// The number of limbs per write.
-const LIMBS_AT_ONCE: usize = 4096;
-const HEAD_BYTES: u64 = (MAGIC.len() + DIGEST_BYTES + 3 * WORD) as u64;
+const LIMBS_PER_WRITE: usize = 4096;
+const HEADER_BYTES: u64 = (MAGIC.len() + DIGEST_BYTES + 3 * WORD) as u64;
 const NUMBER_BYTES: u64 = 4 * WORD as u64;
 /// An upper bound on the size of a checkpoint, excluding its words and limbs.
-pub const CHECKPOINT_OVERHEAD_BYTES: u64 = HEAD_BYTES + (2 * WORD + DIGEST_BYTES) as u64 + 16 * NUMBER_BYTES;
+pub const CHECKPOINT_OVERHEAD_BYTES: u64 =
+    HEADER_BYTES + (2 * WORD + DIGEST_BYTES) as u64 + 16 * NUMBER_BYTES;
 
 const _: () = assert!(limb_t::BITS == 64, "limbs are written as words of 64 bits");
 
 /// Why a checkpoint was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum PieceFault {
+pub enum CheckpointFault {
     #[error("it cannot be read: {0}")]
     Unreadable(String),
     #[error("it is not a checkpoint of this version")]
@@ -52,7 +53,7 @@ pub enum PieceFault {
 
 /// The contents of a checkpoint: big integers and auxiliary words. For writing, `V` is a reference.
 #[derive(Debug)]
-pub(crate) struct Piece<V = Integer> {
+pub(crate) struct RawCheckpoint<V = Integer> {
     pub(crate) words: Vec<u64>,
     pub(crate) numbers: Vec<StoredNumber<V>>,
 }
@@ -67,22 +68,22 @@ pub(crate) struct StoredNumber<V = Integer> {
     pub(crate) error: Option<u64>,
 }
 
-impl Piece<&Integer> {
+impl RawCheckpoint<&Integer> {
     /// The encoded size in bytes.
-    pub(super) fn bytes(&self) -> u64 {
+    pub(super) fn encoded_len(&self) -> u64 {
         let limbs: usize = self.numbers.iter().map(|number| number.value.as_limbs().len()).sum();
         let words = (self.words.len() + limbs + 2) as u64;
-        HEAD_BYTES + WORD as u64 * words + NUMBER_BYTES * self.numbers.len() as u64 + DIGEST_BYTES as u64
+        HEADER_BYTES + WORD as u64 * words + NUMBER_BYTES * self.numbers.len() as u64 + DIGEST_BYTES as u64
     }
 }
 
 /// A writer that hashes everything it writes.
-struct Sealed<'w> {
+struct DigestWriter<'w> {
     into: &'w mut dyn Write,
     hasher: Hasher,
 }
 
-impl Sealed<'_> {
+impl DigestWriter<'_> {
     fn bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.hasher.update(bytes);
         self.into.write_all(bytes)
@@ -93,8 +94,8 @@ impl Sealed<'_> {
     }
 
     fn words(&mut self, words: &[u64]) -> io::Result<()> {
-        let mut buffer = Vec::with_capacity(WORD * words.len().min(LIMBS_AT_ONCE));
-        for part in words.chunks(LIMBS_AT_ONCE) {
+        let mut buffer = Vec::with_capacity(WORD * words.len().min(LIMBS_PER_WRITE));
+        for part in words.chunks(LIMBS_PER_WRITE) {
             buffer.clear();
             buffer.extend(part.iter().flat_map(|word| word.to_le_bytes()));
             self.bytes(&buffer)?;
@@ -104,21 +105,21 @@ impl Sealed<'_> {
 }
 
 pub(super) fn write(
-    piece: &Piece<&Integer>,
+    checkpoint: &RawCheckpoint<&Integer>,
     identity: &Digest,
     (from, to): (u64, u64),
     into: &mut dyn Write,
 ) -> io::Result<()> {
-    let mut sealed = Sealed { into, hasher: Hasher::new(Domain::Checkpoint) };
+    let mut sealed = DigestWriter { into, hasher: Hasher::new(Domain::Checkpoint) };
     sealed.bytes(MAGIC)?;
     sealed.word(VERSION)?;
     sealed.bytes(&identity.0)?;
     sealed.word(from)?;
     sealed.word(to)?;
-    sealed.word(piece.words.len() as u64)?;
-    sealed.words(&piece.words)?;
-    sealed.word(piece.numbers.len() as u64)?;
-    for StoredNumber { value, form, twos, error } in &piece.numbers {
+    sealed.word(checkpoint.words.len() as u64)?;
+    sealed.words(&checkpoint.words)?;
+    sealed.word(checkpoint.numbers.len() as u64)?;
+    for StoredNumber { value, form, twos, error } in &checkpoint.numbers {
         let limbs = value.as_limbs();
         for word in
             [*twos, error.unwrap_or(EXACT), *form, 2 * limbs.len() as u64 + u64::from(value.is_negative())]
@@ -132,27 +133,27 @@ pub(super) fn write(
 }
 
 /// The unread bytes of a checkpoint.
-struct Reader<'b>(&'b [u8]);
+struct CheckpointReader<'b>(&'b [u8]);
 
-impl<'b> Reader<'b> {
-    fn bytes(&mut self, count: u64) -> Result<&'b [u8], PieceFault> {
-        let count = usize::try_from(count).map_err(|_| PieceFault::Malformed)?;
-        let (bytes, rest) = self.0.split_at_checked(count).ok_or(PieceFault::Malformed)?;
+impl<'b> CheckpointReader<'b> {
+    fn bytes(&mut self, count: u64) -> Result<&'b [u8], CheckpointFault> {
+        let count = usize::try_from(count).map_err(|_| CheckpointFault::Malformed)?;
+        let (bytes, rest) = self.0.split_at_checked(count).ok_or(CheckpointFault::Malformed)?;
         self.0 = rest;
         Ok(bytes)
     }
 
-    fn word(&mut self) -> Result<u64, PieceFault> {
-        let (word, rest) = self.0.split_first_chunk().ok_or(PieceFault::Malformed)?;
+    fn word(&mut self) -> Result<u64, CheckpointFault> {
+        let (word, rest) = self.0.split_first_chunk().ok_or(CheckpointFault::Malformed)?;
         self.0 = rest;
         Ok(u64::from_le_bytes(*word))
     }
 
-    fn words(&mut self, count: u64) -> Result<&'b [u8], PieceFault> {
-        self.bytes(count.checked_mul(WORD as u64).ok_or(PieceFault::Malformed)?)
+    fn words(&mut self, count: u64) -> Result<&'b [u8], CheckpointFault> {
+        self.bytes(count.checked_mul(WORD as u64).ok_or(CheckpointFault::Malformed)?)
     }
 
-    fn number(&mut self) -> Result<StoredNumber, PieceFault> {
+    fn number(&mut self) -> Result<StoredNumber, CheckpointFault> {
         let (twos, error, form, length) = (self.word()?, self.word()?, self.word()?, self.word()?);
         let limbs = self.words(length / 2)?;
         let magnitude = Integer::from_digits(limbs, Order::Lsf);
@@ -166,20 +167,20 @@ pub(super) fn read(
     bytes: &[u8],
     identity: &Digest,
     (from, to): (u64, u64),
-) -> Result<(Piece, Digest), PieceFault> {
+) -> Result<(RawCheckpoint, Digest), CheckpointFault> {
     let Some((sealed, digest)) = bytes.split_last_chunk::<DIGEST_BYTES>() else {
-        return Err(PieceFault::Damaged);
+        return Err(CheckpointFault::Damaged);
     };
-    let mut reader = Reader(sealed);
+    let mut reader = CheckpointReader(sealed);
     if reader.bytes(MAGIC.len() as u64) != Ok(MAGIC) || reader.word() != Ok(VERSION) {
-        return Err(PieceFault::Version);
+        return Err(CheckpointFault::Version);
     }
     let digest = Digest(*digest);
     if Digest::of(Domain::Checkpoint, sealed) != digest {
-        return Err(PieceFault::Damaged);
+        return Err(CheckpointFault::Damaged);
     }
     if reader.bytes(DIGEST_BYTES as u64)? != identity.0 || (reader.word()?, reader.word()?) != (from, to) {
-        return Err(PieceFault::Foreign);
+        return Err(CheckpointFault::Foreign);
     }
     let count = reader.word()?;
     let (words, _) = reader.words(count)?.as_chunks();
@@ -187,5 +188,9 @@ pub(super) fn read(
     let count = reader.word()?;
     // Every number consumes input, so an inflated count fails when the input ends.
     let numbers = (0..count).map(|_| reader.number()).collect::<Result<Vec<_>, _>>()?;
-    if reader.0.is_empty() { Ok((Piece { words, numbers }, digest)) } else { Err(PieceFault::Malformed) }
+    if reader.0.is_empty() {
+        Ok((RawCheckpoint { words, numbers }, digest))
+    } else {
+        Err(CheckpointFault::Malformed)
+    }
 }

@@ -15,7 +15,7 @@
 //! [`Checkpoints::new`], the node is saved and the checkpoints that it covers are removed. If a tree has any
 //! checkpoint, its root is saved as soon as it is computed. A crash during the division, root or radix
 //! conversion, which write no checkpoints, then repeats no summation. A computation shorter than the interval
-//! writes nothing. If the [`Shelf`] rejects a write, the computation continues without checkpoints.
+//! writes nothing. If the [`CheckpointStorage`] rejects a write, the computation continues without checkpoints.
 //!
 //! # What is checked when a piece is read
 //!
@@ -49,16 +49,16 @@ use std::{
 use rug::Integer;
 use wire::digest::{Digest, Domain};
 
-pub use format::{CHECKPOINT_OVERHEAD_BYTES, PieceFault};
-pub(crate) use format::{Piece, StoredNumber};
+pub use format::{CHECKPOINT_OVERHEAD_BYTES, CheckpointFault};
+pub(crate) use format::{RawCheckpoint, StoredNumber};
 
 /// The maximum length of a checkpoint's name.
 const NAME_BYTES_MAX: usize = 64;
 /// The maximum number of checkpoints of one computation. No tree has this many at one time.
-const PIECES_MAX: usize = 4096;
+const CHECKPOINTS_MAX: usize = 4096;
 
 /// A key-value store for checkpoints. Names are short and consist of lowercase letters, digits and hyphens.
-pub trait Shelf: Debug + Send + Sync {
+pub trait CheckpointStorage: Debug + Send + Sync {
     /// Lists the names of all stored checkpoints.
     fn names(&self) -> Vec<String>;
 
@@ -83,11 +83,11 @@ pub trait Shelf: Debug + Send + Sync {
     fn remove(&self, name: &str);
 
     /// Notifies the store that a checkpoint was saved, used or rejected, or that a write failed.
-    fn tell(&self, event: &Event<'_>);
+    fn notify(&self, event: &CheckpointEvent<'_>);
 }
 
 #[derive(Debug)]
-pub enum Event<'e> {
+pub enum CheckpointEvent<'e> {
     /// A checkpoint replaced part of the computation.
     Resumed {
         kind: &'static str,
@@ -96,185 +96,200 @@ pub enum Event<'e> {
         /// The exclusive end of the range, or the number of completed iterations.
         to: u64,
     },
-    Kept { kind: &'static str, from: u64, to: u64, bytes: u64 },
+    Saved {
+        kind: &'static str,
+        from: u64,
+        to: u64,
+        bytes: u64,
+    },
     /// A checkpoint failed validation and was removed.
-    Refused { name: &'e str, fault: &'e PieceFault },
+    Rejected {
+        name: &'e str,
+        fault: &'e CheckpointFault,
+    },
     /// A write failed. The computation continues without checkpoints.
-    Full { error: &'e io::Error },
+    Full {
+        error: &'e io::Error,
+    },
 }
 
 /// The checkpoints of one computation. Clones refer to the same state.
 #[derive(Debug, Clone)]
-pub struct Checkpoints(Arc<State>);
+pub struct Checkpoints(Arc<CheckpointIndex>);
 
 #[derive(Debug)]
-struct State {
-    shelf: Arc<dyn Shelf>,
-    every: Duration,
-    pieces: Mutex<BTreeMap<Place, Origin>>,
+struct CheckpointIndex {
+    store: Arc<dyn CheckpointStorage>,
+    interval: Duration,
+    entries: Mutex<BTreeMap<CheckpointKey, WrittenBy>>,
     is_full: AtomicBool,
 }
 
 /// Identifies a checkpoint by its stage and the range that it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
-    work: u64,
+struct CheckpointKey {
+    stage: u64,
     from: u64,
     to: u64,
 }
 
 /// The run that wrote a checkpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Origin {
-    Before,
+enum WrittenBy {
+    EarlierRun,
     /// The current run never needs to read its own checkpoints.
-    Now,
+    ThisRun,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for CheckpointKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x}-{:x}-{:x}", self.work, self.from, self.to)
+        write!(f, "{:016x}-{:x}-{:x}", self.stage, self.from, self.to)
     }
 }
 
-impl Place {
+impl CheckpointKey {
     fn from_name(name: &str) -> Option<Self> {
         if name.len() > NAME_BYTES_MAX {
             return None;
         }
         let mut parts = name.split('-').map(|part| u64::from_str_radix(part, 16).ok());
-        let place = Self { work: parts.next()??, from: parts.next()??, to: parts.next()?? };
-        (place.to_string() == name).then_some(place)
+        let key = Self { stage: parts.next()??, from: parts.next()??, to: parts.next()?? };
+        (key.to_string() == name).then_some(key)
     }
 }
 
 impl Checkpoints {
-    /// Writes a checkpoint to `shelf` whenever a crash would lose about `every` of computing time. With a
+    /// Writes a checkpoint to `store` whenever a crash would lose about `interval` of computing time. With a
     /// zero interval, every range that is large enough is saved. Checkpoints already in the store are used.
-    pub fn new(shelf: Arc<dyn Shelf>, every: Duration) -> Self {
-        let known = shelf.names().into_iter().filter_map(|name| Place::from_name(&name));
-        let pieces = known.take(PIECES_MAX).map(|place| (place, Origin::Before)).collect();
-        Self(Arc::new(State { shelf, every, pieces: Mutex::new(pieces), is_full: AtomicBool::new(false) }))
+    pub fn new(store: Arc<dyn CheckpointStorage>, interval: Duration) -> Self {
+        let known = store.names().into_iter().filter_map(|name| CheckpointKey::from_name(&name));
+        let entries = known.take(CHECKPOINTS_MAX).map(|key| (key, WrittenBy::EarlierRun)).collect();
+        Self(Arc::new(CheckpointIndex {
+            store,
+            interval,
+            entries: Mutex::new(entries),
+            is_full: AtomicBool::new(false),
+        }))
     }
 
     /// Returns the stage of this kind and these parameters. Equal arguments identify the same stage.
-    pub(crate) fn work(&self, kind: &'static str, parameters: fmt::Arguments<'_>) -> Work<'_> {
-        let words = format!("{} {} {kind} {parameters}", format::VERSION, env!("CARGO_PKG_VERSION"));
-        let identity = Digest::of(Domain::Checkpoint, words.as_bytes());
+    pub(crate) fn stage(&self, kind: &'static str, parameters: fmt::Arguments<'_>) -> CheckpointStage<'_> {
+        let description = format!("{} {} {kind} {parameters}", format::VERSION, env!("CARGO_PKG_VERSION"));
+        let identity = Digest::of(Domain::Checkpoint, description.as_bytes());
         let (first, _) = identity.0.as_chunks::<8>();
-        let work = first.first().map_or(0, |bytes| u64::from_le_bytes(*bytes));
-        let begun = self.pieces().keys().any(|place| place.work == work);
-        Work { state: &self.0, kind, identity, number: work, begun }
+        let stage = first.first().map_or(0, |bytes| u64::from_le_bytes(*bytes));
+        let can_resume = self.entries().keys().any(|key| key.stage == stage);
+        CheckpointStage { state: &self.0, kind, identity, id: stage, can_resume }
     }
 
-    fn pieces(&self) -> MutexGuard<'_, BTreeMap<Place, Origin>> {
-        self.0.pieces()
+    fn entries(&self) -> MutexGuard<'_, BTreeMap<CheckpointKey, WrittenBy>> {
+        self.0.entries()
     }
 }
 
-impl State {
-    fn pieces(&self) -> MutexGuard<'_, BTreeMap<Place, Origin>> {
-        self.pieces.lock().unwrap_or_else(PoisonError::into_inner)
+impl CheckpointIndex {
+    fn entries(&self) -> MutexGuard<'_, BTreeMap<CheckpointKey, WrittenBy>> {
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// One stage of a computation, with access to its checkpoints.
 #[derive(Debug)]
-pub(crate) struct Work<'c> {
-    state: &'c State,
+pub(crate) struct CheckpointStage<'c> {
+    state: &'c CheckpointIndex,
     kind: &'static str,
     identity: Digest,
-    number: u64,
+    id: u64,
     /// Whether an earlier run left checkpoints of this stage.
-    begun: bool,
+    can_resume: bool,
 }
 
-impl Work<'_> {
+impl CheckpointStage<'_> {
     /// Loads the checkpoint for `from..to` that an earlier run wrote. Returns `None` if it is missing,
     /// exceeds `bytes_max` or fails `check`. `check` receives a seed that was unpredictable when the
     /// checkpoint's numbers were computed.
-    pub(crate) fn take<T>(
+    pub(crate) fn load<T>(
         &self,
         (from, to): (u64, u64),
         bytes_max: u64,
-        check: impl FnOnce(Piece, &[u8]) -> Result<T, PieceFault>,
+        check: impl FnOnce(RawCheckpoint, &[u8]) -> Result<T, CheckpointFault>,
     ) -> Option<T> {
-        let place = Place { work: self.number, from, to };
-        if !self.begun || self.state.pieces().get(&place) != Some(&Origin::Before) {
+        let key = CheckpointKey { stage: self.id, from, to };
+        if !self.can_resume || self.state.entries().get(&key) != Some(&WrittenBy::EarlierRun) {
             return None;
         }
-        let name = place.to_string();
-        let read = self.state.shelf.read(&name, bytes_max.saturating_add(CHECKPOINT_OVERHEAD_BYTES));
-        let taken = read.map_err(|error| PieceFault::Unreadable(error.to_string())).and_then(|bytes| {
-            let (piece, seed) = format::read(&bytes, &self.identity, (from, to))?;
+        let name = key.to_string();
+        let read = self.state.store.read(&name, bytes_max.saturating_add(CHECKPOINT_OVERHEAD_BYTES));
+        let loaded = read.map_err(|error| CheckpointFault::Unreadable(error.to_string())).and_then(|bytes| {
+            let (checkpoint, seed) = format::read(&bytes, &self.identity, (from, to))?;
             drop(bytes);
-            check(piece, &seed.0)
+            check(checkpoint, &seed.0)
         });
-        match taken {
-            Ok(taken) => {
-                self.state.shelf.tell(&Event::Resumed { kind: self.kind, from, to });
-                Some(taken)
+        match loaded {
+            Ok(loaded) => {
+                self.state.store.notify(&CheckpointEvent::Resumed { kind: self.kind, from, to });
+                Some(loaded)
             }
             Err(fault) => {
-                self.state.shelf.tell(&Event::Refused { name: &name, fault: &fault });
-                self.state.shelf.remove(&name);
-                self.state.pieces().remove(&place);
+                self.state.store.notify(&CheckpointEvent::Rejected { name: &name, fault: &fault });
+                self.state.store.remove(&name);
+                self.state.entries().remove(&key);
                 None
             }
         }
     }
 
     /// Returns the highest iteration count that an earlier run saved.
-    pub(crate) fn furthest(&self) -> Option<u64> {
-        if !self.begun {
+    pub(crate) fn latest_iteration(&self) -> Option<u64> {
+        if !self.can_resume {
             return None;
         }
-        let pieces = self.state.pieces();
-        let (first, last) = (Place { work: self.number, from: 0, to: 0 }, u64::MAX);
-        let mine = pieces.range(first..=Place { from: 0, to: last, ..first });
-        mine.filter(|(_, origin)| **origin == Origin::Before).map(|(place, _)| place.to).max()
+        let entries = self.state.entries();
+        let (first, last) = (CheckpointKey { stage: self.id, from: 0, to: 0 }, u64::MAX);
+        let mine = entries.range(first..=CheckpointKey { from: 0, to: last, ..first });
+        mine.filter(|(_, origin)| **origin == WrittenBy::EarlierRun).map(|(key, _)| key.to).max()
     }
 
-    /// Returns whether the unsaved computing time `lost` justifies a checkpoint.
-    pub(crate) fn is_due(&self, lost: Duration) -> bool {
-        lost >= self.state.every && !self.state.is_full.load(Ordering::Relaxed)
+    /// Returns whether the unsaved computing time `unsaved` justifies a checkpoint.
+    pub(crate) fn is_due(&self, unsaved: Duration) -> bool {
+        unsaved >= self.state.interval && !self.state.is_full.load(Ordering::Relaxed)
     }
 
     /// Returns whether this stage has any checkpoint. If so, its final result is saved too, so that a crash
     /// in a later stage repeats none of this one.
-    pub(crate) fn has_pieces(&self) -> bool {
-        self.state.pieces().keys().any(|place| place.work == self.number)
+    pub(crate) fn has_checkpoints(&self) -> bool {
+        self.state.entries().keys().any(|key| key.stage == self.id)
     }
 
     /// Saves a checkpoint for `from..to`, and removes the checkpoints that it covers.
-    pub(crate) fn keep(&self, (from, to): (u64, u64), piece: &Piece<&Integer>) {
-        let place = Place { work: self.number, from, to };
-        if self.state.pieces().len() >= PIECES_MAX {
+    pub(crate) fn save(&self, (from, to): (u64, u64), checkpoint: &RawCheckpoint<&Integer>) {
+        let key = CheckpointKey { stage: self.id, from, to };
+        if self.state.entries().len() >= CHECKPOINTS_MAX {
             return;
         }
-        let bytes = piece.bytes();
-        let mut fill = |into: &mut dyn Write| format::write(piece, &self.identity, (from, to), into);
-        if let Err(error) = self.state.shelf.write(&place.to_string(), bytes, &mut fill) {
+        let bytes = checkpoint.encoded_len();
+        let mut fill = |into: &mut dyn Write| format::write(checkpoint, &self.identity, (from, to), into);
+        if let Err(error) = self.state.store.write(&key.to_string(), bytes, &mut fill) {
             if !self.state.is_full.swap(true, Ordering::Relaxed) {
-                self.state.shelf.tell(&Event::Full { error: &error });
+                self.state.store.notify(&CheckpointEvent::Full { error: &error });
             }
             return;
         }
-        let covered: Vec<Place> = {
-            let mut pieces = self.state.pieces();
-            let is_covered = |other: &Place| {
-                other.work == place.work && other.from >= from && other.to <= to && *other != place
+        let covered: Vec<CheckpointKey> = {
+            let mut entries = self.state.entries();
+            let is_covered = |other: &CheckpointKey| {
+                other.stage == key.stage && other.from >= from && other.to <= to && *other != key
             };
-            let covered: Vec<Place> = pieces.keys().copied().filter(is_covered).collect();
+            let covered: Vec<CheckpointKey> = entries.keys().copied().filter(is_covered).collect();
             for other in &covered {
-                pieces.remove(other);
+                entries.remove(other);
             }
-            pieces.insert(place, Origin::Now);
+            entries.insert(key, WrittenBy::ThisRun);
             covered
         };
         for other in covered {
-            self.state.shelf.remove(&other.to_string());
+            self.state.store.remove(&other.to_string());
         }
-        self.state.shelf.tell(&Event::Kept { kind: self.kind, from, to, bytes });
+        self.state.store.notify(&CheckpointEvent::Saved { kind: self.kind, from, to, bytes });
     }
 }

@@ -10,10 +10,10 @@ use rug::Integer;
 
 use super::{
     DigitsError,
+    checked_int::{CheckedInt, ResidueChecks, bits, shift},
     enclosure::{Enclosure, WIDTH_MAX},
-    long::{Checks, Long, bits, shift},
     margin::margin_bits,
-    progress::Progress,
+    progress::PhaseProgress,
 };
 use crate::control::{Interrupted, Site};
 
@@ -22,42 +22,42 @@ const BITS_PER_DIGIT_E9: u64 = 3_321_928_095;
 /// With these guard bits, an error of one ulp is 2^-64 units of the last digit.
 const GUARD_BITS: u64 = 64;
 /// The initial number of guard digits, which decide whether the requested digits are proven.
-const TAIL_DIGITS: u64 = 16;
+const GUARD_DIGITS: u64 = 16;
 /// The maximum number of digits in a block that is converted directly.
 const LEAF_DIGITS_MAX: u64 = 384;
 /// Blocks with fewer digits are converted on one thread.
 const PARALLEL_DIGITS: u64 = 20_000;
 /// The trace for a witness ends at the first block with fewer digits; that block's remainder is computed in
 /// one step.
-const FOLLOWED_DIGITS_MIN: u64 = 20_000;
+const TRACED_DIGITS_MIN: u64 = 20_000;
 /// With several threads, numbers with fewer digits are passed to GMP without splitting.
 const PARALLEL_DIVISION_DIGITS: u64 = 200_000;
 /// The same threshold for one thread. GMP cannot be cancelled, and takes seconds for more digits.
 const DIVISION_DIGITS: u64 = 2_000_000;
 
 /// The maximum number of guard digits. If they are all nines or all zeros, more are unlikely to help.
-const TAIL_DIGITS_MAX: u64 = 2_048;
+const GUARD_DIGITS_MAX: u64 = 2_048;
 
 /// The trace of a conversion for a witness: one step per level on the path to the last digits, and the final
 /// remainder.
-pub(super) struct Descent {
-    pub(super) steps: Vec<Step>,
+pub(super) struct RadixTrace {
+    pub(super) steps: Vec<RadixStep>,
     /// `F 5^m` modulo `2^(bits - m)`, where F is the last block and m counts its digits up to the last
     /// requested one.
-    pub(super) rest: Long,
+    pub(super) remainder: CheckedInt,
 }
 
 /// One step of the trace. Removing the upper `digits` digits from a block `F` of `bits` bits leaves
 /// `F 5^digits` modulo `2^(bits - digits)`. Dropping the `cut` lowest bits of that value, which are `low`,
 /// gives the next block.
-pub(super) struct Step {
+pub(super) struct RadixStep {
     pub(super) digits: u64,
     pub(super) cut: u64,
-    pub(super) low: Long,
+    pub(super) low: CheckedInt,
 }
 
 /// Returns whether adding at most `width 5^digits` to `rest` cannot carry out of `point` bits.
-fn leaves_room(rest: &Long, point: u64, (digits, width): (u64, u64)) -> bool {
+fn cannot_carry(rest: &CheckedInt, point: u64, (digits, width): (u64, u64)) -> bool {
     let from = margin_bits(digits, width);
     let high = Integer::from(rest.value() >> shift(from));
     from < point && bits(&(high + 1_u32)) <= point - from
@@ -65,29 +65,29 @@ fn leaves_room(rest: &Long, point: u64, (digits, width): (u64, u64)) -> bool {
 
 /// Whether the conversion also records its trace for a witness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum RadixOutput {
     Text,
-    TextAndDescent,
+    TextAndTrace,
 }
 
 /// The digits, and the trace if one was requested.
-pub(super) type Decimals = (String, Option<Descent>);
+pub(super) type ConvertedDigits = (String, Option<RadixTrace>);
 
-/// Computes an enclosure and converts it with [`Ladder`], doubling the guard digits until the result is
+/// Computes an enclosure and converts it with [`FractionConverter`], doubling the guard digits until the result is
 /// proven.
 pub(super) fn prove_by_fractions<P>(
     decimals: u32,
-    wanted: Wanted,
-    checks: &Checks<'_>,
+    output: RadixOutput,
+    checks: &ResidueChecks<'_>,
     mut enclose: impl FnMut(u32) -> Result<(Enclosure, P), DigitsError>,
-) -> Result<(Decimals, P), DigitsError> {
+) -> Result<(ConvertedDigits, P), DigitsError> {
     let control = checks.control();
-    let mut tail = TAIL_DIGITS;
-    while tail <= TAIL_DIGITS_MAX {
+    let mut tail = GUARD_DIGITS;
+    while tail <= GUARD_DIGITS_MAX {
         control.check().map_err(Interrupted::from)?;
-        let ladder = Ladder::new(u64::from(decimals) + tail, checks);
-        let (enclosure, parts) = enclose(ladder.bits())?;
-        let proven = control.phase("decimal string", || ladder.read(enclosure, decimals, wanted))?;
+        let converter = FractionConverter::new(u64::from(decimals) + tail, checks);
+        let (enclosure, parts) = enclose(converter.bits())?;
+        let proven = control.phase("decimal string", || converter.convert(enclosure, decimals, output))?;
         if let Some(text) = proven {
             return Ok((text, parts));
         }
@@ -99,17 +99,17 @@ pub(super) fn prove_by_fractions<P>(
 /// Computes an enclosure and converts it with GMP, doubling the guard bits until both ends agree.
 pub(super) fn prove_by_gmp<P>(
     decimals: u32,
-    wanted: Wanted,
-    checks: &Checks<'_>,
+    output: RadixOutput,
+    checks: &ResidueChecks<'_>,
     mut enclose: impl FnMut(u32) -> Result<(Enclosure, P), DigitsError>,
-) -> Result<(Decimals, P), DigitsError> {
+) -> Result<(ConvertedDigits, P), DigitsError> {
     let control = checks.control();
     let mut guard = GUARD_BITS;
-    while guard <= digit_bits(TAIL_DIGITS_MAX) {
+    while guard <= digit_bits(GUARD_DIGITS_MAX) {
         control.check().map_err(Interrupted::from)?;
         let bits = narrow(digit_bits(u64::from(decimals)) + guard);
         let (enclosure, parts) = enclose(bits)?;
-        let read = || read_by_gmp(enclosure, bits, (decimals, wanted), checks);
+        let read = || convert_by_gmp(enclosure, bits, (decimals, output), checks);
         let proven = control.phase("decimal string", read)?;
         if let Some(text) = proven {
             return Ok((text, parts));
@@ -124,28 +124,28 @@ pub(super) fn prove_by_gmp<P>(
 /// The ends are `low / 2^bits` and `(low + width) / 2^bits`, and the digits of an end are
 /// `floor(end * 10^decimals)`. Since `floor` is monotone, equal digits at both ends prove the digits of every
 /// number between them.
-fn read_by_gmp(
+fn convert_by_gmp(
     enclosure: Enclosure,
     bits: u32,
-    (decimals, wanted): (u32, Wanted),
-    checks: &Checks<'_>,
-) -> Result<Option<Decimals>, Interrupted> {
+    (decimals, output): (u32, RadixOutput),
+    checks: &ResidueChecks<'_>,
+) -> Result<Option<ConvertedDigits>, Interrupted> {
     const SITE: Site = Site::RadixConversion;
     let power = power_of_five(decimals.into(), checks)?;
     checks.control().check()?;
     // 10^decimals / 2^bits = 5^decimals / 2^(bits - decimals), and bits > 3 decimals.
     let point = u64::from(bits - decimals);
     let low = checks.product(SITE, &enclosure.low, &power)?;
-    let width = checks.product(SITE, &power, &checks.short(enclosure.width))?;
+    let width = checks.product(SITE, &power, &checks.wrap(enclosure.width))?;
     let units = u64::from(enclosure.width);
     drop((power, enclosure));
     let high = checks.sum(SITE, (&width, 0), &low, false)?;
     drop(width);
-    let (low, high) = join(|| checks.split(SITE, &low, point), || checks.cut(SITE, &high, point));
-    let ((low, rest), high) = (low?, high?);
+    let (low, high) = join(|| checks.split(SITE, &low, point), || checks.truncate(SITE, &high, point));
+    let ((low, remainder), high) = (low?, high?);
     let is_proven = low.value() == high.value();
-    let keeps = wanted == Wanted::TextAndDescent;
-    if !is_proven || keeps && !leaves_room(&rest, point, (decimals.into(), units)) {
+    let for_witness = output == RadixOutput::TextAndTrace;
+    if !is_proven || for_witness && !cannot_carry(&remainder, point, (decimals.into(), units)) {
         return Ok(None);
     }
     drop(high);
@@ -159,17 +159,17 @@ fn read_by_gmp(
     if width > 0 {
         text.insert(text.len() - width, '.');
     }
-    Ok(Some((text, keeps.then(|| Descent { steps: Vec::new(), rest }))))
+    Ok(Some((text, for_witness.then(|| RadixTrace { steps: Vec::new(), remainder }))))
 }
 
 /// Computes `5^exponent` by binary exponentiation.
-fn power_of_five(exponent: u64, checks: &Checks<'_>) -> Result<Long, Interrupted> {
+fn power_of_five(exponent: u64, checks: &ResidueChecks<'_>) -> Result<CheckedInt, Interrupted> {
     const SITE: Site = Site::RadixConversion;
-    let mut power = checks.short(1);
+    let mut power = checks.wrap(1);
     for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {
         power = checks.square(SITE, &power)?;
         if exponent >> bit & 1 == 1 {
-            power = checks.product(SITE, &power, &checks.short(5))?;
+            power = checks.product(SITE, &power, &checks.wrap(5))?;
         }
     }
     Ok(power)
@@ -178,9 +178,9 @@ fn power_of_five(exponent: u64, checks: &Checks<'_>) -> Result<Long, Interrupted
 /// Appends a non-negative number in decimal, zero-padded to at least `digits` digits. Large numbers are
 /// halved recursively by division, in parallel, and GMP converts the parts.
 fn write_by_division(
-    number: Long,
+    number: CheckedInt,
     digits: u64,
-    checks: &Checks<'_>,
+    checks: &ResidueChecks<'_>,
     text: &mut String,
 ) -> Result<(), Interrupted> {
     let whole = if rayon::current_num_threads() == 1 { DIVISION_DIGITS } else { PARALLEL_DIVISION_DIGITS };
@@ -193,7 +193,7 @@ fn write_by_division(
     }
     let low_digits = digits / 2;
     let power = checks.shifted(Site::RadixConversion, &power_of_five(low_digits, checks)?, low_digits)?;
-    let (high, low) = checks.quotient_and_rest(Site::RadixConversion, &number, &power)?;
+    let (high, low) = checks.div_rem(Site::RadixConversion, &number, &power)?;
     drop((number, power));
     checks.control().check()?;
     let mut low_text = String::new();
@@ -212,20 +212,20 @@ fn write_by_division(
 /// represents the `m`-digit integer `N` with `F / 2^b = (N + rho) / 10^m`. The *offset* `rho` measures how
 /// far the fraction is from a neighbouring digit string. Every block except the very last has `rho` in
 /// `[1/4, 3/4]`, so no rounding error can change its digits.
-struct Ladder<'l, 'c> {
-    checks: &'l Checks<'c>,
+struct FractionConverter<'l, 'c> {
+    checks: &'l ResidueChecks<'c>,
     leaf_digits: u64,
     /// The fractional bits of a block at each level. There is one more level than there are steps.
     bits: Vec<u64>,
     /// `5^h` for each step from `h` to `2 h` digits.
-    powers: Vec<Long>,
+    powers: Vec<CheckedInt>,
     /// `floor(2^bits / 10^h)` for each step: one unit of the last digit, accurate to a factor of `1 - 2^-60`.
     units: Vec<i128>,
 }
 
-impl<'l, 'c> Ladder<'l, 'c> {
+impl<'l, 'c> FractionConverter<'l, 'c> {
     /// Plans the levels for at least `digits` digits.
-    fn new(digits: u64, checks: &'l Checks<'c>) -> Self {
+    fn new(digits: u64, checks: &'l ResidueChecks<'c>) -> Self {
         let mut levels = 0;
         while digits.div_ceil(1 << levels) > LEAF_DIGITS_MAX {
             levels += 1;
@@ -250,7 +250,7 @@ impl<'l, 'c> Ladder<'l, 'c> {
     }
 
     /// Computes `powers` and `units` from the leaf level up, by repeated squaring.
-    fn climb(&mut self) -> Result<(), Interrupted> {
+    fn compute_powers(&mut self) -> Result<(), Interrupted> {
         for level in 0..self.bits.len() - 1 {
             self.checks.control().check()?;
             let power = match self.powers.last() {
@@ -273,23 +273,23 @@ impl<'l, 'c> Ladder<'l, 'c> {
         Ok(())
     }
 
-    /// Converts an enclosure with [`Ladder::bits`] fractional bits. Returns `None` if the digits are not
+    /// Converts an enclosure with [`FractionConverter::bits`] fractional bits. Returns `None` if the digits are not
     /// proven.
     ///
     /// Let `D` be the number of digits produced and `S` the integer that they represent. The conversion only
-    /// rounds down: by less than one ulp per level (see [`Ladder::split`]), and by less than one unit of the
+    /// rounds down: by less than one ulp per level (see [`FractionConverter::split`]), and by less than one unit of the
     /// last digit at the end. One ulp is at most `2^-64` units of the last digit. So with at most 30 levels
     /// and a width of at most 8, the constant `x` satisfies `S <= x * 10^D < S + 1 + 38 * 2^-64 < S + 2`. The
     /// leading digits are therefore those of `x` unless adding 2 carries out of the guard digits.
-    fn read(
+    fn convert(
         mut self,
         enclosure: Enclosure,
         decimals: u32,
-        wanted: Wanted,
-    ) -> Result<Option<Decimals>, Interrupted> {
+        output: RadixOutput,
+    ) -> Result<Option<ConvertedDigits>, Interrupted> {
         assert!(enclosure.width <= WIDTH_MAX);
         let units = u64::from(enclosure.width);
-        self.climb()?;
+        self.compute_powers()?;
         let (whole, fraction) =
             self.checks.split(Site::RadixConversion, &enclosure.low, u64::from(self.bits()))?;
         drop(enclosure);
@@ -299,42 +299,43 @@ impl<'l, 'c> Ladder<'l, 'c> {
         let (head, places) = text.split_at_mut(integer_part.len() + 1);
         head[..integer_part.len()].copy_from_slice(integer_part.as_bytes());
         head[integer_part.len()] = b'.';
-        let progress = Progress::tree(self.checks.control(), 1 << (self.bits.len() - 1), 880, 1000);
-        let mut lowest = Lowest { beyond: self.digits() - decimals as u64, steps: Vec::new(), last: None };
-        let keeps = wanted == Wanted::TextAndDescent;
-        let followed = keeps.then_some(&mut lowest);
-        self.write(self.bits.len() - 1, fraction, places, (&progress, followed))?;
-        if !tail_allows(&places[decimals..]) {
+        let progress = PhaseProgress::tree(self.checks.control(), 1 << (self.bits.len() - 1), 880, 1000);
+        let mut trace =
+            RadixTracer { guard_digits: self.digits() - decimals as u64, steps: Vec::new(), last: None };
+        let for_witness = output == RadixOutput::TextAndTrace;
+        let tracer = for_witness.then_some(&mut trace);
+        self.write(self.bits.len() - 1, fraction, places, (&progress, tracer))?;
+        if !guard_digits_absorb_error(&places[decimals..]) {
             return Ok(None);
         }
-        let Lowest { steps, last, .. } = lowest;
-        let mut descent = None;
-        if let Some(Last { rest, point, digits }) = last {
+        let RadixTracer { steps, last, .. } = trace;
+        let mut radix_trace = None;
+        if let Some(FinalRemainder { remainder, point, digits }) = last {
             let width = units + steps.len() as u64;
-            if !leaves_room(&rest, point, (digits, width)) {
+            if !cannot_carry(&remainder, point, (digits, width)) {
                 return Ok(None);
             }
-            descent = Some(Descent { steps, rest });
+            radix_trace = Some(RadixTrace { steps, remainder });
         }
         text.truncate(integer_part.len() + if decimals > 0 { 1 + decimals } else { 0 });
-        Ok(Some((String::from_utf8(text).expect("digits and a point are ASCII"), descent)))
+        Ok(Some((String::from_utf8(text).expect("digits and a point are ASCII"), radix_trace)))
     }
 
-    /// Writes the digits of a block at `level`. For the block that holds the last digits, `followed` may
+    /// Writes the digits of a block at `level`. For the block that holds the last digits, `tracer` may
     /// record the trace.
     fn write(
         &self,
         level: usize,
-        fraction: Long,
+        fraction: CheckedInt,
         places: &mut [u8],
-        (progress, mut followed): (&Progress<'_>, Option<&mut Lowest>),
+        (progress, mut tracer): (&PhaseProgress<'_>, Option<&mut RadixTracer>),
     ) -> Result<(), Interrupted> {
         let digits = self.leaf_digits << level;
         // End the trace at a small block, or earlier if the lower half might contain no requested digits.
-        if let Some(lowest) = followed.take_if(|lowest| {
-            lowest.last.is_none() && (digits < FOLLOWED_DIGITS_MIN || digits / 2 < 2 * lowest.beyond)
+        if let Some(trace) = tracer.take_if(|trace| {
+            trace.last.is_none() && (digits < TRACED_DIGITS_MIN || digits / 2 < 2 * trace.guard_digits)
         }) {
-            lowest.last = Some(self.last_of(level, &fraction, digits - lowest.beyond)?);
+            trace.last = Some(self.final_remainder(level, &fraction, digits - trace.guard_digits)?);
         }
         let Some(below) = level.checked_sub(1) else {
             self.write_leaf(&fraction, places)?;
@@ -342,10 +343,10 @@ impl<'l, 'c> Ladder<'l, 'c> {
         };
         let (upper, lower, low) = self.split(below, &fraction)?;
         drop(fraction);
-        if let Some(lowest) = &mut followed {
+        if let Some(trace) = &mut tracer {
             let point = self.bits[level] - digits / 2;
             let cut = point - self.bits[below];
-            lowest.steps.push(Step { digits: digits / 2, cut, low });
+            trace.steps.push(RadixStep { digits: digits / 2, cut, low });
         } else {
             drop(low);
         }
@@ -354,21 +355,26 @@ impl<'l, 'c> Ladder<'l, 'c> {
         let write_upper = || self.write(below, upper, upper_places, (progress, None));
         if digits < PARALLEL_DIGITS {
             write_upper()?;
-            return self.write(below, lower, lower_places, (progress, followed));
+            return self.write(below, lower, lower_places, (progress, tracer));
         }
-        let write_lower = || self.write(below, lower, lower_places, (progress, followed));
+        let write_lower = || self.write(below, lower, lower_places, (progress, tracer));
         let (upper, lower) = join(write_upper, write_lower);
         upper.and(lower)
     }
 
     /// Computes the remainder of a block after its first `digits` digits are extracted.
-    fn last_of(&self, level: usize, fraction: &Long, digits: u64) -> Result<Last, Interrupted> {
+    fn final_remainder(
+        &self,
+        level: usize,
+        fraction: &CheckedInt,
+        digits: u64,
+    ) -> Result<FinalRemainder, Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let power = power_of_five(digits, self.checks)?;
         let point = self.bits[level] - digits;
         let product = self.checks.product(SITE, fraction, &power)?;
-        let (_, rest) = self.checks.split(SITE, &product, point)?;
-        Ok(Last { rest, point, digits })
+        let (_, remainder) = self.checks.split(SITE, &product, point)?;
+        Ok(FinalRemainder { remainder, point, digits })
     }
 
     /// Splits a block of `2 h` digits into its upper and lower `h` digits.
@@ -387,11 +393,15 @@ impl<'l, 'c> Ladder<'l, 'c> {
     /// most 30 levels below subtract at most `30 * 2^-64`, which leaves the offset in `[1/4, 3/4]`.
     ///
     /// Returns the upper block, the lower block, and the bits truncated from the lower block.
-    fn split(&self, below: usize, fraction: &Long) -> Result<(Long, Long, Long), Interrupted> {
+    fn split(
+        &self,
+        below: usize,
+        fraction: &CheckedInt,
+    ) -> Result<(CheckedInt, CheckedInt, CheckedInt), Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let half_digits = self.leaf_digits << below;
         let (whole_bits, half_bits) = (self.bits[below + 1], self.bits[below]);
-        let upper = self.checks.cut(SITE, fraction, whole_bits - half_bits)?;
+        let upper = self.checks.truncate(SITE, fraction, whole_bits - half_bits)?;
 
         // F * 10^h / 2^B = F * 5^h / 2^(B - h), so the bits of F above B - h affect only the integer part.
         let point = whole_bits - half_digits;
@@ -402,16 +412,17 @@ impl<'l, 'c> Ladder<'l, 'c> {
 
         let theta = Integer::from(lower.value() >> shift(half_bits - 16));
         let change = ((Integer::from(1 << 15) - theta) * self.units[below]) >> 16_u32;
-        let change = self.checks.short(change);
+        let change = self.checks.wrap(change);
         let upper = self.checks.sum(SITE, (&upper, 0), &change, false)?;
         Ok((upper, lower, low))
     }
 
     /// Writes the digits of a leaf block, `floor(F * 10^m / 2^b)`.
-    fn write_leaf(&self, fraction: &Long, places: &mut [u8]) -> Result<(), Interrupted> {
+    fn write_leaf(&self, fraction: &CheckedInt, places: &mut [u8]) -> Result<(), Interrupted> {
         const SITE: Site = Site::RadixConversion;
-        let power = self.checks.short(Integer::from(Integer::u_pow_u(10, narrow(self.leaf_digits))));
-        let number = self.checks.cut(SITE, &self.checks.product(SITE, &power, fraction)?, self.bits[0])?;
+        let power = self.checks.wrap(Integer::from(Integer::u_pow_u(10, narrow(self.leaf_digits))));
+        let number =
+            self.checks.truncate(SITE, &self.checks.product(SITE, &power, fraction)?, self.bits[0])?;
         let text = self.checks.decimals(&number)?;
         if text.len() > places.len() {
             // A fraction can yield too many digits only after a hardware fault.
@@ -425,22 +436,22 @@ impl<'l, 'c> Ladder<'l, 'c> {
 }
 
 /// Records the trace along the blocks that hold the last digits.
-struct Lowest {
+struct RadixTracer {
     /// The number of guard digits.
-    beyond: u64,
-    steps: Vec<Step>,
-    last: Option<Last>,
+    guard_digits: u64,
+    steps: Vec<RadixStep>,
+    last: Option<FinalRemainder>,
 }
 
-/// See [`Descent::rest`].
-struct Last {
-    rest: Long,
+/// See [`RadixTrace::remainder`].
+struct FinalRemainder {
+    remainder: CheckedInt,
     point: u64,
     digits: u64,
 }
 
 /// Returns whether 2 can be added to the digit string `tail` without a carry out.
-fn tail_allows(tail: &[u8]) -> bool {
+fn guard_digits_absorb_error(tail: &[u8]) -> bool {
     match tail {
         [nines @ .., last] => nines.iter().any(|&digit| digit != b'9') || *last < b'8',
         [] => false,
@@ -469,14 +480,19 @@ mod tests {
     use crate::control::Control;
 
     /// The tightest enclosure of `numerator / denominator` at `bits` bits.
-    fn enclose(numerator: &Integer, denominator: &Integer, bits: u32, checks: &Checks<'_>) -> Enclosure {
-        Enclosure { low: checks.short(Integer::from(numerator << bits) / denominator), width: 1 }
+    fn enclose(
+        numerator: &Integer,
+        denominator: &Integer,
+        bits: u32,
+        checks: &ResidueChecks<'_>,
+    ) -> Enclosure {
+        Enclosure { low: checks.wrap(Integer::from(numerator << bits) / denominator), width: 1 }
     }
 
     #[test]
     fn digits_that_the_enclosure_does_not_prove_are_computed_again_with_more_bits() {
         let control = Control::default();
-        let checks = Checks::new(&control);
+        let checks = ResidueChecks::new(&control);
         let denominator = Integer::from(1) << 200_u32;
         for (off, expected) in [(1, "0.5"), (-1, "0.4")] {
             let numerator = (Integer::from(1) << 199_u32) + off;
@@ -484,37 +500,40 @@ mod tests {
             let wide = |bits| {
                 calls.set(calls.get() + 1);
                 let Enclosure { low, .. } = enclose(&numerator, &denominator, bits, &checks);
-                Ok((Enclosure { low: checks.short(low.value() - Integer::from(1)), width: 3 }, ()))
+                Ok((Enclosure { low: checks.wrap(low.value() - Integer::from(1)), width: 3 }, ()))
             };
-            assert_eq!(prove_by_fractions(1, Wanted::Text, &checks, wide).unwrap().0.0, expected);
+            assert_eq!(prove_by_fractions(1, RadixOutput::Text, &checks, wide).unwrap().0.0, expected);
             assert!(calls.replace(0) > 1);
-            assert_eq!(prove_by_gmp(1, Wanted::Text, &checks, wide).unwrap().0.0, expected);
+            assert_eq!(prove_by_gmp(1, RadixOutput::Text, &checks, wide).unwrap().0.0, expected);
             assert!(calls.get() > 1);
         }
     }
 
     #[test]
-    fn digits_that_no_enclosure_proves_are_given_up() {
+    fn unprovable_digits_fail_as_unsettled() {
         let control = Control::default();
-        let checks = Checks::new(&control);
+        let checks = ResidueChecks::new(&control);
         // An enclosure that straddles 1/2 at every precision.
         let around = |bits: u32| {
             let half = Integer::from(1) << (bits - 1);
-            Ok((Enclosure { low: checks.short(half - 1), width: 2 }, ()))
+            Ok((Enclosure { low: checks.wrap(half - 1), width: 2 }, ()))
         };
-        assert_eq!(prove_by_fractions(1, Wanted::Text, &checks, around).err(), Some(DigitsError::Unsettled));
-        assert_eq!(prove_by_gmp(1, Wanted::Text, &checks, around).err(), Some(DigitsError::Unsettled));
+        assert_eq!(
+            prove_by_fractions(1, RadixOutput::Text, &checks, around).err(),
+            Some(DigitsError::Unsettled)
+        );
+        assert_eq!(prove_by_gmp(1, RadixOutput::Text, &checks, around).err(), Some(DigitsError::Unsettled));
     }
 
     #[test]
     fn an_exact_fraction_ends_in_zeros() {
         let control = Control::default();
-        let checks = Checks::new(&control);
+        let checks = ResidueChecks::new(&control);
         let exact =
-            |bits: u32| Ok((Enclosure { low: checks.short(Integer::from(3) << (bits - 1)), width: 0 }, ()));
+            |bits: u32| Ok((Enclosure { low: checks.wrap(Integer::from(3) << (bits - 1)), width: 0 }, ()));
         for decimals in [0, 1, 2, 500, 2_000] {
-            let text = prove_by_fractions(decimals, Wanted::Text, &checks, exact).unwrap().0.0;
-            assert_eq!(text, prove_by_gmp(decimals, Wanted::Text, &checks, exact).unwrap().0.0);
+            let text = prove_by_fractions(decimals, RadixOutput::Text, &checks, exact).unwrap().0.0;
+            assert_eq!(text, prove_by_gmp(decimals, RadixOutput::Text, &checks, exact).unwrap().0.0);
             let expected =
                 if decimals == 0 { "1".to_owned() } else { format!("1.{:0<1$}", 5, decimals as usize) };
             assert_eq!(text, expected);
@@ -542,10 +561,10 @@ mod tests {
             let numerator: Integer = format!("{whole}{places}5").parse().unwrap();
             let denominator = Integer::from(Integer::u_pow_u(10, decimals + 1));
             let control = Control::default();
-            let checks = Checks::new(&control);
+            let checks = ResidueChecks::new(&control);
             let enclose = |bits| Ok((enclose(&numerator, &denominator, bits, &checks), ()));
-            prop_assert_eq!(&prove_by_fractions(decimals, Wanted::Text, &checks, enclose).unwrap().0.0, &text);
-            prop_assert_eq!(&prove_by_gmp(decimals, Wanted::Text, &checks, enclose).unwrap().0.0, &text);
+            prop_assert_eq!(&prove_by_fractions(decimals, RadixOutput::Text, &checks, enclose).unwrap().0.0, &text);
+            prop_assert_eq!(&prove_by_gmp(decimals, RadixOutput::Text, &checks, enclose).unwrap().0.0, &text);
         }
     }
 }

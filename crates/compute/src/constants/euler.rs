@@ -7,13 +7,13 @@ use rayon::join;
 use rug::{Integer, ops::Pow};
 
 use super::{
+    checked_int::{CheckedInt, ResidueChecks},
+    checkpointer::{self, CHECKPOINT_TERMS_MIN, CheckpointContents, Checkpointer, LoadedCheckpoint},
     fixed::{Fixed, Reals},
-    keeping::{self, KEPT_TERMS_MIN, Keeping, Kept, Taken},
-    long::{Checks, Long},
-    progress::Progress,
+    progress::PhaseProgress,
 };
 use crate::{
-    checkpoint::PieceFault,
+    checkpoint::CheckpointFault,
     control::{Interrupted, Site},
 };
 
@@ -57,10 +57,10 @@ pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, In
     let (checks, control) = (reals.checks, reals.checks.control());
     let triples = factorial_terms(2, reals.bits / 2 + 2);
     let [above, _, below, _] = control.phase("product tree", || {
-        let progress = Progress::tree(control, triples, 0, 700);
-        let keeping = Keeping::new(checks, "continued fraction", format_args!("{triples} triples"));
-        let tree = Triples { checks, progress, keeping };
-        Ok::<_, Interrupted>(tree.product((1, triples + 1), Columns::First)?.0)
+        let progress = PhaseProgress::tree(control, triples, 0, 700);
+        let checkpointer = Checkpointer::new(checks, "continued fraction", format_args!("{triples} triples"));
+        let tree = Triples { checks, progress, keeping: checkpointer };
+        Ok::<_, Interrupted>(tree.product((1, triples + 1), NeededColumns::First)?.0)
     })?;
     let value = control.phase("division and root", || {
         // [2; x] = 2 + 1 / x, where x = above / below is the continued fraction of the triples.
@@ -73,21 +73,21 @@ pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, In
 }
 
 /// A 2x2 matrix in row-major order: `[a, b, c, d]` is `(a b; c d)`.
-type Matrix = [Long; 4];
+type Matrix = [CheckedInt; 4];
 
 /// The columns of a product that are needed. The second column is needed only if another factor follows on
 /// the right.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Columns {
+enum NeededColumns {
     First,
     Both,
 }
 
 /// The product tree over the triples.
 struct Triples<'t, 'c> {
-    checks: &'t Checks<'c>,
-    progress: Progress<'t>,
-    keeping: Keeping<'c>,
+    checks: &'t ResidueChecks<'c>,
+    progress: PhaseProgress<'t>,
+    keeping: Checkpointer<'c>,
 }
 
 impl Triples<'_, '_> {
@@ -95,93 +95,98 @@ impl Triples<'_, '_> {
     /// `from <= k < to`, and the computing time that no checkpoint covers.
     ///
     /// The first column holds the numerator and denominator of the continued fraction `[1; 2 from, 1, 1, …]`.
-    fn product(&self, (from, to): (u64, u64), columns: Columns) -> Result<(Matrix, Duration), Interrupted> {
+    fn product(
+        &self,
+        (from, to): (u64, u64),
+        columns: NeededColumns,
+    ) -> Result<(Matrix, Duration), Interrupted> {
         let (checks, triples) = (self.checks, to - from);
         let started = Instant::now();
         if triples <= BLOCK_TRIPLES {
             let mut product = triple(from, checks);
             for k in from + 1..to {
-                product = times(&product, &triple(k, checks), Columns::Both, (Site::Leaf, checks), false)?;
+                product =
+                    times(&product, &triple(k, checks), NeededColumns::Both, (Site::Leaf, checks), false)?;
             }
             return Ok((product, started.elapsed()));
         }
-        let is_kept = triples >= KEPT_TERMS_MIN;
-        if is_kept && let Some(product) = self.take((from, to), columns) {
+        let is_checkpointed = triples >= CHECKPOINT_TERMS_MIN;
+        if is_checkpointed && let Some(product) = self.load((from, to), columns) {
             self.progress.skipped(triples)?;
             return Ok((product, Duration::ZERO));
         }
         let middle = from + triples / 2;
         let parallel = triples >= PARALLEL_TRIPLES;
-        let left = || self.product((from, middle), Columns::Both);
+        let left = || self.product((from, middle), NeededColumns::Both);
         let right = || self.product((middle, to), columns);
         let (left, right) = if parallel { join(left, right) } else { (left(), right()) };
-        let ((left, left_lost), (right, right_lost)) = (left?, right?);
+        let ((left, left_unsaved), (right, right_unsaved)) = (left?, right?);
         let started = Instant::now();
         self.progress.merged(triples)?;
         let product = times(&left, &right, columns, (Site::Merge, checks), parallel)?;
-        let mut lost = left_lost + right_lost + started.elapsed();
-        if is_kept {
-            let numbers = keeping::exact(product.each_ref());
-            let kept = || Kept { words: Vec::new(), numbers: numbers.iter().collect() };
+        let mut unsaved = left_unsaved + right_unsaved + started.elapsed();
+        if is_checkpointed {
+            let numbers = checkpointer::exact(product.each_ref());
+            let contents = || CheckpointContents { words: Vec::new(), numbers: numbers.iter().collect() };
             // Every left child needs both columns, so only the root starts at 1 and needs just the first.
-            let is_whole = from == 1 && columns == Columns::First;
-            self.keeping.keep(((from, to), is_whole), &mut lost, kept);
+            let is_root = from == 1 && columns == NeededColumns::First;
+            self.keeping.save(((from, to), is_root), &mut unsaved, contents);
         }
-        Ok((product, lost))
+        Ok((product, unsaved))
     }
 
     /// Loads the product from an earlier run's checkpoint.
-    fn take(&self, (from, to): (u64, u64), columns: Columns) -> Option<Matrix> {
+    fn load(&self, (from, to): (u64, u64), columns: NeededColumns) -> Option<Matrix> {
         let length = u64::from(u64::BITS - to.leading_zeros());
         let bits_max = (to - from).saturating_mul(length + 4).saturating_add(128);
-        self.keeping.take((from, to), (bits_max, 0), self.checks, |taken| {
-            if !is_product(&taken, (from, to), columns) {
-                return Err(PieceFault::Wrong);
+        self.keeping.load((from, to), (bits_max, 0), self.checks, |loaded| {
+            if !matches_product(&loaded, (from, to), columns) {
+                return Err(CheckpointFault::Wrong);
             }
-            Ok(taken.numbers()?.map(|number| number.mantissa))
+            Ok(loaded.numbers()?.map(|number| number.mantissa))
         })
     }
 }
 
 /// Returns whether the loaded matrix equals the product of the triples, recomputed sequentially modulo a
 /// prime.
-fn is_product(taken: &Taken, (from, to): (u64, u64), columns: Columns) -> bool {
-    let prime = taken.prime();
+fn matches_product(loaded: &LoadedCheckpoint, (from, to): (u64, u64), columns: NeededColumns) -> bool {
+    let prime = loaded.prime();
     let one = prime.one();
     let mut rows = [[one, 0], [0, one]];
     for k in from..to {
-        let [first, middle, last] = [2 * k + 2, 2 * k + 1, 2 * k].map(|entry| prime.enter(entry));
+        let [first, middle, last] = [2 * k + 2, 2 * k + 1, 2 * k].map(|entry| prime.montgomery_form(entry));
         let entry = |x: u64, a: u64, y: u64, b: u64| prime.add(prime.product(x, a), prime.product(y, b));
         rows = rows.map(|[x, y]| [entry(x, first, y, middle), entry(x, middle, y, last)]);
     }
-    if columns == Columns::First {
+    if columns == NeededColumns::First {
         (rows[0][1], rows[1][1]) = (0, 0);
     }
-    taken.numbers.iter().map(|number| taken.form(number)).eq(rows.into_iter().flatten())
-        && taken.numbers.iter().all(|number| number.is_exact() && number.exponent == 0)
+    loaded.numbers.iter().map(|number| loaded.form(number)).eq(rows.into_iter().flatten())
+        && loaded.numbers.iter().all(|number| number.is_exact() && number.exponent == 0)
 }
 
 /// `(1 1; 1 0)(2k 1; 1 0)(1 1; 1 0) = (2k+2 2k+1; 2k+1 2k)`.
-fn triple(k: u64, checks: &Checks<'_>) -> Matrix {
-    [2 * k + 2, 2 * k + 1, 2 * k + 1, 2 * k].map(|entry| checks.short(entry))
+fn triple(k: u64, checks: &ResidueChecks<'_>) -> Matrix {
+    [2 * k + 2, 2 * k + 1, 2 * k + 1, 2 * k].map(|entry| checks.wrap(entry))
 }
 
-/// Multiplies two matrices. With `Columns::First` the second column is left zero.
+/// Multiplies two matrices. With `NeededColumns::First` the second column is left zero.
 fn times(
     left: &Matrix,
     right: &Matrix,
-    columns: Columns,
-    (site, checks): (Site, &Checks<'_>),
+    columns: NeededColumns,
+    (site, checks): (Site, &ResidueChecks<'_>),
     parallel: bool,
 ) -> Result<Matrix, Interrupted> {
     let [a, b, c, d] = left;
-    let entry = |row: (&Long, &Long), column: (&Long, &Long)| {
+    let entry = |row: (&CheckedInt, &CheckedInt), column: (&CheckedInt, &CheckedInt)| {
         let first = || checks.product(site, row.0, column.0);
         let second = || checks.product(site, row.1, column.1);
         let (first, second) = if parallel { join(first, second) } else { (first(), second()) };
         checks.sum(site, (&first?, 0), &second?, false)
     };
-    let column = |x: &Long, y: &Long| {
+    let column = |x: &CheckedInt, y: &CheckedInt| {
         let upper = || entry((a, b), (x, y));
         let lower = || entry((c, d), (x, y));
         let (upper, lower) = if parallel { join(upper, lower) } else { (upper(), lower()) };
@@ -189,8 +194,8 @@ fn times(
     };
     let (first_upper, first_lower) = column(&right[0], &right[2])?;
     let (second_upper, second_lower) = match columns {
-        Columns::Both => column(&right[1], &right[3])?,
-        Columns::First => (checks.short(0), checks.short(0)),
+        NeededColumns::Both => column(&right[1], &right[3])?,
+        NeededColumns::First => (checks.wrap(0), checks.wrap(0)),
     };
     Ok([first_upper, second_upper, first_lower, second_lower])
 }

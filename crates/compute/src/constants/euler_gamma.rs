@@ -3,23 +3,23 @@
 
 use std::time::{Duration, Instant};
 
-use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
+use job::series::{Hypergeometric, Polynomial, PolynomialFactor, SeriesFormula, SeriesRatio, Summand};
 use rayon::join;
 use rug::Integer;
 
 use super::{
     DigitsError,
+    approx_int::ApproxInt,
+    checked_int::{ResidueChecks, shift},
+    checkpointer::{CHECKPOINT_TERMS_MIN, CheckpointContents, Checkpointer, LoadedCheckpoint},
     fixed::{Fixed, Reals},
     formula,
-    keeping::{KEPT_TERMS_MIN, Keeping, Kept, Taken},
     logarithm::{Basis, FOUR_TERMS, SMALL_TERMS},
-    long::{Checks, shift},
-    number::Number,
-    progress::Progress,
+    progress::PhaseProgress,
     splitting::first_terms,
 };
 use crate::{
-    checkpoint::PieceFault,
+    checkpoint::CheckpointFault,
     control::{Interrupted, Site},
     residues::Modulus,
 };
@@ -29,7 +29,7 @@ const PARALLEL_TERMS: u64 = 512;
 /// The maximum number of terms in a leaf, where they are summed sequentially.
 const BLOCK_TERMS: u64 = 24;
 /// Guard bits: numbers are truncated to this many bits more than the result has.
-const KEEP_BITS: u64 = 256;
+const GUARD_BITS: u64 = 256;
 
 /// The parameter N of both methods, in the form `small * 2^twos`.
 struct Argument {
@@ -73,7 +73,7 @@ impl Argument {
 }
 
 /// Returns an upper bound on `(bits + 8) ln 2`.
-fn natural(bits: u64) -> u64 {
+fn bits_to_nats(bits: u64) -> u64 {
     (bits + 8) * 6_932 / 10_000 + 2
 }
 
@@ -87,8 +87,9 @@ fn natural(bits: u64) -> u64 {
 /// With `N >= (bits + 8) ln 2`, the term E1 is below `2^-8` ulps. The terms of the sum grow to about `e^N`
 /// before they decrease, so the working precision is raised by the same factor.
 pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
-    let n = Argument::at_least(natural(reals.bits).max(8), &[4, 5, 6]);
-    let linear = || Polynomial { constant: 1, factors: vec![Factor { coefficients: vec![0, 1], power: 1 }] };
+    let n = Argument::at_least(bits_to_nats(reals.bits).max(8), &[4, 5, 6]);
+    let linear =
+        || Polynomial { constant: 1, factors: vec![PolynomialFactor { coefficients: vec![0, 1], power: 1 }] };
     let series = Hypergeometric {
         first: 1,
         plus: 0,
@@ -97,7 +98,8 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
         a: Polynomial::constant(-1),
         b: linear(),
     };
-    let sum = formula::value(&SeriesFormula::sum_of(vec![Summand { times: Ratio::ONE, series }]), reals)?;
+    let sum =
+        formula::value(&SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }]), reals)?;
     let logarithm = n.logarithm(&SMALL_TERMS, reals)?;
     let mut difference = reals.sum(&sum, &logarithm, true)?;
     difference.error = difference.error.saturating_add(1);
@@ -117,17 +119,20 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
 /// Here `H(k)` are the harmonic numbers, and the error is at most `24 e^(-8N)`. With `8 N >= (bits + 8) ln 2`
 /// that is below `1/10` ulp. The term `K / I^2` is below `4 e^(-4N)`, so it needs only half the precision.
 pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
-    let n = Argument::at_least((natural(reals.bits) / 8 + 1).max(8), &[8, 9, 10, 12, 14, 15]);
+    let n = Argument::at_least((bits_to_nats(reals.bits) / 8 + 1).max(8), &[8, 9, 10, 12, 14, 15]);
     let (checks, control) = (reals.checks, reals.checks.control());
-    let keep = reals.bits + KEEP_BITS;
+    let precision = reals.bits + GUARD_BITS;
     let mut terms = n.value() * 4_971 / 1_000 + 64;
-    let Sums { above, below, bessel, divisor } = control.phase("binary splitting", || {
+    let BesselSums { above, below, bessel, divisor } = control.phase("binary splitting", || {
         loop {
-            let progress = Progress::tree(control, terms, 10, 700);
+            let progress = PhaseProgress::tree(control, terms, 10, 700);
             let square = n.value() * n.value();
-            let keeping =
-                Keeping::new(checks, "Bessel sums", format_args!("{square}, {terms} terms, {keep} bits"));
-            let bessel = Bessel { square, checks, keep, progress, keeping };
+            let checkpointer = Checkpointer::new(
+                checks,
+                "Bessel sums",
+                format_args!("{square}, {terms} terms, {precision} bits"),
+            );
+            let bessel = BesselTree { square, checks, precision, progress, checkpointer };
             let node = bessel.split(1, terms + 1, false)?;
             if let Some(sums) = bessel.quotient_of(node, terms, reals.bits)? {
                 return Ok::<_, Interrupted>(sums);
@@ -151,13 +156,13 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
 /// Computes `K / I^2` from `I = bessel / divisor`. See [`by_brent_mcmillan`].
 fn correction(
     n: &Argument,
-    (bessel, divisor): (&Number, &Number),
+    (bessel, divisor): (&ApproxInt, &ApproxInt),
     reals: &Reals<'_, '_>,
 ) -> Result<Fixed, Interrupted> {
-    let (checks, keep) = (reals.checks, reals.bits / 2 + KEEP_BITS);
+    let (checks, precision) = (reals.checks, reals.bits / 2 + GUARD_BITS);
     // The ratio of term k to term k - 1 is (2k - 1)^3 / (32 k N^2).
-    let odd = Factor { coefficients: vec![-1, 2], power: 3 };
-    let index = Factor { coefficients: vec![0, 1], power: 1 };
+    let odd = PolynomialFactor { coefficients: vec![-1, 2], power: 3 };
+    let index = PolynomialFactor { coefficients: vec![0, 1], power: 1 };
     let series = Hypergeometric {
         first: 1,
         plus: 1,
@@ -166,22 +171,22 @@ fn correction(
         a: Polynomial::constant(1),
         b: Polynomial::constant(1),
     };
-    let (above, below) = first_terms(&series, 2 * n.value() - 1, keep, checks)?;
-    let times_square = |number: &Number, root: &Number| {
-        let root = root.shortened(checks, Site::Arithmetic, keep)?;
-        let square = root.times(&root, checks, Site::Arithmetic, keep)?;
-        number.times(&square, checks, Site::Arithmetic, keep)
+    let (above, below) = first_terms(&series, 2 * n.value() - 1, precision, checks)?;
+    let times_square = |number: &ApproxInt, root: &ApproxInt| {
+        let root = root.truncated(checks, Site::Arithmetic, precision)?;
+        let square = root.times(&root, checks, Site::Arithmetic, precision)?;
+        number.times(&square, checks, Site::Arithmetic, precision)
     };
     let (above, below) = (times_square(&above, divisor)?, times_square(&below, bessel)?);
     Ok(reals.ratio((above, &Integer::from(1)), (below, &Integer::from(4 * n.value())))?.0)
 }
 
 /// The result of the binary splitting: `S / I = above / below` and `I = bessel / divisor`.
-struct Sums {
-    above: Number,
-    below: Number,
-    bessel: Number,
-    divisor: Number,
+struct BesselSums {
+    above: ApproxInt,
+    below: ApproxInt,
+    bessel: ApproxInt,
+    divisor: ApproxInt,
 }
 
 /// Evaluates S and I in one binary splitting. Let `t(k)` be the product of `N^2 / j^2` and `h(k)` the sum of
@@ -199,28 +204,28 @@ struct Sums {
 /// ```
 ///
 /// The formula for V holds because each harmonic sum of the right node increases by `C1 / D1`.
-struct Bessel<'b, 'c> {
+struct BesselTree<'b, 'c> {
     square: u64,
-    checks: &'b Checks<'c>,
-    keep: u64,
-    progress: Progress<'b>,
-    keeping: Keeping<'c>,
+    checks: &'b ResidueChecks<'c>,
+    precision: u64,
+    progress: PhaseProgress<'b>,
+    checkpointer: Checkpointer<'c>,
 }
 
-struct Node {
-    p: Number,
-    q: Number,
-    t: Number,
-    c: Number,
-    d: Number,
-    v: Number,
+struct BesselNode {
+    p: ApproxInt,
+    q: ApproxInt,
+    t: ApproxInt,
+    c: ApproxInt,
+    d: ApproxInt,
+    v: ApproxInt,
     p_bits: u64,
     /// The computing time that no checkpoint covers.
-    lost: Duration,
+    unsaved: Duration,
 }
 
-impl Node {
-    fn of_sums(sums: [Number; 6], p_bits: u64) -> Self {
+impl BesselNode {
+    fn of_sums(sums: [ApproxInt; 6], p_bits: u64) -> Self {
         let [powers, divisors, total, harmonic, indices, weighted] = sums;
         Self {
             p: powers,
@@ -230,19 +235,19 @@ impl Node {
             d: indices,
             v: weighted,
             p_bits,
-            lost: Duration::ZERO,
+            unsaved: Duration::ZERO,
         }
     }
 }
 
-impl Bessel<'_, '_> {
-    fn split(&self, from: u64, to: u64, wants_p: bool) -> Result<Node, Interrupted> {
+impl BesselTree<'_, '_> {
+    fn split(&self, from: u64, to: u64, wants_p: bool) -> Result<BesselNode, Interrupted> {
         let terms = to - from;
         if terms <= BLOCK_TERMS {
-            return self.block(from, to);
+            return self.leaf(from, to);
         }
-        let is_kept = terms >= KEPT_TERMS_MIN;
-        if is_kept && let Some(node) = self.take((from, to), wants_p) {
+        let is_checkpointed = terms >= CHECKPOINT_TERMS_MIN;
+        if is_checkpointed && let Some(node) = self.load((from, to), wants_p) {
             self.progress.skipped(terms)?;
             return Ok(node);
         }
@@ -254,48 +259,48 @@ impl Bessel<'_, '_> {
         let started = Instant::now();
         self.progress.merged(terms)?;
         let mut node = self.merge(&left, &right, wants_p, terms >= PARALLEL_TERMS)?;
-        node.lost = left.lost + right.lost + started.elapsed();
-        if is_kept {
-            let Node { p, q, t, c, d, v, p_bits, lost } = &mut node;
-            let kept = || Kept { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
+        node.unsaved = left.unsaved + right.unsaved + started.elapsed();
+        if is_checkpointed {
+            let BesselNode { p, q, t, c, d, v, p_bits, unsaved } = &mut node;
+            let contents = || CheckpointContents { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
             // Every left child needs its P, so only the root starts at 1 and needs none.
-            self.keeping.keep(((from, to), from == 1 && !wants_p), lost, kept);
+            self.checkpointer.save(((from, to), from == 1 && !wants_p), unsaved, contents);
         }
         Ok(node)
     }
 
     /// Loads the node for `from <= k < to` from an earlier run's checkpoint.
-    fn take(&self, (from, to): (u64, u64), wants_p: bool) -> Option<Node> {
+    fn load(&self, (from, to): (u64, u64), wants_p: bool) -> Option<BesselNode> {
         let length = |value: u64| u64::from(u64::BITS - value.leading_zeros());
         let term = length(self.square) + 4 * length(to);
         let bits_max = (to - from).saturating_mul(term).saturating_add(128);
-        self.keeping.take((from, to), (bits_max, 1), self.checks, |taken| {
-            let [p_bits] = taken.words[..] else { return Err(PieceFault::Malformed) };
-            if p_bits > bits_max || !self.are_sums(&taken, (from, to), wants_p) {
-                return Err(PieceFault::Wrong);
+        self.checkpointer.load((from, to), (bits_max, 1), self.checks, |loaded| {
+            let [p_bits] = loaded.words[..] else { return Err(CheckpointFault::Malformed) };
+            if p_bits > bits_max || !self.matches_sums(&loaded, (from, to), wants_p) {
+                return Err(CheckpointFault::Wrong);
             }
-            let sums = taken.numbers()?;
-            Ok(Node::of_sums(sums, p_bits))
+            let sums = loaded.numbers()?;
+            Ok(BesselNode::of_sums(sums, p_bits))
         })
     }
 
     /// Returns whether each exact loaded number matches the sums, recomputed term by term modulo a prime.
-    fn are_sums(&self, taken: &Taken, (from, to): (u64, u64), wants_p: bool) -> bool {
-        let prime = taken.prime();
-        let [powers, rest @ ..] = self.plain(prime, (from, to));
+    fn matches_sums(&self, loaded: &LoadedCheckpoint, (from, to): (u64, u64), wants_p: bool) -> bool {
+        let prime = loaded.prime();
+        let [powers, rest @ ..] = self.residues(prime, (from, to));
         let powers = if wants_p { powers } else { prime.one() };
         let [divisors, total, harmonic, indices, weighted] = rest;
-        let found = taken.numbers.iter().zip([powers, divisors, total, harmonic, indices, weighted]);
-        found.fold(true, |all, (number, form)| all && (!number.is_exact() || taken.form(number) == form))
+        let found = loaded.numbers.iter().zip([powers, divisors, total, harmonic, indices, weighted]);
+        found.fold(true, |all, (number, form)| all && (!number.is_exact() || loaded.form(number) == form))
     }
 
     /// Computes P, Q, T, C, D and V for a range modulo a prime, term by term.
-    fn plain(&self, prime: &Modulus, (from, to): (u64, u64)) -> [u64; 6] {
+    fn residues(&self, prime: &Modulus, (from, to): (u64, u64)) -> [u64; 6] {
         let times = |left: u64, right: u64| prime.product(left, right);
-        let (one, square) = (prime.one(), prime.enter(self.square));
+        let (one, square) = (prime.one(), prime.montgomery_form(self.square));
         let (mut powers, mut divisors, mut total) = (one, one, 0);
         let (mut harmonic, mut indices, mut weighted) = (0, one, 0);
-        for index in (from..to).map(|k| prime.enter(k)) {
+        for index in (from..to).map(|k| prime.montgomery_form(k)) {
             powers = times(powers, square);
             let divisor = times(index, index);
             divisors = times(divisors, divisor);
@@ -307,9 +312,9 @@ impl Bessel<'_, '_> {
         [powers, divisors, total, harmonic, indices, weighted]
     }
 
-    /// Computes a leaf over the integers and checks it against [`Bessel::plain`].
-    fn block(&self, from: u64, to: u64) -> Result<Node, Interrupted> {
-        let expected = self.plain(self.checks.prime(), (from, to));
+    /// Computes a leaf over the integers and checks it against [`BesselTree::residues`].
+    fn leaf(&self, from: u64, to: u64) -> Result<BesselNode, Interrupted> {
+        let expected = self.residues(self.checks.prime(), (from, to));
         // Store the factors of two of P as an exponent, because they make up most of its bits.
         let twos = u64::from(self.square.trailing_zeros()) * (to - from);
         let make = || {
@@ -333,44 +338,51 @@ impl Bessel<'_, '_> {
             powers >>= shift(twos);
             [powers, divisors, total, harmonic, indices, weighted]
         };
-        let judge = |numbers: [Integer; 6]| {
+        let verify = |numbers: [Integer; 6]| {
             let mut exponent = twos;
-            let numbers =
-                numbers.map(|number| Number::exact(self.checks.short(number), std::mem::take(&mut exponent)));
+            let numbers = numbers
+                .map(|number| ApproxInt::exact(self.checks.wrap(number), std::mem::take(&mut exponent)));
             let is_right = numbers.iter().zip(expected).all(|(number, expected)| {
                 self.checks.agree(self.checks.form_of_shifted(&number.mantissa, number.exponent), expected)
             });
             is_right.then_some(numbers)
         };
-        let sums = self.checks.judged(Site::Leaf, |_| make(), |numbers| &mut numbers[5], judge)?;
+        let sums = self.checks.verified(Site::Leaf, |_| make(), |numbers| &mut numbers[5], verify)?;
         let p_bits = sums[0].bits_at_most();
-        Ok(Node::of_sums(sums, p_bits))
+        Ok(BesselNode::of_sums(sums, p_bits))
     }
 
-    fn merge(&self, left: &Node, right: &Node, wants_p: bool, parallel: bool) -> Result<Node, Interrupted> {
-        let merged = |checks: &Checks<'_>| self.merged(left, right, wants_p, parallel, checks);
+    fn merge(
+        &self,
+        left: &BesselNode,
+        right: &BesselNode,
+        wants_p: bool,
+        parallel: bool,
+    ) -> Result<BesselNode, Interrupted> {
+        let merged = |checks: &ResidueChecks<'_>| self.merge_numbers(left, right, wants_p, parallel, checks);
         // V is the longest number.
-        let sums = if left.v.bits_at_most() + right.v.bits_at_most() < self.keep {
-            self.checks.looking_at_last(Site::Merge, Number::mantissa, merged)?
+        let sums = if left.v.bits_at_most() + right.v.bits_at_most() < self.precision {
+            self.checks.check_at_end(Site::Merge, ApproxInt::mantissa, merged)?
         } else {
             merged(self.checks)?
         };
-        Ok(Node::of_sums(sums, left.p.bits_at_most() + right.p_bits))
+        Ok(BesselNode::of_sums(sums, left.p.bits_at_most() + right.p_bits))
     }
 
     /// Computes P, Q, T, C, D and V of the union of two adjacent nodes.
-    fn merged(
+    fn merge_numbers(
         &self,
-        left: &Node,
-        right: &Node,
+        left: &BesselNode,
+        right: &BesselNode,
         wants_p: bool,
         parallel: bool,
-        checks: &Checks<'_>,
-    ) -> Result<[Number; 6], Interrupted> {
-        let times = |a: &Number, b: &Number| a.times(b, checks, Site::Merge, self.keep);
-        let both =
-            |common: &Number, others: [&Number; 2]| common.times_both(others, checks, Site::Merge, self.keep);
-        let plus = |a: &Number, b: &Number| a.plus(b, checks, Site::Merge, self.keep);
+        checks: &ResidueChecks<'_>,
+    ) -> Result<[ApproxInt; 6], Interrupted> {
+        let times = |a: &ApproxInt, b: &ApproxInt| a.times(b, checks, Site::Merge, self.precision);
+        let both = |common: &ApproxInt, others: [&ApproxInt; 2]| {
+            common.times_both(others, checks, Site::Merge, self.precision)
+        };
+        let plus = |a: &ApproxInt, b: &ApproxInt| a.plus(b, checks, Site::Merge, self.precision);
         let harmonic = || {
             let [c, divisors] = both(&right.d, [&left.c, &left.d])?;
             let sum = plus(&c, &times(&left.d, &right.c)?)?;
@@ -380,7 +392,7 @@ impl Bessel<'_, '_> {
             let (product, p) = if wants_p {
                 both(&left.p, [&right.t, &right.p])?.into()
             } else {
-                (times(&left.p, &right.t)?, Number::exact(checks.short(1), 0))
+                (times(&left.p, &right.t)?, ApproxInt::exact(checks.wrap(1), 0))
             };
             let [t, q] = both(&right.q, [&left.t, &left.q])?;
             Ok::<_, Interrupted>((plus(&t, &product)?, product, q, p))
@@ -403,18 +415,28 @@ impl Bessel<'_, '_> {
     /// Beyond `k = 4 N / 3`, each term is below 9/16 of its predecessor, and `H(k + 1) <= 1.5 H(k)`. So the
     /// tail of S is below `2^4 log2(4 terms)` times the last term. The same bound holds for the tail of I
     /// multiplied by `S / I < log2(4 terms)`.
-    fn quotient_of(&self, node: Node, terms: u64, bits: u64) -> Result<Option<Sums>, Interrupted> {
-        let Node { q, t, d, v, p_bits, .. } = node;
-        let total = q.plus(&t, self.checks, Site::Merge, self.keep)?;
+    fn quotient_of(
+        &self,
+        node: BesselNode,
+        terms: u64,
+        bits: u64,
+    ) -> Result<Option<BesselSums>, Interrupted> {
+        let BesselNode { q, t, d, v, p_bits, .. } = node;
+        let total = q.plus(&t, self.checks, Site::Merge, self.precision)?;
         let Some(least) = total.bits_at_least() else { return Ok(None) };
         // The last term is at most 2^p_bits / Q, and I is at least 2^least / Q.
-        let lacking = p_bits + 6 + u64::from((4 * terms).ilog2() + 1);
-        if lacking + bits > least {
+        let tail_log2 = p_bits + 6 + u64::from((4 * terms).ilog2() + 1);
+        if tail_log2 + bits > least {
             return Ok(None);
         }
-        let denominator = d.times(&total, self.checks, Site::Merge, self.keep)?;
-        let left_out = denominator.bits_at_most().saturating_sub(bits);
-        let error = Some(v.error.map_or(left_out, |error| error.max(left_out) + 1));
-        Ok(Some(Sums { above: Number { error, ..v }, below: denominator, bessel: total, divisor: q }))
+        let denominator = d.times(&total, self.checks, Site::Merge, self.precision)?;
+        let tail_error = denominator.bits_at_most().saturating_sub(bits);
+        let error = Some(v.error.map_or(tail_error, |error| error.max(tail_error) + 1));
+        Ok(Some(BesselSums {
+            above: ApproxInt { error, ..v },
+            below: denominator,
+            bessel: total,
+            divisor: q,
+        }))
     }
 }

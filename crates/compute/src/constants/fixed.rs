@@ -9,9 +9,9 @@ use rug::Integer;
 
 use super::{
     DigitsError,
+    approx_int::ApproxInt,
+    checked_int::{CheckedInt, ResidueChecks},
     enclosure::Enclosure,
-    long::{Checks, Long},
-    number::Number,
 };
 use crate::control::{Interrupted, Site};
 
@@ -19,24 +19,24 @@ use crate::control::{Interrupted, Site};
 /// [`Reals`] that produced it.
 #[derive(Debug, Clone)]
 pub(super) struct Fixed {
-    pub(super) value: Long,
+    pub(super) value: CheckedInt,
     pub(super) error: u64,
 }
 
 /// The by-products of a big-integer division, which a witness needs.
-pub(super) struct Division {
+pub(super) struct DivisionTrace {
     /// The numbers of low bits truncated from the dividend and from the divisor before the division.
     pub(super) cuts: (u64, u64),
     /// Has the sign of the dividend.
-    pub(super) rest: Long,
+    pub(super) remainder: CheckedInt,
 }
 
 /// Fixed-point arithmetic with `bits` fractional bits.
 pub(super) struct Reals<'r, 'c> {
-    pub(super) checks: &'r Checks<'c>,
+    pub(super) checks: &'r ResidueChecks<'c>,
     pub(super) bits: u64,
     /// Whether a witness is needed. If so, sums stay exact, and remainders and truncated bits are retained.
-    pub(super) keeps: bool,
+    pub(super) for_witness: bool,
 }
 
 /// The initial number of guard bits.
@@ -47,7 +47,7 @@ const GUARD_BITS_MAX: u64 = 4_096;
 /// The error in ulps must be below this bound to yield an enclosure.
 const ERROR_MAX: u64 = 1 << 62;
 /// The tighter bound for a witness, because the auditor estimates errors from bit lengths only.
-const KEPT_ERROR_MAX: u64 = 1 << 40;
+const WITNESS_ERROR_MAX: u64 = 1 << 40;
 
 /// The guard bits that were truncated when a formula's value became an enclosure.
 pub(super) struct Guards {
@@ -56,7 +56,7 @@ pub(super) struct Guards {
     /// The number of guard bits.
     pub(super) guard: u64,
     /// The value of the guard bits.
-    pub(super) below: Long,
+    pub(super) below: CheckedInt,
 }
 
 /// An [`Enclosure`], its truncated guard bits, and the formula's additional output.
@@ -64,17 +64,17 @@ pub(super) type Enclosed<P> = (Enclosure, Guards, P);
 
 /// Evaluates a formula with increasing precision until its error is small enough. Returns an enclosure at
 /// `bits` bits.
-pub(super) fn settled<P>(
+pub(super) fn enclose_value<P>(
     bits: u32,
-    checks: &Checks<'_>,
-    keeps: bool,
+    checks: &ResidueChecks<'_>,
+    for_witness: bool,
     formula: impl Fn(&Reals<'_, '_>) -> Result<(Fixed, P), DigitsError>,
 ) -> Result<Enclosed<P>, DigitsError> {
     let mut guard = GUARD_BITS;
-    let error_max = if keeps { KEPT_ERROR_MAX } else { ERROR_MAX };
+    let error_max = if for_witness { WITNESS_ERROR_MAX } else { ERROR_MAX };
     while guard <= GUARD_BITS_MAX {
         checks.control().check().map_err(Interrupted::from)?;
-        let reals = Reals { checks, bits: u64::from(bits) + guard, keeps };
+        let reals = Reals { checks, bits: u64::from(bits) + guard, for_witness };
         let (Fixed { value, error }, parts) = formula(&reals)?;
         if error < error_max {
             // With error < 2^62 and 64 guard bits, x lies in (v - 1, v + 2), where v is the value truncated
@@ -84,7 +84,7 @@ pub(super) fn settled<P>(
             if error == 0 && is_multiple(&value, guard) {
                 return Ok((Enclosure { low, width: 0 }, guards, parts));
             }
-            let low = checks.sum(Site::Arithmetic, (&low, 0), &checks.short(1), true)?;
+            let low = checks.sum(Site::Arithmetic, (&low, 0), &checks.wrap(1), true)?;
             return Ok((Enclosure { low, width: 3 }, guards, parts));
         }
         guard *= 4;
@@ -93,13 +93,13 @@ pub(super) fn settled<P>(
 }
 
 /// Returns whether `value` is a multiple of `2^bits`.
-fn is_multiple(value: &Long, bits: u64) -> bool {
+fn is_multiple(value: &CheckedInt, bits: u64) -> bool {
     value.value().find_one(0).is_none_or(|first| u64::from(first) >= bits)
 }
 
 impl Reals<'_, '_> {
     pub(super) fn integer(&self, value: u64) -> Result<Fixed, Interrupted> {
-        let value = self.checks.shifted(Site::Arithmetic, &self.checks.short(value), self.bits)?;
+        let value = self.checks.shifted(Site::Arithmetic, &self.checks.wrap(value), self.bits)?;
         Ok(Fixed { value, error: 0 })
     }
 
@@ -112,44 +112,48 @@ impl Reals<'_, '_> {
     /// `a b`. With `|a| < 2^i`, `|b| < 2^j` and E the error of an operand, the error is at most
     /// `E(a) 2^j + E(b) 2^i + E(a) E(b) 2^-bits + 1` ulps.
     pub(super) fn product(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
-        Ok(self.product_and_rest(a, b)?.0)
+        Ok(self.product_and_low_bits(a, b)?.0)
     }
 
     /// Returns the product and its truncated low bits.
-    pub(super) fn product_and_rest(&self, a: &Fixed, b: &Fixed) -> Result<(Fixed, Long), Interrupted> {
+    pub(super) fn product_and_low_bits(
+        &self,
+        a: &Fixed,
+        b: &Fixed,
+    ) -> Result<(Fixed, CheckedInt), Interrupted> {
         let product = self.checks.product(Site::Arithmetic, &a.value, &b.value)?;
-        let (value, rest) = self.checks.split(Site::Arithmetic, &product, self.bits)?;
+        let (value, remainder) = self.checks.split(Site::Arithmetic, &product, self.bits)?;
         let error = scaled(a.error, self.log2_at_most(b))
             .saturating_add(scaled(b.error, self.log2_at_most(a)))
             .saturating_add(2);
-        Ok((Fixed { value, error }, rest))
+        Ok((Fixed { value, error }, remainder))
     }
 
     pub(super) fn square(&self, a: &Fixed) -> Result<Fixed, Interrupted> {
         let square = self.checks.square(Site::Arithmetic, &a.value)?;
-        let value = self.checks.cut(Site::Arithmetic, &square, self.bits)?;
+        let value = self.checks.truncate(Site::Arithmetic, &square, self.bits)?;
         let error = scaled(a.error, self.log2_at_most(a) + 1).saturating_add(2);
         Ok(Fixed { value, error })
     }
 
     /// `a 2^exponent`.
     pub(super) fn scaled(&self, a: &Fixed, exponent: i64) -> Result<Fixed, Interrupted> {
-        let places = exponent.unsigned_abs();
+        let shift_bits = exponent.unsigned_abs();
         if exponent >= 0 {
-            let value = self.checks.shifted(Site::Arithmetic, &a.value, places)?;
+            let value = self.checks.shifted(Site::Arithmetic, &a.value, shift_bits)?;
             return Ok(Fixed { value, error: scaled(a.error, exponent) });
         }
-        let value = self.checks.cut(Site::Arithmetic, &a.value, places)?;
+        let value = self.checks.truncate(Site::Arithmetic, &a.value, shift_bits)?;
         Ok(Fixed { value, error: scaled(a.error, exponent).saturating_add(1) })
     }
 
     /// `a` times a rational.
     pub(super) fn times(&self, a: &Fixed, numerator: i128, denominator: u64) -> Result<Fixed, Interrupted> {
-        let mut value = self.checks.product(Site::Arithmetic, &a.value, &self.checks.short(numerator))?;
+        let mut value = self.checks.product(Site::Arithmetic, &a.value, &self.checks.wrap(numerator))?;
         let length = i64::from(u128::BITS - numerator.unsigned_abs().leading_zeros());
         let mut error = scaled(a.error, length);
         if denominator != 1 {
-            value = self.checks.quotient(Site::Arithmetic, &value, &self.checks.short(denominator))?;
+            value = self.checks.quotient(Site::Arithmetic, &value, &self.checks.wrap(denominator))?;
             error = error.saturating_add(1);
         }
         Ok(Fixed { value, error })
@@ -159,12 +163,12 @@ impl Reals<'_, '_> {
     /// `(E(a) + |a / b| E(b)) / 2^j + 1` ulps. Unless `b` is far larger than its error, the error bound is
     /// `u64::MAX`.
     pub(super) fn quotient(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
-        Ok(self.quotient_and_rest(a, b)?.0)
+        Ok(self.div_rem(a, b)?.0)
     }
 
-    fn quotient_and_rest(&self, a: &Fixed, b: &Fixed) -> Result<(Fixed, Long), Interrupted> {
+    fn div_rem(&self, a: &Fixed, b: &Fixed) -> Result<(Fixed, CheckedInt), Interrupted> {
         let numerator = self.checks.shifted(Site::Division, &a.value, self.bits)?;
-        let (value, rest) = self.checks.quotient_and_rest(Site::Division, &numerator, &b.value)?;
+        let (value, remainder) = self.checks.div_rem(Site::Division, &numerator, &b.value)?;
         let least = self.log2_at_least(b);
         let size = self.log2_at_most(a) - least + 1;
         let error = if b.error.ilog2_or_zero() + 4 < b.value.bits() {
@@ -172,21 +176,21 @@ impl Reals<'_, '_> {
         } else {
             u64::MAX
         };
-        Ok((Fixed { value, error }, rest))
+        Ok((Fixed { value, error }, remainder))
     }
 
     /// Returns `1 / a` and the remainder of the division. If `a` may be zero, the error bound is `u64::MAX`.
-    pub(super) fn reciprocal(&self, a: &Fixed) -> Result<(Fixed, Long), Interrupted> {
+    pub(super) fn reciprocal(&self, a: &Fixed) -> Result<(Fixed, CheckedInt), Interrupted> {
         if a.error.ilog2_or_zero() + 4 >= a.value.bits() {
-            return Ok((Fixed { value: self.checks.short(0), error: u64::MAX }, self.checks.short(0)));
+            return Ok((Fixed { value: self.checks.wrap(0), error: u64::MAX }, self.checks.wrap(0)));
         }
         let one = self.integer(1)?;
         if *a.value.value() > 0 {
-            return self.quotient_and_rest(&one, a);
+            return self.div_rem(&one, a);
         }
         let positive = Fixed { value: self.checks.negated(&a.value), error: a.error };
-        let (Fixed { value, error }, rest) = self.quotient_and_rest(&one, &positive)?;
-        Ok((Fixed { value: self.checks.negated(&value), error }, rest))
+        let (Fixed { value, error }, remainder) = self.div_rem(&one, &positive)?;
+        Ok((Fixed { value: self.checks.negated(&value), error }, remainder))
     }
 
     /// `sqrt(a)` for positive `a`. The error of `a` is divided by a lower bound on `2 sqrt(a)`.
@@ -211,39 +215,39 @@ impl Reals<'_, '_> {
     /// of the quotient is at most `(2^i + 2^(s + j)) / 2^m`.
     pub(super) fn ratio(
         &self,
-        (n, above): (Number, &Integer),
-        (d, below): (Number, &Integer),
-    ) -> Result<(Fixed, Division), Interrupted> {
+        (n, above): (ApproxInt, &Integer),
+        (d, below): (ApproxInt, &Integer),
+    ) -> Result<(Fixed, DivisionTrace), Interrupted> {
         const SITE: Site = Site::Division;
         let checks = self.checks;
         let Some(d_least) = d.bits_at_least() else {
-            let division = Division { cuts: (0, 0), rest: checks.short(0) };
-            return Ok((Fixed { value: checks.short(0), error: u64::MAX }, division));
+            let division = DivisionTrace { cuts: (0, 0), remainder: checks.wrap(0) };
+            return Ok((Fixed { value: checks.wrap(0), error: u64::MAX }, division));
         };
         let words = i64::from(above.significant_bits()) - i64::from(below.significant_bits()) + 1;
-        let keep = signed(self.bits) + signed(n.bits_at_most()) - signed(d_least) + words;
-        let keep = u64::try_from(keep).unwrap_or(0) + 64;
-        let magnitude = |number: Number| {
+        let precision = signed(self.bits) + signed(n.bits_at_most()) - signed(d_least) + words;
+        let precision = u64::try_from(precision).unwrap_or(0) + 64;
+        let magnitude = |number: ApproxInt| {
             let number = if *number.mantissa.value() < 0 { number.negated(checks) } else { number };
-            number.cut(checks, SITE, keep)
+            number.truncate(checks, SITE, precision)
         };
         let is_negative = [n.mantissa.value(), d.mantissa.value(), above, below]
             .into_iter()
             .fold(false, |is_negative, factor| is_negative ^ (*factor < 0));
         let is_below_zero = (*n.mantissa.value() < 0) ^ (*above < 0);
-        let whole = (n.exponent, d.exponent);
+        let original_exponents = (n.exponent, d.exponent);
         let (short_n, short_d) = (magnitude(n)?, magnitude(d)?);
-        let cuts = (short_n.exponent - whole.0, short_d.exponent - whole.1);
-        let times = |number: Number, word: &Integer| {
+        let cuts = (short_n.exponent - original_exponents.0, short_d.exponent - original_exponents.1);
+        let times = |number: ApproxInt, word: &Integer| {
             let word = Integer::from(word.abs_ref());
             if word == 1 { Ok(number) } else { number.times_word(&word, checks, SITE) }
         };
         let (n, d) = (times(short_n, above)?, times(short_d, below)?);
         let (n_most, n_error, d_least, d_error) = (n.bits_at_most(), n.error, d.bits_at_least(), d.error);
-        let (value, rest) = self.ratio_of_magnitudes(n, d)?;
+        let (value, remainder) = self.ratio_of_magnitudes(n, d)?;
         let value = if is_negative { checks.negated(&value) } else { value };
-        let rest = if is_below_zero { checks.negated(&rest) } else { rest };
-        let division = Division { cuts, rest };
+        let remainder = if is_below_zero { checks.negated(&remainder) } else { remainder };
+        let division = DivisionTrace { cuts, remainder };
         let Some(least) = d_least else { return Ok((Fixed { value, error: u64::MAX }, division)) };
         let size = signed(n_most) - signed(least);
         let units = |log2: i64| scaled(1, log2 + signed(self.bits) - signed(least) + 1);
@@ -253,17 +257,21 @@ impl Reals<'_, '_> {
         Ok((Fixed { value, error }, division))
     }
 
-    fn ratio_of_magnitudes(&self, n: Number, d: Number) -> Result<(Long, Long), Interrupted> {
+    fn ratio_of_magnitudes(
+        &self,
+        n: ApproxInt,
+        d: ApproxInt,
+    ) -> Result<(CheckedInt, CheckedInt), Interrupted> {
         let up = signed(self.bits) + signed(n.exponent) - signed(d.exponent);
-        let places = up.unsigned_abs();
+        let shift_bits = up.unsigned_abs();
         if up >= 0 {
-            let numerator = self.checks.shifted(Site::Division, &n.mantissa, places)?;
+            let numerator = self.checks.shifted(Site::Division, &n.mantissa, shift_bits)?;
             drop(n);
-            self.checks.quotient_and_rest(Site::Division, &numerator, &d.mantissa)
+            self.checks.div_rem(Site::Division, &numerator, &d.mantissa)
         } else {
-            let denominator = self.checks.shifted(Site::Division, &d.mantissa, places)?;
+            let denominator = self.checks.shifted(Site::Division, &d.mantissa, shift_bits)?;
             drop(d);
-            self.checks.quotient_and_rest(Site::Division, &n.mantissa, &denominator)
+            self.checks.div_rem(Site::Division, &n.mantissa, &denominator)
         }
     }
 
@@ -285,9 +293,9 @@ pub(super) fn scaled(value: u64, exponent: i64) -> u64 {
         return 0;
     }
     match u32::try_from(exponent.unsigned_abs()) {
-        Ok(places) if exponent >= 0 && places < value.leading_zeros() => value << places,
+        Ok(shift_bits) if exponent >= 0 && shift_bits < value.leading_zeros() => value << shift_bits,
         _ if exponent >= 0 => u64::MAX,
-        Ok(places) if places < 64 => (value >> places) + 1,
+        Ok(shift_bits) if shift_bits < 64 => (value >> shift_bits) + 1,
         _ => 1,
     }
 }

@@ -1,86 +1,86 @@
 //! Evaluates a formula from its series: sums each series, divides numerator by denominator, adds the
 //! quotients, and applies the rational factor and the square root.
 
-use job::series::{Ratio, SeriesFormula, Summand};
+use job::series::{SeriesFormula, SeriesRatio, Summand};
 use rayon::{join, prelude::*};
 use rug::Integer;
 
 use super::{
     DigitsError,
-    fixed::{Division, Fixed, Reals},
-    long::Long,
-    number::Number,
-    reciprocal_root::{self, Steps},
+    approx_int::ApproxInt,
+    checked_int::CheckedInt,
+    fixed::{DivisionTrace, Fixed, Reals},
+    reciprocal_root::{self, NewtonTrace},
     splitting::{Sum, sum},
 };
 use crate::control::Interrupted;
 
 /// At this precision and above, the quotient and the root are computed sequentially to limit peak memory.
-const ALONE_BITS: u64 = 1 << 28;
+const SEQUENTIAL_BITS: u64 = 1 << 28;
 /// Extra precision for the summation, needed when a result is large or is the reciprocal of a small sum.
-const MORE_BITS: u64 = 32;
+const EXTRA_BITS: u64 = 32;
 
 /// The intermediate values between the sums and the formula's value, which an audit checks.
-pub(super) struct Steppings {
-    pub(super) summands: Vec<Quotient>,
+pub(super) struct FormulaTrace {
+    pub(super) summands: Vec<QuotientTrace>,
     /// The reciprocal of a sum of several series, and the remainder of that division.
-    pub(super) reciprocal: Option<(Long, Long)>,
+    pub(super) reciprocal: Option<(CheckedInt, CheckedInt)>,
     /// The last Newton step of the root, and the low bits truncated from the product with the root.
-    pub(super) root: Option<(Steps, Long)>,
+    pub(super) root: Option<(NewtonTrace, CheckedInt)>,
 }
 
 /// The trace of the division that yields the sum of one series.
-pub(super) struct Quotient {
+pub(super) struct QuotientTrace {
     pub(super) terms: u64,
     /// The low bits of the dividend that were truncated before the division. The auditor derives the other
     /// bits.
     pub(super) dividend_low: Integer,
     pub(super) dividend_twos: u64,
-    pub(super) divisor: Number,
+    pub(super) divisor: ApproxInt,
     /// `None` if the formula has only one series, whose quotient is the formula's value.
-    pub(super) value: Option<Long>,
-    pub(super) division: Division,
+    pub(super) value: Option<CheckedInt>,
+    pub(super) division: DivisionTrace,
 }
 
 /// Evaluates a formula with an error bound. The bound saturates if the formula inverts a value that may be
 /// zero.
 pub(super) fn value(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
-    Ok(value_and_steppings(formula, reals)?.0)
+    Ok(value_and_trace(formula, reals)?.0)
 }
 
 /// Returns the value, and its trace if `reals` is set up for a witness.
-pub(super) fn value_and_steppings(
+pub(super) fn value_and_trace(
     formula: &SeriesFormula,
     reals: &Reals<'_, '_>,
-) -> Result<(Fixed, Option<Steppings>), DigitsError> {
+) -> Result<(Fixed, Option<FormulaTrace>), DigitsError> {
     let control = reals.checks.control();
     let summed = control.phase("binary splitting", || sums(formula, reals))?;
     let (total, root) = control.phase("division and root", || {
         let (total, root) = (|| total(formula, summed, reals), || root(formula.root, reals));
-        if reals.bits < ALONE_BITS { join(total, root) } else { (total(), root()) }
+        if reals.bits < SEQUENTIAL_BITS { join(total, root) } else { (total(), root()) }
     });
     let (Total { value, summands, reciprocal }, root) = (total?, root?);
     control.check().map_err(Interrupted::from)?;
     control.set_permille(860);
     let (value, root) = match root {
         Some((root, steps)) => {
-            let product = || reals.product_and_rest(&value, &root);
+            let product = || reals.product_and_low_bits(&value, &root);
             let (value, low) = control.phase("multiplication", product)?;
             (value, steps.map(|steps| (steps, low)))
         }
         None => (value, None),
     };
     control.set_permille(880);
-    let steppings = reals.keeps.then_some(Steppings { summands, reciprocal, root });
-    Ok((value, steppings))
+    let trace = reals.for_witness.then_some(FormulaTrace { summands, reciprocal, root });
+    Ok((value, trace))
 }
 
 /// Sums all series of the formula in parallel.
-fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(Ratio, Sum)>, DigitsError> {
-    let bits = reals.bits + MORE_BITS;
+fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(SeriesRatio, Sum)>, DigitsError> {
+    let bits = reals.bits + EXTRA_BITS;
     let each = |Summand { times, series }: &Summand| {
         let permille = (10, 740);
-        Ok((*times, sum(series, (bits, reals.keeps), reals.checks, permille)?))
+        Ok((*times, sum(series, (bits, reals.for_witness), reals.checks, permille)?))
     };
     if let [only] = &formula.summands[..] {
         Ok(vec![each(only)?])
@@ -93,49 +93,49 @@ fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(Ratio, Su
 struct Total {
     value: Fixed,
     /// Empty unless a witness is needed.
-    summands: Vec<Quotient>,
-    reciprocal: Option<(Long, Long)>,
+    summands: Vec<QuotientTrace>,
+    reciprocal: Option<(CheckedInt, CheckedInt)>,
 }
 
 /// Adds the sums of all series, inverts the total if the formula requires it, and multiplies by the rational
 /// factor.
 fn total(
     formula: &SeriesFormula,
-    sums: Vec<(Ratio, Sum)>,
+    sums: Vec<(SeriesRatio, Sum)>,
     reals: &Reals<'_, '_>,
 ) -> Result<Total, Interrupted> {
-    let is_alone = sums.len() == 1;
-    let quotient = |(times, sum): (Ratio, Sum)| {
+    let is_single = sums.len() == 1;
+    let quotient = |(times, sum): (SeriesRatio, Sum)| {
         let (mut above, mut below) = (Integer::from(times.numerator), Integer::from(times.denominator));
-        if is_alone && formula.inverts {
+        if is_single && formula.inverts {
             std::mem::swap(&mut above, &mut below);
         }
-        if is_alone {
+        if is_single {
             above *= formula.times.numerator;
             below *= formula.times.denominator;
         }
         let Sum { numerator, denominator, terms } = sum;
         let (dividend, divisor) =
-            if is_alone && formula.inverts { (denominator, numerator) } else { (numerator, denominator) };
-        let whole = reals.keeps.then(|| (dividend.clone(), divisor.clone()));
+            if is_single && formula.inverts { (denominator, numerator) } else { (numerator, denominator) };
+        let untruncated = reals.for_witness.then(|| (dividend.clone(), divisor.clone()));
         let (value, division) = reals.ratio((dividend, &above), (divisor, &below))?;
-        let kept = whole.map(|(dividend, divisor)| {
-            let value = (!is_alone).then(|| value.value.clone());
+        let traced = untruncated.map(|(dividend, divisor)| {
+            let value = (!is_single).then(|| value.value.clone());
             let dividend_twos = dividend.twos();
             let dividend_low = dividend.into_low_bits(division.cuts.0);
-            Quotient { terms, dividend_low, dividend_twos, divisor, value, division }
+            QuotientTrace { terms, dividend_low, dividend_twos, divisor, value, division }
         });
-        Ok((value, kept))
+        Ok((value, traced))
     };
     let quotients: Result<Vec<_>, Interrupted> = sums.into_par_iter().map(quotient).collect();
-    let (values, kept): (Vec<Fixed>, Vec<_>) = quotients?.into_iter().unzip();
-    let summands = kept.into_iter().flatten().collect();
+    let (values, traced): (Vec<Fixed>, Vec<_>) = quotients?.into_iter().unzip();
+    let summands = traced.into_iter().flatten().collect();
     let mut values = values.into_iter();
     let mut value = match values.next() {
         Some(first) => first,
         None => reals.integer(0)?,
     };
-    if is_alone {
+    if is_single {
         return Ok(Total { value, summands, reciprocal: None });
     }
     for other in values {
@@ -143,19 +143,19 @@ fn total(
     }
     let mut reciprocal = None;
     if formula.inverts {
-        let rest;
-        (value, rest) = reals.reciprocal(&value)?;
-        reciprocal = reals.keeps.then(|| (value.value.clone(), rest));
+        let remainder;
+        (value, remainder) = reals.reciprocal(&value)?;
+        reciprocal = reals.for_witness.then(|| (value.value.clone(), remainder));
     }
     let value = reals.times(&value, formula.times.numerator.into(), formula.times.denominator)?;
     Ok(Total { value, summands, reciprocal })
 }
 
 /// Returns `sqrt(n)`, or `None` for n = 1.
-fn root(n: u32, reals: &Reals<'_, '_>) -> Result<Option<(Fixed, Option<Steps>)>, Interrupted> {
+fn root(n: u32, reals: &Reals<'_, '_>) -> Result<Option<(Fixed, Option<NewtonTrace>)>, Interrupted> {
     if n == 1 {
         return Ok(None);
     }
     let (value, steps) = reciprocal_root::square_root(n, reals.bits, reals.checks)?;
-    Ok(Some((Fixed { value, error: 2 }, reals.keeps.then_some(steps))))
+    Ok(Some((Fixed { value, error: 2 }, reals.for_witness.then_some(steps))))
 }

@@ -1,7 +1,7 @@
 //! Computes the lemniscate constant, `Gamma(1/3)` and `Gamma(1/4)`. Each has one formula that uses the
 //! arithmetic-geometric mean and one that uses series instead.
 
-use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
+use job::series::{Hypergeometric, Polynomial, PolynomialFactor, SeriesFormula, SeriesRatio, Summand};
 use rayon::join;
 
 use super::{
@@ -36,7 +36,7 @@ pub(super) fn lemniscate_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsE
 /// ```
 pub(super) fn lemniscate_arcs() -> SeriesFormula {
     let arc = |times: i64, above: i128, below: u64| {
-        let linear = |constant, slope| Factor { coefficients: vec![constant, slope], power: 1 };
+        let linear = |constant, slope| PolynomialFactor { coefficients: vec![constant, slope], power: 1 };
         let series = Hypergeometric {
             first: 1,
             plus: 1,
@@ -45,7 +45,7 @@ pub(super) fn lemniscate_arcs() -> SeriesFormula {
             a: Polynomial::constant(1),
             b: Polynomial { constant: 1, factors: vec![linear(1, 4)] },
         };
-        Summand { times: Ratio { numerator: times, denominator: below }, series }
+        Summand { times: SeriesRatio { numerator: times, denominator: below }, series }
     };
     SeriesFormula::sum_of(vec![arc(4, 1, 2), arc(14, 7, 23)])
 }

@@ -14,13 +14,13 @@
 use std::time::{Duration, Instant};
 
 use super::{
+    checked_int::{CheckedInt, ResidueChecks},
+    checkpointer::{self, CheckpointContents, Checkpointer},
     fixed::{Fixed, Reals},
-    keeping::{self, Keeping, Kept},
-    long::{Checks, Long},
-    progress::Progress,
+    progress::PhaseProgress,
 };
 use crate::{
-    checkpoint::PieceFault,
+    checkpoint::CheckpointFault,
     control::{Interrupted, Site},
 };
 
@@ -54,67 +54,73 @@ pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     let steps = steps(reals.bits);
     let width = reals.bits + 5 * u64::from(steps) + 16;
     let site = Site::Arithmetic;
-    let power = |exponent| checks.shifted(site, &checks.short(1), exponent);
+    let power = |exponent| checks.shifted(site, &checks.wrap(1), exponent);
     let (a, b, t) = control.phase("iteration", || {
-        let progress = Progress::sequence(control, u64::from(steps), 0, 850);
-        let keeping = Keeping::new(checks, "mean of Gauss and Legendre", format_args!("{width} bits"));
-        let (begun, [mut a, mut a_square, mut b_square, mut t]) = match taken(&keeping, width, checks) {
-            Some(taken) => taken,
-            None => (0, [power(width)?, power(width)?, power(width - 1)?, power(width - 2)?]),
-        };
-        let mut lost = Duration::ZERO;
-        progress.merged(begun)?;
-        for step in u32::try_from(begun).unwrap_or(steps)..steps {
+        let progress = PhaseProgress::sequence(control, u64::from(steps), 0, 850);
+        let checkpointer =
+            Checkpointer::new(checks, "mean of Gauss and Legendre", format_args!("{width} bits"));
+        let (steps_done, [mut a, mut a_square, mut b_square, mut t]) =
+            match load_state(&checkpointer, width, checks) {
+                Some(loaded) => loaded,
+                None => (0, [power(width)?, power(width)?, power(width - 1)?, power(width - 2)?]),
+            };
+        let mut unsaved = Duration::ZERO;
+        progress.merged(steps_done)?;
+        for step in u32::try_from(steps_done).unwrap_or(steps)..steps {
             let started = Instant::now();
             progress.merged(1)?;
             let sum = checks.sum(site, (&a, 0), &root(&b_square, width, checks)?, false)?;
-            a = checks.cut(site, &sum, 1)?;
+            a = checks.truncate(site, &sum, 1)?;
             control.check()?;
-            let squares = checks.cut(site, &checks.sum(site, (&b_square, 0), &a_square, false)?, 1)?;
-            a_square = checks.cut(site, &checks.square(site, &a)?, width)?;
+            let squares = checks.truncate(site, &checks.sum(site, (&b_square, 0), &a_square, false)?, 1)?;
+            a_square = checks.truncate(site, &checks.square(site, &a)?, width)?;
             // B' = 2 A' - (A + B) / 2
             b_square = checks.sum(site, (&a_square, 1), &squares, true)?;
             let gap = checks.sum(site, (&b_square, 0), &a_square, true)?;
             t = checks.sum(site, (&gap, u64::from(step)), &t, false)?;
-            lost += started.elapsed();
-            let state = keeping::exact([&a, &a_square, &b_square, &t]);
-            let kept = || Kept { words: Vec::new(), numbers: state.iter().collect() };
-            keeping.keep(((0, u64::from(step) + 1), false), &mut lost, kept);
+            unsaved += started.elapsed();
+            let state = checkpointer::exact([&a, &a_square, &b_square, &t]);
+            let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
+            checkpointer.save(((0, u64::from(step) + 1), false), &mut unsaved, contents);
         }
         drop(a_square);
         Ok::<_, Interrupted>((a, root(&b_square, width, checks)?, t))
     })?;
     control.check()?;
     let quotient = control.phase("division and root", || {
-        let mean = checks.cut(site, &checks.sum(site, (&a, 0), &b, false)?, 1)?;
+        let mean = checks.truncate(site, &checks.sum(site, (&a, 0), &b, false)?, 1)?;
         checks.quotient(Site::Division, &checks.square(site, &mean)?, &t)
     })?;
     control.set_permille(880);
-    let value = checks.cut(site, &quotient, width - reals.bits)?;
+    let value = checks.truncate(site, &quotient, width - reals.bits)?;
     Ok(Fixed { value, error: 2 })
 }
 
 /// Loads the step count and the state from an earlier run's latest checkpoint.
-fn taken(keeping: &Keeping<'_>, width: u64, checks: &Checks<'_>) -> Option<(u64, [Long; 4])> {
-    let steps = keeping.furthest()?;
-    let state = keeping.take((0, steps), (width + 64, 0), checks, |taken| {
-        let state = taken.numbers()?;
+fn load_state(
+    checkpointer: &Checkpointer<'_>,
+    width: u64,
+    checks: &ResidueChecks<'_>,
+) -> Option<(u64, [CheckedInt; 4])> {
+    let steps = checkpointer.latest_iteration()?;
+    let state = checkpointer.load((0, steps), (width + 64, 0), checks, |loaded| {
+        let state = loaded.numbers()?;
         // All four numbers must be exact and between 1/5 and 1.
-        let is_sound = |number: &super::number::Number| {
+        let is_valid = |number: &super::approx_int::ApproxInt| {
             let bits = number.mantissa.bits();
             number.is_exact() && number.exponent == 0 && (width - 3..=width + 1).contains(&bits)
         };
-        if state.iter().all(is_sound) {
+        if state.iter().all(is_valid) {
             Ok(state.map(|number| number.mantissa))
         } else {
-            Err(PieceFault::Wrong)
+            Err(CheckpointFault::Wrong)
         }
     })?;
     Some((steps, state))
 }
 
 /// The square root of a number with `width` fractional bits, rounded down.
-fn root(square: &Long, width: u64, checks: &Checks<'_>) -> Result<Long, Interrupted> {
+fn root(square: &CheckedInt, width: u64, checks: &ResidueChecks<'_>) -> Result<CheckedInt, Interrupted> {
     checks.square_root(&checks.shifted(Site::Root, square, width)?)
 }
 

@@ -6,7 +6,7 @@
 //! the same s, they share this last series; their other series differ. A test verifies in exact rationals
 //! that the sums equal the logarithms.
 
-use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
+use job::series::{Hypergeometric, Polynomial, PolynomialFactor, SeriesFormula, SeriesRatio, Summand};
 
 /// A set of primes, the arguments x of `artanh(1 / x)`, and for each prime the coefficients that yield its
 /// logarithm.
@@ -37,11 +37,11 @@ pub(super) const SMALL_TERMS: Basis = Basis {
 impl Basis {
     /// ln n for n >= 2.
     pub(super) fn logarithm(&self, n: u32) -> SeriesFormula {
-        let (smooth, exponents) = self.nearest(n.into());
+        let (smooth, exponents) = self.nearest_smooth(n.into());
         let mut summands: Vec<Summand> = Vec::new();
-        for (place, argument) in self.arguments.iter().enumerate() {
+        for (index, argument) in self.arguments.iter().enumerate() {
             let coefficient: i64 =
-                self.coefficients.iter().zip(&exponents).map(|(row, exponent)| row[place] * exponent).sum();
+                self.coefficients.iter().zip(&exponents).map(|(row, exponent)| row[index] * exponent).sum();
             if coefficient != 0 {
                 summands.push(artanh(coefficient, 1, (*argument).into()));
             }
@@ -57,7 +57,7 @@ impl Basis {
     }
 
     /// Returns the nearest number to n that is smooth over this basis, and its exponents.
-    fn nearest(&self, n: u64) -> (u64, Vec<i64>) {
+    fn nearest_smooth(&self, n: u64) -> (u64, Vec<i64>) {
         let mut best = (1, vec![0; self.primes.len()]);
         self.search(n, 1, &mut vec![0; self.primes.len()], 0, &mut best);
         best
@@ -68,24 +68,24 @@ impl Basis {
         n: u64,
         product: u64,
         exponents: &mut Vec<i64>,
-        place: usize,
+        index: usize,
         best: &mut (u64, Vec<i64>),
     ) {
         if product.abs_diff(n) < best.0.abs_diff(n) {
             *best = (product, exponents.clone());
         }
         // No number above 2 n can be the nearest.
-        let Some(prime) = self.primes.get(place).filter(|_| product < 2 * n) else { return };
-        self.search(n, product, exponents, place + 1, best);
-        exponents[place] += 1;
-        self.search(n, product * prime, exponents, place, best);
-        exponents[place] -= 1;
+        let Some(prime) = self.primes.get(index).filter(|_| product < 2 * n) else { return };
+        self.search(n, product, exponents, index + 1, best);
+        exponents[index] += 1;
+        self.search(n, product * prime, exponents, index, best);
+        exponents[index] -= 1;
     }
 }
 
 /// `coefficient * artanh(u / v)` for `0 < u < v`: `u / v * (1 + sum over k >= 1 of (u / v)^(2k) / (2k + 1))`.
 fn artanh(coefficient: i64, u: u64, v: u64) -> Summand {
-    let times = Ratio { numerator: coefficient * i64::try_from(u).unwrap_or(i64::MAX), denominator: v };
+    let times = SeriesRatio { numerator: coefficient * i64::try_from(u).unwrap_or(i64::MAX), denominator: v };
     Summand { times, series: arc(u, v, 1) }
 }
 
@@ -98,7 +98,7 @@ pub(super) fn arc(u: u64, v: u64, sign: i128) -> Hypergeometric {
         p: Polynomial::constant(sign * square(u)),
         q: Polynomial::constant(square(v)),
         a: Polynomial::constant(1),
-        b: Polynomial { constant: 1, factors: vec![Factor { coefficients: vec![1, 2], power: 1 }] },
+        b: Polynomial { constant: 1, factors: vec![PolynomialFactor { coefficients: vec![1, 2], power: 1 }] },
     }
 }
 
@@ -134,10 +134,10 @@ mod tests {
     }
 
     #[test]
-    fn the_number_taken_first_is_near_and_made_of_the_primes() {
+    fn nearest_smooth_number_is_close_and_factors_over_the_basis() {
         for basis in [FOUR_TERMS, SMALL_TERMS] {
             for n in [2_u64, 3, 11, 97, 1_000_003, u64::from(u32::MAX)] {
-                let (smooth, exponents) = basis.nearest(n);
+                let (smooth, exponents) = basis.nearest_smooth(n);
                 let product: u64 = basis
                     .primes
                     .iter()

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use rayon::join;
 
 use super::{
+    approx_int::ApproxInt,
+    checked_int::CheckedInt,
+    checkpointer::{self, CheckpointContents, Checkpointer},
     fixed::{Fixed, Reals},
-    keeping::{self, Keeping, Kept},
-    long::Long,
-    number::Number,
 };
 use crate::{
-    checkpoint::PieceFault,
+    checkpoint::CheckpointFault,
     control::{Interrupted, Site},
 };
 
@@ -28,13 +28,13 @@ use crate::{
 pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     let checks = reals.checks;
     let error = a.error.max(b.error);
-    let keeping = {
+    let checkpointer = {
         let begins = (a.value.form(), b.value.form());
-        Keeping::new(checks, "mean of Gauss", format_args!("{begins:?}, {} bits", reals.bits))
+        Checkpointer::new(checks, "mean of Gauss", format_args!("{begins:?}, {} bits", reals.bits))
     };
     let (mut steps, [mut a, mut b]) =
-        taken(&keeping, reals).unwrap_or_else(|| (0, [a.value.clone(), b.value.clone()]));
-    let mut lost = Duration::ZERO;
+        load_state(&checkpointer, reals).unwrap_or_else(|| (0, [a.value.clone(), b.value.clone()]));
+    let mut unsaved = Duration::ZERO;
     loop {
         let started = Instant::now();
         checks.control().check()?;
@@ -42,7 +42,7 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
         let is_last = gap.bits() <= reals.bits / 2;
         let arithmetic = || {
             let sum = checks.sum(Site::Arithmetic, (&a, 0), &b, false)?;
-            checks.cut(Site::Arithmetic, &sum, 1)
+            checks.truncate(Site::Arithmetic, &sum, 1)
         };
         steps += 1;
         if is_last {
@@ -52,27 +52,27 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
         let geometric = || checks.square_root(&checks.product(Site::Arithmetic, &a, &b)?);
         let (next_a, next_b) = join(arithmetic, geometric);
         (a, b) = (next_a?, next_b?);
-        lost += started.elapsed();
-        let state = keeping::exact([&a, &b]);
-        let kept = || Kept { words: Vec::new(), numbers: state.iter().collect() };
-        keeping.keep(((0, steps), false), &mut lost, kept);
+        unsaved += started.elapsed();
+        let state = checkpointer::exact([&a, &b]);
+        let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
+        checkpointer.save(((0, steps), false), &mut unsaved, contents);
     }
 }
 
 /// Loads the step count and the state from an earlier run's latest checkpoint.
-fn taken(keeping: &Keeping<'_>, reals: &Reals<'_, '_>) -> Option<(u64, [Long; 2])> {
-    let steps = keeping.furthest()?;
-    let state = keeping.take((0, steps), (reals.bits + 64, 0), reals.checks, |taken| {
-        let state = taken.numbers()?;
+fn load_state(checkpointer: &Checkpointer<'_>, reals: &Reals<'_, '_>) -> Option<(u64, [CheckedInt; 2])> {
+    let steps = checkpointer.latest_iteration()?;
+    let state = checkpointer.load((0, steps), (reals.bits + 64, 0), reals.checks, |loaded| {
+        let state = loaded.numbers()?;
         // Both numbers must be exact and between 1/2 and 2.
-        let is_sound = |number: &Number| {
+        let is_valid = |number: &ApproxInt| {
             let bits = number.mantissa.bits();
             number.is_exact() && number.exponent == 0 && (reals.bits..=reals.bits + 2).contains(&bits)
         };
-        if state.iter().all(is_sound) {
+        if state.iter().all(is_valid) {
             Ok(state.map(|number| number.mantissa))
         } else {
-            Err(PieceFault::Wrong)
+            Err(CheckpointFault::Wrong)
         }
     })?;
     Some((steps, state))

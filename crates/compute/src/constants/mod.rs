@@ -32,11 +32,14 @@
 //! # Hardware faults and interruptions
 //!
 //! Every big integer carries its residue modulo a prime, and each result is checked against its expected
-//! residue (`long.rs`). A result that is wrong twice ends the computation with [`DigitsError::Hardware`].
+//! residue (`checked_int.rs`). A result that is wrong twice ends the computation with [`DigitsError::Hardware`].
 //!
 //! If the [`Control`] has checkpoints, trees and iterations save their intermediate results and resume from
 //! those of an earlier run ([`crate::checkpoint`]).
 
+mod approx_int;
+mod checked_int;
+mod checkpointer;
 mod decimal;
 mod enclosure;
 mod euler;
@@ -45,12 +48,9 @@ mod fixed;
 mod formula;
 mod gamma;
 mod gauss_legendre;
-mod keeping;
 mod logarithm;
-mod long;
 pub(crate) mod margin;
 mod mean;
-mod number;
 mod progress;
 mod reciprocal_root;
 mod splitting;
@@ -69,9 +69,9 @@ use wire::{
 };
 
 use self::{
-    decimal::{Decimals, Wanted},
+    checked_int::ResidueChecks,
+    decimal::{ConvertedDigits, RadixOutput},
     fixed::{Fixed, Guards, Reals},
-    long::Checks,
     splitting::SumError,
 };
 use crate::control::{Cancelled, Control, HardwareFault, Interrupted};
@@ -82,7 +82,7 @@ pub use witness::{Witness, WitnessPart};
 pub enum DigitsError {
     #[error("{decimals} decimals are out of bounds; ask for at most {limit}")]
     TooManyDecimals { decimals: u64, limit: u64 },
-    #[error("the formula `{formula}` does not compute {constant}; use {}", names(*constant))]
+    #[error("the formula `{formula}` does not compute {constant}; use {}", formula_names(*constant))]
     ForeignFormula { constant: Constant, formula: Formula },
     #[error("sqrt(0) is out of bounds; the number under the root must be from 1 to {SQRT_RADICAND_MAX}")]
     ZeroRadicand,
@@ -146,11 +146,12 @@ pub fn digits(
     decimals: u64,
     control: &Control,
 ) -> Result<String, DigitsError> {
-    let decimals = bounded(decimals, DECIMALS_MAX)?;
+    let decimals = check_decimals(decimals, DECIMALS_MAX)?;
     check_constant(constant, formula)?;
-    let way = Way { is_first: is_first(constant, formula), wanted: Wanted::Text };
-    let checks = Checks::new(control);
-    let ((text, _), _) = proven(decimals, way, &checks, |reals| Ok((value(constant, formula, reals)?, ())))?;
+    let method = RadixMethod { is_first: is_first(constant, formula), output: RadixOutput::Text };
+    let checks = ResidueChecks::new(control);
+    let ((text, _), _) =
+        prove_digits(decimals, method, &checks, |reals| Ok((value(constant, formula, reals)?, ())))?;
     Ok(text)
 }
 
@@ -186,8 +187,8 @@ pub fn digits_with_witness(
     let Some(series) = series_formula(constant, formula) else {
         return Ok((digits(constant, formula, decimals, control)?, None));
     };
-    let decimals = bounded(decimals, DECIMALS_MAX)?;
-    witnessed(&series, decimals, is_first(constant, formula), &Checks::new(control))
+    let decimals = check_decimals(decimals, DECIMALS_MAX)?;
+    prove_with_witness(&series, decimals, is_first(constant, formula), &ResidueChecks::new(control))
 }
 
 /// Like [`series_digits`], but also returns the witness for an audit.
@@ -200,22 +201,22 @@ pub fn series_digits_with_witness(
     is_first: bool,
     control: &Control,
 ) -> Result<(String, Option<Witness>), DigitsError> {
-    let decimals = bounded(decimals, SERIES_DECIMALS_MAX)?;
+    let decimals = check_decimals(decimals, SERIES_DECIMALS_MAX)?;
     formula.check(decimals.into())?;
-    witnessed(formula, decimals, is_first, &Checks::new(control))
+    prove_with_witness(formula, decimals, is_first, &ResidueChecks::new(control))
 }
 
-fn witnessed(
+fn prove_with_witness(
     formula: &SeriesFormula,
     decimals: u32,
     is_first: bool,
-    checks: &Checks<'_>,
+    checks: &ResidueChecks<'_>,
 ) -> Result<(String, Option<Witness>), DigitsError> {
-    let way = Way { is_first, wanted: Wanted::TextAndDescent };
-    let value = |reals: &Reals<'_, '_>| formula::value_and_steppings(formula, reals);
-    let ((text, descent), (guards, steppings)) = proven(decimals, way, checks, value)?;
-    let parts = steppings.zip(descent);
-    Ok((text, parts.map(|(steppings, descent)| witness::witness(guards, steppings, descent))))
+    let method = RadixMethod { is_first, output: RadixOutput::TextAndTrace };
+    let value = |reals: &Reals<'_, '_>| formula::value_and_trace(formula, reals);
+    let ((text, radix_trace), (guards, trace)) = prove_digits(decimals, method, checks, value)?;
+    let parts = trace.zip(radix_trace);
+    Ok((text, parts.map(|(trace, radix_trace)| witness::witness(guards, trace, radix_trace))))
 }
 
 /// Like [`digits`], for a formula defined in a job file. `is_first` selects the division-free radix
@@ -230,44 +231,45 @@ pub fn series_digits(
     is_first: bool,
     control: &Control,
 ) -> Result<String, DigitsError> {
-    let decimals = bounded(decimals, SERIES_DECIMALS_MAX)?;
+    let decimals = check_decimals(decimals, SERIES_DECIMALS_MAX)?;
     formula.check(decimals.into())?;
-    let way = Way { is_first, wanted: Wanted::Text };
-    let checks = Checks::new(control);
-    let ((text, _), _) = proven(decimals, way, &checks, |reals| Ok((formula::value(formula, reals)?, ())))?;
+    let method = RadixMethod { is_first, output: RadixOutput::Text };
+    let checks = ResidueChecks::new(control);
+    let ((text, _), _) =
+        prove_digits(decimals, method, &checks, |reals| Ok((formula::value(formula, reals)?, ())))?;
     Ok(text)
 }
 
-fn bounded(decimals: u64, limit: u64) -> Result<u32, DigitsError> {
+fn check_decimals(decimals: u64, limit: u64) -> Result<u32, DigitsError> {
     let narrow = u32::try_from(decimals).ok().filter(|narrow| u64::from(*narrow) <= limit);
     narrow.ok_or(DigitsError::TooManyDecimals { decimals, limit })
 }
 
 /// Selects one of the two radix conversions, and its output.
 #[derive(Clone, Copy)]
-struct Way {
+struct RadixMethod {
     is_first: bool,
-    wanted: Wanted,
+    output: RadixOutput,
 }
 
-fn proven<P>(
+fn prove_digits<P>(
     decimals: u32,
-    way: Way,
-    checks: &Checks<'_>,
+    method: RadixMethod,
+    checks: &ResidueChecks<'_>,
     value: impl Fn(&Reals<'_, '_>) -> Result<(Fixed, P), DigitsError>,
-) -> Result<(Decimals, (Guards, P)), DigitsError> {
-    let keeps = way.wanted == Wanted::TextAndDescent;
+) -> Result<(ConvertedDigits, (Guards, P)), DigitsError> {
+    let for_witness = method.output == RadixOutput::TextAndTrace;
     let enclose = |bits: u32| {
-        let (enclosure, guards, parts) = fixed::settled(bits, checks, keeps, &value)?;
+        let (enclosure, guards, parts) = fixed::enclose_value(bits, checks, for_witness, &value)?;
         if *enclosure.low.value() < 0 {
             return Err(DigitsError::NotPositive);
         }
         Ok((enclosure, (guards, parts)))
     };
-    let proven = if way.is_first {
-        decimal::prove_by_fractions(decimals, way.wanted, checks, enclose)?
+    let proven = if method.is_first {
+        decimal::prove_by_fractions(decimals, method.output, checks, enclose)?
     } else {
-        decimal::prove_by_gmp(decimals, way.wanted, checks, enclose)?
+        decimal::prove_by_gmp(decimals, method.output, checks, enclose)?
     };
     checks.control().set_permille(1000);
     Ok(proven)
@@ -336,7 +338,7 @@ fn value(constant: Constant, formula: Formula, reals: &Reals<'_, '_>) -> Result<
 }
 
 /// Lists the formulas of `constant` for an error message.
-fn names(constant: Constant) -> String {
+fn formula_names(constant: Constant) -> String {
     let names: Vec<String> =
         constant.formulas().iter().map(|formula| format!("`{}`", formula.name())).collect();
     names.join(" or ")

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::control::{Cancelled, Control};
 
 /// Maps the steps of one phase onto a permille range of the whole computation.
-pub(super) struct Progress<'a> {
+pub(super) struct PhaseProgress<'a> {
     control: &'a Control,
     done: AtomicU64,
     total: u64,
@@ -14,7 +14,7 @@ pub(super) struct Progress<'a> {
     to_permille: u16,
 }
 
-impl<'a> Progress<'a> {
+impl<'a> PhaseProgress<'a> {
     /// Progress for a tree in which each leaf counts once per level.
     pub(super) fn tree(control: &'a Control, leaves: u64, from_permille: u16, to_permille: u16) -> Self {
         let levels = u64::from(leaves.max(1).ilog2()) + 1;
@@ -41,8 +41,8 @@ impl<'a> Progress<'a> {
     pub(super) fn merged(&self, leaves: u64) -> Result<(), Cancelled> {
         self.control.check()?;
         let done = self.done.fetch_add(leaves, Ordering::Relaxed).saturating_add(leaves).min(self.total);
-        let stretch = u64::from(self.to_permille.saturating_sub(self.from_permille));
-        let passed = stretch.saturating_mul(done) / self.total;
+        let span = u64::from(self.to_permille.saturating_sub(self.from_permille));
+        let passed = span.saturating_mul(done) / self.total;
         self.control.set_permille(self.from_permille + u16::try_from(passed).unwrap_or(0));
         Ok(())
     }

@@ -5,7 +5,7 @@
 
 use rug::Integer;
 
-use super::long::{Checks, Long};
+use super::checked_int::{CheckedInt, ResidueChecks};
 use crate::control::{Interrupted, Site};
 
 /// Computes `sqrt(n) * 2^bits` to about one ulp: the result `s` satisfies `|s - sqrt(n) 2^bits| < 1 + 2^-10`.
@@ -29,50 +29,54 @@ use crate::control::{Interrupted, Site};
 /// the absolute error is below `2^(-11 - bits)`. Truncating `r y / 2` or `s0` to `bits` bits would each lose
 /// less than one ulp, but they are added first and truncated once.
 ///
-/// Also returns the intermediate values with which an auditor verifies the result. See [`Steps`].
-pub(super) fn square_root(n: u32, bits: u64, checks: &Checks<'_>) -> Result<(Long, Steps), Interrupted> {
+/// Also returns the intermediate values with which an auditor verifies the result. See [`NewtonTrace`].
+pub(super) fn square_root(
+    n: u32,
+    bits: u64,
+    checks: &ResidueChecks<'_>,
+) -> Result<(CheckedInt, NewtonTrace), Interrupted> {
     let site = Site::Root;
-    let small = checks.short(n);
+    let small = checks.wrap(n);
     let widths = widths(bits);
     let mut width = widths[0];
-    let one = |places: u64| checks.shifted(site, &checks.short(1), places);
-    let mut inverse = checks.short(((Integer::from(1) << super::long::shift(2 * width)) / n).sqrt());
+    let one = |places: u64| checks.shifted(site, &checks.wrap(1), places);
+    let mut inverse = checks.wrap(((Integer::from(1) << super::checked_int::shift(2 * width)) / n).sqrt());
     for &next in &widths[1..] {
         checks.control().check()?;
         // Write `4^w = n m + r`. Then `d 2^(2w) = n (m - (2^w y)^2) + r`, where `m - (2^w y)^2` is below
         // `2^(w + 21)`. Truncate d to v fractional bits.
-        let (nearest, rest) = checks.quotient_and_rest(site, &one(2 * width)?, &small)?;
-        let short = checks.less_square(site, &nearest, &inverse, width + 24)?;
-        let defect = checks.sum(site, (&checks.product(site, &short, &small)?, 0), &rest, false)?;
-        let defect = moved(checks, &defect, 2 * width, next)?;
+        let (nearest, remainder) = checks.div_rem(site, &one(2 * width)?, &small)?;
+        let short = checks.minus_square(site, &nearest, &inverse, width + 24)?;
+        let residual = checks.sum(site, (&checks.product(site, &short, &small)?, 0), &remainder, false)?;
+        let residual = rescale(checks, &residual, 2 * width, next)?;
         // y d / 2 has w + v fractional bits, plus one for the halving.
-        let change = moved(checks, &checks.product(site, &defect, &inverse)?, width + next + 1, next)?;
+        let change = rescale(checks, &checks.product(site, &residual, &inverse)?, width + next + 1, next)?;
         inverse = checks.sum(site, (&inverse, next - width), &change, false)?;
         width = next;
     }
     checks.control().check()?;
     let root = checks.product(site, &inverse, &small)?;
     // r * 2^(2w) is below `2^(w + 53)`.
-    let defect = checks.less_square(site, &checks.shifted(site, &small, 2 * width)?, &root, width + 56)?;
+    let residual = checks.minus_square(site, &checks.shifted(site, &small, 2 * width)?, &root, width + 56)?;
     checks.control().check()?;
     // r y / 2 has 3 w fractional bits, plus one for the halving. s0 has w.
     let point = bits.max(width);
-    let step = checks.product(site, &defect, &inverse)?;
-    let (change, lost) = checks.split(site, &step, 3 * width + 1 - point)?;
+    let step = checks.product(site, &residual, &inverse)?;
+    let (change, truncated) = checks.split(site, &step, 3 * width + 1 - point)?;
     drop(step);
     let sum = checks.sum(site, (&root, point - width), &change, false)?;
-    let sum = if point == bits { sum } else { moved(checks, &sum, point, bits)? };
-    Ok((sum, Steps { width, inverse, defect, lost }))
+    let sum = if point == bits { sum } else { rescale(checks, &sum, point, bits)? };
+    Ok((sum, NewtonTrace { width, inverse, residual, truncated }))
 }
 
 /// The last Newton step of a root. With `w = width` and `s0 = n y`, it satisfies `defect = n 4^w - s0^2` and
 /// `defect y = change 2^(3w + 1 - bits) + lost`. If `bits >= w`, the root is `s0 2^(bits - w) + change`.
-pub(super) struct Steps {
+pub(super) struct NewtonTrace {
     pub(super) width: u64,
     /// The reciprocal root y.
-    pub(super) inverse: Long,
-    pub(super) defect: Long,
-    pub(super) lost: Long,
+    pub(super) inverse: CheckedInt,
+    pub(super) residual: CheckedInt,
+    pub(super) truncated: CheckedInt,
 }
 
 /// Returns the precision of each Newton iterate, in ascending order. The last satisfies `2w >= bits + 68`,
@@ -87,9 +91,14 @@ fn widths(bits: u64) -> Vec<u64> {
 }
 
 /// Rescales a number from `from` to `to` fractional bits, rounding down.
-fn moved(checks: &Checks<'_>, number: &Long, from: u64, to: u64) -> Result<Long, Interrupted> {
+fn rescale(
+    checks: &ResidueChecks<'_>,
+    number: &CheckedInt,
+    from: u64,
+    to: u64,
+) -> Result<CheckedInt, Interrupted> {
     if from >= to {
-        checks.cut(Site::Root, number, from - to)
+        checks.truncate(Site::Root, number, from - to)
     } else {
         checks.shifted(Site::Root, number, to - from)
     }
@@ -103,7 +112,7 @@ mod tests {
     #[test]
     fn the_newton_root_is_within_one_unit_of_the_exact_one() {
         let control = Control::default();
-        let checks = Checks::new(&control);
+        let checks = ResidueChecks::new(&control);
         for n in [1, 2, 3, 4, 5, 99, 10_005, 65_535, 65_536, u32::MAX - 1, u32::MAX] {
             for bits in (0_u32..400).chain([1_000, 5_000, 12_345, 70_001]) {
                 let (root, _) = square_root(n, bits.into(), &checks).unwrap();

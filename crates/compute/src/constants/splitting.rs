@@ -13,10 +13,10 @@
 //! finding them costs as much time as the shorter products save.
 //!
 //! Each leaf is checked against the term-by-term recurrence modulo a prime, and each merge against the
-//! residues of its children. Near the root, numbers are truncated to the working precision ([`Number`]).
+//! residues of its children. Near the root, numbers are truncated to the working precision ([`ApproxInt`]).
 //! Merged nodes may be saved as checkpoints (`kept.rs`).
 
-mod kept;
+mod node_checkpoint;
 
 use std::{
     borrow::Cow,
@@ -27,11 +27,11 @@ use job::series::{Convergence, Hypergeometric, SeriesFault};
 use rayon::join;
 
 use super::{
-    keeping::{KEPT_TERMS_MIN, Keeping},
-    long::Checks,
-    number::Number,
-    progress::Progress,
-    terms::{Block, Terms},
+    approx_int::ApproxInt,
+    checked_int::ResidueChecks,
+    checkpointer::{CHECKPOINT_TERMS_MIN, Checkpointer},
+    progress::PhaseProgress,
+    terms::{LeafValues, Terms},
 };
 use crate::{
     control::{Interrupted, Site},
@@ -43,16 +43,16 @@ const BLOCK_TERMS: u64 = 32;
 /// Nodes with fewer terms are computed on one thread.
 const PARALLEL_TERMS: u64 = 512;
 /// Longer numbers are multiplied one product at a time, each on all threads, to limit peak memory.
-const ALONE_BITS: u64 = 1 << 23;
+const SEQUENTIAL_BITS: u64 = 1 << 23;
 /// Guard bits for numbers truncated near the root, since each level may lose a few bits.
-const KEEP_BITS: u64 = 256;
+const GUARD_BITS: u64 = 256;
 /// A precision larger than any number, which disables truncation.
-const KEEP_ALL: u64 = 1 << 60;
+const EXACT_PRECISION: u64 = 1 << 60;
 
 /// The value of a series as `numerator / denominator`. The error bound includes the omitted tail.
 pub(super) struct Sum {
-    pub(super) numerator: Number,
-    pub(super) denominator: Number,
+    pub(super) numerator: ApproxInt,
+    pub(super) denominator: ApproxInt,
     /// The number of terms summed.
     pub(super) terms: u64,
 }
@@ -66,33 +66,33 @@ pub(super) struct Sum {
 pub(super) fn sum(
     series: &Hypergeometric,
     (bits, is_exact): (u64, bool),
-    checks: &Checks<'_>,
+    checks: &ResidueChecks<'_>,
     permille: (u16, u16),
 ) -> Result<Sum, SumError> {
     let convergence = Convergence::of(series)?;
     // If the terms grow before they decrease, partial sums exceed the total and need that many more bits.
-    let keep = if is_exact { KEEP_ALL } else { bits + KEEP_BITS + convergence.hump_bits() };
-    let mut more = 0;
+    let precision = if is_exact { EXACT_PRECISION } else { bits + GUARD_BITS + convergence.hump_bits() };
+    let mut extra_bits = 0;
     loop {
-        let count = series.terms(bits + more)?;
+        let count = series.terms(bits + extra_bits)?;
         let (from, to) = (series.first, series.first + count);
-        let node = splitting_tree(series, (from, to), keep, checks, permille)?;
-        let Node { qb: denominator, b, t, p_bits, .. } = node;
-        let tail = q_below(&denominator, &b)
+        let node = splitting_tree(series, (from, to), precision, checks, permille)?;
+        let SplitNode { qb: denominator, b, t, p_bits, .. } = node;
+        let tail = q_bits_at_least(&denominator, &b)
             .map(|q_bits| signed(p_bits) - signed(q_bits) + convergence.tail_log2(to - 1));
         if tail.is_none_or(|tail| tail > -signed(bits)) {
-            more = more * 2 + 64 + bits / 1024;
+            extra_bits = extra_bits * 2 + 64 + bits / 1024;
             continue;
         }
-        let left_out = denominator.bits_at_most().saturating_sub(bits);
+        let tail_error = denominator.bits_at_most().saturating_sub(bits);
         let mut numerator = if series.plus == 1 {
-            t.plus(&denominator, checks, Site::Merge, keep)?
+            t.plus(&denominator, checks, Site::Merge, precision)?
         } else {
             let offset = denominator.times_word(&series.plus.into(), checks, Site::Merge)?;
-            t.plus(&offset, checks, Site::Merge, keep)?
+            t.plus(&offset, checks, Site::Merge, precision)?
         };
         // Even exact numbers get an error bound, because they omit the tail.
-        numerator.error = Some(numerator.error.map_or(left_out, |error| error.max(left_out) + 1));
+        numerator.error = Some(numerator.error.map_or(tail_error, |error| error.max(tail_error) + 1));
         return Ok(Sum { numerator, denominator, terms: count });
     }
 }
@@ -102,11 +102,11 @@ pub(super) fn sum(
 pub(super) fn first_terms(
     series: &Hypergeometric,
     count: u64,
-    keep: u64,
-    checks: &Checks<'_>,
-) -> Result<(Number, Number), Interrupted> {
-    let node = splitting_tree(series, (series.first, series.first + count), keep, checks, (0, 0))?;
-    let numerator = node.t.plus(&node.qb, checks, Site::Merge, keep)?;
+    precision: u64,
+    checks: &ResidueChecks<'_>,
+) -> Result<(ApproxInt, ApproxInt), Interrupted> {
+    let node = splitting_tree(series, (series.first, series.first + count), precision, checks, (0, 0))?;
+    let numerator = node.t.plus(&node.qb, checks, Site::Merge, precision)?;
     Ok((numerator, node.qb))
 }
 
@@ -114,20 +114,21 @@ pub(super) fn first_terms(
 fn splitting_tree(
     series: &Hypergeometric,
     (from, to): (u64, u64),
-    keep: u64,
-    checks: &Checks<'_>,
+    precision: u64,
+    checks: &ResidueChecks<'_>,
     permille: (u16, u16),
-) -> Result<Node, Interrupted> {
+) -> Result<SplitNode, Interrupted> {
     let (terms, count) = (Terms::new(series), to - from);
-    let progress = Progress::tree(checks.control(), count, permille.0, permille.1);
+    let progress = PhaseProgress::tree(checks.control(), count, permille.0, permille.1);
     let reduced = ReducedSeries::new(&HypergeometricSeries::from(series), checks.prime());
-    let keeping = Keeping::new(checks, "series", format_args!("{series:?}, {count} terms, {keep} bits"));
-    let tree = Tree { series, terms, reduced, checks, progress, keep, keeping };
+    let checkpointer =
+        Checkpointer::new(checks, "series", format_args!("{series:?}, {count} terms, {precision} bits"));
+    let tree = SplitTree { series, terms, reduced, checks, progress, precision, checkpointer };
     tree.split(Range { from, to, depth: 0 }, false)
 }
 
 /// Returns a `k` with `|Q| >= 2^k`, given `B Q` and `B`.
-fn q_below(denominator: &Number, b: &Number) -> Option<u64> {
+fn q_bits_at_least(denominator: &ApproxInt, b: &ApproxInt) -> Option<u64> {
     Some(denominator.bits_at_least()?.saturating_sub(b.bits_at_most()))
 }
 
@@ -166,48 +167,48 @@ impl Range {
 }
 
 /// The values P, B Q, B and T of a range of terms.
-struct Node {
+struct SplitNode {
     /// Set to 1 if P is not needed.
-    p: Number,
+    p: ApproxInt,
     /// `|P| < 2^p_bits`, even if P was not computed.
     p_bits: u64,
     /// The product of Q and B. Q is never needed alone.
-    qb: Number,
-    b: Number,
-    t: Number,
+    qb: ApproxInt,
+    b: ApproxInt,
+    t: ApproxInt,
     /// The computing time that no checkpoint covers.
-    lost: Duration,
+    unsaved: Duration,
 }
 
-struct Tree<'t, 'c> {
+struct SplitTree<'t, 'c> {
     series: &'t Hypergeometric,
     terms: Terms,
     reduced: ReducedSeries<'t>,
-    checks: &'t Checks<'c>,
-    progress: Progress<'t>,
-    keep: u64,
-    keeping: Keeping<'c>,
+    checks: &'t ResidueChecks<'c>,
+    progress: PhaseProgress<'t>,
+    precision: u64,
+    checkpointer: Checkpointer<'c>,
 }
 
-impl Tree<'_, '_> {
+impl SplitTree<'_, '_> {
     /// Sums a non-empty range, or loads it from a checkpoint. Computes P only if `wants_p` is set.
-    fn split(&self, range: Range, wants_p: bool) -> Result<Node, Interrupted> {
+    fn split(&self, range: Range, wants_p: bool) -> Result<SplitNode, Interrupted> {
         if range.terms() <= BLOCK_TERMS {
             return self.leaf(range);
         }
-        if range.terms() < KEPT_TERMS_MIN {
-            return self.split_anew(range, wants_p);
+        if range.terms() < CHECKPOINT_TERMS_MIN {
+            return self.compute_node(range, wants_p);
         }
-        if let Some(node) = self.take(range, wants_p) {
+        if let Some(node) = self.load(range, wants_p) {
             self.progress.skipped(range.terms())?;
             return Ok(node);
         }
-        let mut node = self.split_anew(range, wants_p)?;
-        self.keep(range, &mut node);
+        let mut node = self.compute_node(range, wants_p)?;
+        self.save(range, &mut node);
         Ok(node)
     }
 
-    fn split_anew(&self, range: Range, wants_p: bool) -> Result<Node, Interrupted> {
+    fn compute_node(&self, range: Range, wants_p: bool) -> Result<SplitNode, Interrupted> {
         let (left, right) = range.halves();
         let parallel = range.terms() >= PARALLEL_TERMS;
         let (left, right) = if parallel {
@@ -218,49 +219,56 @@ impl Tree<'_, '_> {
         let (left, right) = (left?, right?);
         let started = Instant::now();
         self.progress.merged(range.terms())?;
-        let lost = left.lost + right.lost;
+        let unsaved = left.unsaved + right.unsaved;
         let mut node = self.merge(left, right, wants_p, parallel)?;
-        node.lost = lost + started.elapsed();
+        node.unsaved = unsaved + started.elapsed();
         Ok(node)
     }
 
-    fn merge(&self, left: Node, right: Node, wants_p: bool, parallel: bool) -> Result<Node, Interrupted> {
+    fn merge(
+        &self,
+        left: SplitNode,
+        right: SplitNode,
+        wants_p: bool,
+        parallel: bool,
+    ) -> Result<SplitNode, Interrupted> {
         let p_bits = left.p_bits.min(left.p.bits_at_most()) + right.p_bits;
         let (left, right) = ([left.p, left.qb, left.b, left.t], [right.p, right.qb, right.b, right.t]);
-        let bits = [&left, &right].map(|node| node.iter().map(Number::bits_at_most).max().unwrap_or(0));
-        let is_short = bits[0].max(bits[1]) < ALONE_BITS;
+        let bits = [&left, &right].map(|node| node.iter().map(ApproxInt::bits_at_most).max().unwrap_or(0));
+        let is_short = bits[0].max(bits[1]) < SEQUENTIAL_BITS;
         let parallel = parallel && is_short;
-        let [p, qb, b, t] = if is_short && bits[0] + bits[1] < self.keep {
-            self.checks.looking_at_last(Site::Merge, Number::mantissa, |checks| {
+        let [p, qb, b, t] = if is_short && bits[0] + bits[1] < self.precision {
+            self.checks.check_at_end(Site::Merge, ApproxInt::mantissa, |checks| {
                 let [left, right] = [&left, &right].map(|node| node.each_ref().map(Cow::Borrowed));
-                self.merged(left, right, wants_p, parallel, checks)
+                self.merge_numbers(left, right, wants_p, parallel, checks)
             })?
         } else {
-            self.merged(left.map(Cow::Owned), right.map(Cow::Owned), wants_p, parallel, self.checks)?
+            self.merge_numbers(left.map(Cow::Owned), right.map(Cow::Owned), wants_p, parallel, self.checks)?
         };
-        Ok(Node { p, p_bits, qb, b, t, lost: Duration::ZERO })
+        Ok(SplitNode { p, p_bits, qb, b, t, unsaved: Duration::ZERO })
     }
 
     /// Computes P, B Q, B and T of the union of two adjacent nodes. Owned inputs are freed as soon as their
     /// products are done.
-    fn merged(
+    fn merge_numbers(
         &self,
-        [p1, q1, b1, t1]: [Cow<'_, Number>; 4],
-        [p2, q2, b2, t2]: [Cow<'_, Number>; 4],
+        [p1, q1, b1, t1]: [Cow<'_, ApproxInt>; 4],
+        [p2, q2, b2, t2]: [Cow<'_, ApproxInt>; 4],
         wants_p: bool,
         parallel: bool,
-        checks: &Checks<'_>,
-    ) -> Result<[Number; 4], Interrupted> {
-        let (has_b, has_p, keep) = (self.terms.has_b(), self.terms.has_p(), self.keep);
-        let one = || Number::exact(checks.short(1), 0);
+        checks: &ResidueChecks<'_>,
+    ) -> Result<[ApproxInt; 4], Interrupted> {
+        let (has_b, has_p, precision) = (self.terms.has_b(), self.terms.has_p(), self.precision);
+        let one = || ApproxInt::exact(checks.wrap(1), 0);
         // Q2 and P1 are each a factor of two products.
-        let both =
-            |common: &Number, others: [&Number; 2]| common.times_both(others, checks, Site::Merge, keep);
+        let both = |common: &ApproxInt, others: [&ApproxInt; 2]| {
+            common.times_both(others, checks, Site::Merge, precision)
+        };
         let by_right = move || both(&q2, [&t1, &q1]);
         let by_left = move || {
             let (t, p) = match (has_p, wants_p) {
                 (true, true) => both(&p1, [&t2, &p2])?.into(),
-                (true, false) => (t2.times(&p1, checks, Site::Merge, keep)?, one()),
+                (true, false) => (t2.times(&p1, checks, Site::Merge, precision)?, one()),
                 (false, _) => (t2.into_owned(), one()),
             };
             let b = if has_b { both(&b1, [&t, &b2])?.into() } else { (t, one()) };
@@ -268,36 +276,37 @@ impl Tree<'_, '_> {
         };
         let (by_right, by_left) = if parallel { join(by_right, by_left) } else { (by_right(), by_left()) };
         let ([first, qb], ((second, b), p)) = (by_right?, by_left?);
-        let t = first.plus(&second, checks, Site::Merge, keep)?;
+        let t = first.plus(&second, checks, Site::Merge, precision)?;
         Ok([p, qb, b, t])
     }
 
-    fn leaf(&self, Range { from, to, .. }: Range) -> Result<Node, Interrupted> {
+    fn leaf(&self, Range { from, to, .. }: Range) -> Result<SplitNode, Interrupted> {
         let started = Instant::now();
-        let residues = self.reduced.stretch(from, to);
-        let [p, qb, b, t] = self.checks.judged_block(|| self.terms.block(from, to), &residues)?;
-        Ok(Node { p_bits: p.bits_at_most(), p, qb, b, t, lost: started.elapsed() })
+        let residues = self.reduced.sum_range(from, to);
+        let [p, qb, b, t] = self.checks.verified_leaf(|| self.terms.leaf(from, to), &residues)?;
+        Ok(SplitNode { p_bits: p.bits_at_most(), p, qb, b, t, unsaved: started.elapsed() })
     }
 }
 
-impl Checks<'_> {
+impl ResidueChecks<'_> {
     /// Computes a leaf with `make`, and checks its P, B Q, B and T against the residues from the term-by-term
     /// recurrence.
-    fn judged_block(
+    fn verified_leaf(
         &self,
-        make: impl Fn() -> Block,
-        residues: &crate::residues::StretchResidues,
-    ) -> Result<[Number; 4], Interrupted> {
+        make: impl Fn() -> LeafValues,
+        residues: &crate::residues::RangeResidues,
+    ) -> Result<[ApproxInt; 4], Interrupted> {
         let denominator = self.prime().multiply(residues.q, residues.b);
-        let expected = [residues.p, denominator, residues.b, residues.t].map(|word| self.prime().enter(word));
-        let judge = |Block { p, p_twos, qb, qb_twos, b, t }: Block| {
+        let expected =
+            [residues.p, denominator, residues.b, residues.t].map(|word| self.prime().montgomery_form(word));
+        let verify = |LeafValues { p, p_twos, qb, qb_twos, b, t }: LeafValues| {
             let numbers = [(p, p_twos), (qb, qb_twos), (b, 0), (t, 0)]
-                .map(|(mantissa, twos)| Number::exact(self.short(mantissa), twos));
+                .map(|(mantissa, twos)| ApproxInt::exact(self.wrap(mantissa), twos));
             let is_right = numbers.iter().zip(expected).all(|(number, expected)| {
                 self.agree(self.form_of_shifted(&number.mantissa, number.exponent), expected)
             });
             is_right.then_some(numbers)
         };
-        self.judged(Site::Leaf, |_| make(), |block| &mut block.t, judge)
+        self.verified(Site::Leaf, |_| make(), |block| &mut block.t, verify)
     }
 }

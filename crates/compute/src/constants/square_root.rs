@@ -1,7 +1,7 @@
 //! Computes square roots of integers, and the golden ratio, in two ways: with one big-integer root, or with a
 //! binomial series.
 
-use job::series::{Factor, Hypergeometric, Polynomial, Ratio, SeriesFormula, Summand};
+use job::series::{Hypergeometric, Polynomial, PolynomialFactor, SeriesFormula, SeriesRatio, Summand};
 use rug::Integer;
 
 use super::{
@@ -59,7 +59,7 @@ pub(super) fn pell_series(n: u32) -> Option<SeriesFormula> {
         return None;
     }
     let [p, q, m] = [p, q, m].map(|number| number.to_i128_wrapping());
-    let linear = |constant, slope| Factor { coefficients: vec![constant, slope], power: 1 };
+    let linear = |constant, slope| PolynomialFactor { coefficients: vec![constant, slope], power: 1 };
     let series = Hypergeometric {
         first: 1,
         plus: 1,
@@ -69,7 +69,7 @@ pub(super) fn pell_series(n: u32) -> Option<SeriesFormula> {
         b: Polynomial::constant(1),
     };
     // Both p and q have at most 48 bits.
-    let times = Ratio {
+    let times = SeriesRatio {
         numerator: i64::try_from(p).unwrap_or(i64::MAX),
         denominator: u64::try_from(q).unwrap_or(u64::MAX),
     };
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn convergents_of_every_kind_of_radicand_are_good_and_short() {
+    fn convergents_are_accurate_and_short_for_all_radicands() {
         let hard =
             [1_u32, 2, 3, 4, 61, 109, 181, 4_729_494, 65_535, 65_536, 4_294_836_225, u32::MAX - 1, u32::MAX];
         for n in hard.into_iter().chain((0..500).map(|i| i * 8_589_931 + 7)) {

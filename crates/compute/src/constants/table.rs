@@ -4,7 +4,7 @@
 //! sum equals the constant is a theorem from the cited source, and the tests compare each sum with the other
 //! formulas and with MPFR.
 
-use job::series::{Hypergeometric, Polynomial, Ratio, SeriesFault, SeriesFormula, Summand};
+use job::series::{Hypergeometric, Polynomial, SeriesFault, SeriesFormula, SeriesRatio, Summand};
 
 use super::logarithm::arc;
 
@@ -18,12 +18,12 @@ fn series(
     Ok(Hypergeometric { first, plus, p: p?, q: q?, a: a?, b: b? })
 }
 
-fn single(times: Ratio, series: Hypergeometric) -> SeriesFormula {
-    SeriesFormula { times, ..SeriesFormula::sum_of(vec![Summand { times: Ratio::ONE, series }]) }
+fn single(times: SeriesRatio, series: Hypergeometric) -> SeriesFormula {
+    SeriesFormula { times, ..SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }]) }
 }
 
-const fn ratio(numerator: i64, denominator: u64) -> Ratio {
-    Ratio { numerator, denominator }
+const fn ratio(numerator: i64, denominator: u64) -> SeriesRatio {
+    SeriesRatio { numerator, denominator }
 }
 
 /// pi: 47.11 bits per term (D. V. and G. V. Chudnovsky, 1988).
@@ -57,7 +57,7 @@ pub(super) fn arc_tangents() -> SeriesFormula {
 
 /// e: the sum of 1 / k!, where term k gains log2 k bits (Euler, 1748).
 pub(super) fn factorials() -> Result<SeriesFormula, SeriesFault> {
-    Ok(single(Ratio::ONE, series((1, 1), ("1", "k"), ("1", "1"))?))
+    Ok(single(SeriesRatio::ONE, series((1, 1), ("1", "k"), ("1", "1"))?))
 }
 
 /// ln 2: 11.92 bits per term (Zuniga, "Log(2) (2024-ii)", published as a formula of y-cruncher and on
@@ -140,13 +140,13 @@ pub(super) fn guillera() -> Result<SeriesFormula, SeriesFault> {
 /// The series in [`super::gamma::quarter_by_series`]: 7.4 bits per term.
 pub(super) fn brown_quarter() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 1), ("(6*k-5)*(2*k-1)*(6*k-1)", "11979*k^3"), ("1", "1"))?;
-    Ok(single(Ratio::ONE, series))
+    Ok(single(SeriesRatio::ONE, series))
 }
 
 /// The series in [`super::gamma::third_by_series`]: 12.8 bits per term.
 pub(super) fn brown_third() -> Result<SeriesFormula, SeriesFault> {
     let series = series((1, 1), ("-(6*k-5)*(2*k-1)*(6*k-1)", "512000*k^3"), ("1", "1"))?;
-    Ok(single(Ratio::ONE, series))
+    Ok(single(SeriesRatio::ONE, series))
 }
 
 #[cfg(test)]
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn each_term_of_zunigas_series_is_the_integral_that_its_proof_says() {
+    fn zuniga_terms_equal_the_integrals_in_the_proof() {
         let formula = zuniga().unwrap();
         let series = &formula.summands[0].series;
         let at = |polynomial: &Polynomial, k: u32| {
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn the_integrand_of_zunigas_series_is_the_derivative_that_its_proof_says() {
+    fn zuniga_integrand_equals_the_derivative_in_the_proof() {
         // Numerators and denominators have degree at most 8, so equality at 20 points proves the identity.
         for numerator in 1..=20 {
             let s = Rational::from((numerator, 23));

@@ -1,25 +1,25 @@
 //! Evaluates the leaves of a binary splitting term by term, using machine words for the factors that fit.
 
-use job::series::{Factor, Hypergeometric, Polynomial};
+use job::series::{Hypergeometric, Polynomial, PolynomialFactor};
 use rug::{Assign, Integer};
 
-use super::long::shift;
+use super::checked_int::shift;
 
 /// A bit length that few terms exceed, used to preallocate.
 const TERM_BITS: u64 = 192;
 
 /// A series prepared for term-by-term evaluation.
 pub(super) struct Terms {
-    p: Product,
-    q: Product,
-    a: Product,
-    b: Product,
+    p: FactoredPolynomial,
+    q: FactoredPolynomial,
+    a: FactoredPolynomial,
+    b: FactoredPolynomial,
     has_p: bool,
     has_b: bool,
 }
 
 /// The values of a leaf. P is `p 2^p_twos`, and Q B is `qb 2^qb_twos`.
-pub(super) struct Block {
+pub(super) struct LeafValues {
     pub(super) p: Integer,
     pub(super) p_twos: u64,
     pub(super) qb: Integer,
@@ -30,7 +30,7 @@ pub(super) struct Block {
 
 impl Terms {
     pub(super) fn new(series: &Hypergeometric) -> Self {
-        let [p, q, a, b] = [&series.p, &series.q, &series.a, &series.b].map(Product::new);
+        let [p, q, a, b] = [&series.p, &series.q, &series.a, &series.b].map(FactoredPolynomial::new);
         Self { p, q, a, b, has_p: !series.p.is_one(), has_b: !series.b.is_one() }
     }
 
@@ -45,19 +45,19 @@ impl Terms {
     }
 
     /// Sums the terms `from..to` sequentially with `T <- T q b + P a B`.
-    pub(super) fn block(&self, from: u64, to: u64) -> Block {
+    pub(super) fn leaf(&self, from: u64, to: u64) -> LeafValues {
         // Preallocate, because integers that grow one limb at a time are reallocated repeatedly.
-        let room = shift((to - from) * TERM_BITS);
+        let capacity = shift((to - from) * TERM_BITS);
         let number = |value: u32| {
-            let mut number = Integer::with_capacity(room);
+            let mut number = Integer::with_capacity(capacity);
             number.assign(value);
             number
         };
         let mut block =
-            Block { p: number(1), p_twos: 0, qb: number(1), qb_twos: 0, b: number(1), t: number(0) };
-        let (mut addend, mut words) = (number(0), Words::default());
+            LeafValues { p: number(1), p_twos: 0, qb: number(1), qb_twos: 0, b: number(1), t: number(0) };
+        let (mut addend, mut words) = (number(0), FactoredValue::default());
         for k in from..to {
-            let Block { p, p_twos, qb, qb_twos, b, t } = &mut block;
+            let LeafValues { p, p_twos, qb, qb_twos, b, t } = &mut block;
             self.q.at(k, &mut words);
             words.multiply(qb);
             words.multiply(t);
@@ -87,7 +87,7 @@ impl Terms {
     }
 }
 
-struct Product {
+struct FactoredPolynomial {
     constant: i128,
     factors: Vec<WordFactor>,
 }
@@ -113,9 +113,9 @@ impl WordFactor {
     }
 }
 
-impl Product {
+impl FactoredPolynomial {
     fn new(polynomial: &Polynomial) -> Self {
-        let factors = polynomial.factors.iter().map(|Factor { coefficients, power }| WordFactor {
+        let factors = polynomial.factors.iter().map(|PolynomialFactor { coefficients, power }| WordFactor {
             coefficients: coefficients.clone(),
             power: *power,
         });
@@ -123,12 +123,12 @@ impl Product {
     }
 
     /// Evaluates the polynomial at `k` into `words`.
-    fn at(&self, k: u64, words: &mut Words) {
+    fn at(&self, k: u64, words: &mut FactoredValue) {
         words.clear();
-        words.put(self.constant);
+        words.push_factor(self.constant);
         for factor in &self.factors {
             match factor.at(k) {
-                Some(value) => (0..factor.power).for_each(|_| words.put(value)),
+                Some(value) => (0..factor.power).for_each(|_| words.push_factor(value)),
                 None => (0..factor.power).for_each(|_| words.wide.push(factor.long_at(k))),
             }
         }
@@ -137,7 +137,7 @@ impl Product {
 
 /// An integer as a sign, a power of two, and a product of a few words and big integers.
 #[derive(Default)]
-struct Words {
+struct FactoredValue {
     is_negative: bool,
     is_zero: bool,
     twos: u64,
@@ -145,14 +145,14 @@ struct Words {
     wide: Vec<Integer>,
 }
 
-impl Words {
+impl FactoredValue {
     fn clear(&mut self) {
         (self.is_negative, self.is_zero, self.twos) = (false, false, 0);
         self.narrow.clear();
         self.wide.clear();
     }
 
-    fn put(&mut self, value: i128) {
+    fn push_factor(&mut self, value: i128) {
         if value == 0 {
             self.is_zero = true;
             return;

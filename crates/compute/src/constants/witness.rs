@@ -4,53 +4,53 @@
 mod parts;
 
 use super::{
-    decimal::Descent,
+    decimal::RadixTrace,
     fixed::Guards,
-    formula::{Quotient, Steppings},
+    formula::{FormulaTrace, QuotientTrace},
 };
-use parts::Writer;
+use parts::WitnessWriter;
 
 pub use parts::{Witness, WitnessPart};
 
 /// Builds a witness from the traces of a computation. The big integers are moved into it, not copied.
-pub(super) fn witness(guards: Guards, steppings: Steppings, descent: Descent) -> Witness {
-    let mut writer = Writer::default();
+pub(super) fn witness(guards: Guards, trace: FormulaTrace, radix_trace: RadixTrace) -> Witness {
+    let mut writer = WitnessWriter::default();
     writer.field(guards.bits);
     writer.field(guards.guard);
-    let has_guards = steppings.summands.len() == 1 || steppings.root.is_some();
-    for Quotient { terms, dividend_low, dividend_twos, divisor, value, division } in steppings.summands {
+    let has_guards = trace.summands.len() == 1 || trace.root.is_some();
+    for QuotientTrace { terms, dividend_low, dividend_twos, divisor, value, division } in trace.summands {
         writer.field(terms);
         writer.field(dividend_twos);
-        writer.long(dividend_low);
+        writer.integer(dividend_low);
         let twos = divisor.twos();
-        writer.long(divisor.mantissa.into_value());
+        writer.integer(divisor.mantissa.into_value());
         writer.field(twos);
         writer.field(division.cuts.0);
         writer.field(division.cuts.1);
         if let Some(value) = value {
-            writer.long(value.into_value());
+            writer.integer(value.into_value());
         }
-        writer.long(division.rest.into_value());
+        writer.integer(division.remainder.into_value());
     }
-    if let Some((quotient, rest)) = steppings.reciprocal {
-        writer.long(quotient.into_value());
-        writer.long(rest.into_value());
+    if let Some((quotient, remainder)) = trace.reciprocal {
+        writer.integer(quotient.into_value());
+        writer.integer(remainder.into_value());
     }
-    if let Some((steps, low)) = steppings.root {
+    if let Some((steps, low)) = trace.root {
         writer.field(steps.width);
-        for number in [steps.inverse, steps.defect, steps.lost, low] {
-            writer.long(number.into_value());
+        for number in [steps.inverse, steps.residual, steps.truncated, low] {
+            writer.integer(number.into_value());
         }
     }
     if has_guards {
-        writer.long(guards.below.into_value());
+        writer.integer(guards.below.into_value());
     }
-    writer.field(descent.steps.len() as u64);
-    for step in descent.steps {
+    writer.field(radix_trace.steps.len() as u64);
+    for step in radix_trace.steps {
         writer.field(step.digits);
         writer.field(step.cut);
-        writer.long(step.low.into_value());
+        writer.integer(step.low.into_value());
     }
-    writer.long(descent.rest.into_value());
+    writer.integer(radix_trace.remainder.into_value());
     writer.finish()
 }

@@ -39,7 +39,7 @@ use std::arch::x86_64::{
     _mm256_srlv_epi64, _mm256_sub_epi64, _mm256_sub_pd, _mm256_xor_si256,
 };
 
-use super::{stretch::Stretch, wide::Sums};
+use super::{component::ComponentTerms, wide::ParitySums};
 
 /// Terms per register.
 const LANES: usize = 4;
@@ -67,8 +67,8 @@ pub(super) fn is_available() -> bool {
 
 /// Adds terms from `first` on, in whole rounds, and returns the first k that was not added. Adds nothing if a
 /// denominator before `end` is too large or the CPU lacks AVX2 or FMA.
-pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) -> u64 {
-    let bits = stretch.denominator_bits(end - 1);
+pub(super) fn add_terms(terms: &ComponentTerms, first: u64, end: u64, sums: &mut ParitySums) -> u64 {
+    let bits = terms.denominator_bits(end - 1);
     if bits > DENOMINATOR_BITS_MAX || !is_available() {
         return first;
     }
@@ -76,17 +76,17 @@ pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums
     // SAFETY: `is_available` has just confirmed that the CPU has avx2 and fma.
     let limbs = unsafe {
         if bits <= NARROW_BITS[0] {
-            add_by_width::<true, true, 2>(stretch, first, rounds)
+            add_by_width::<true, true, 2>(terms, first, rounds)
         } else if bits <= NARROW_BITS[1] {
-            add_by_width::<true, true, 1>(stretch, first, rounds)
+            add_by_width::<true, true, 1>(terms, first, rounds)
         } else if bits <= 32 {
-            add_by_width::<false, true, 2>(stretch, first, rounds)
+            add_by_width::<false, true, 2>(terms, first, rounds)
         } else if bits <= WIDE_BITS[0] {
-            add_by_width::<false, false, 2>(stretch, first, rounds)
+            add_by_width::<false, false, 2>(terms, first, rounds)
         } else if bits <= WIDE_BITS[1] {
-            add_by_width::<false, false, 1>(stretch, first, rounds)
+            add_by_width::<false, false, 1>(terms, first, rounds)
         } else {
-            add_by_width::<false, false, 0>(stretch, first, rounds)
+            add_by_width::<false, false, 0>(terms, first, rounds)
         }
     };
     for (limb, shift) in limbs.iter().zip((0..).step_by(32)) {
@@ -101,15 +101,15 @@ pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums
 /// number of exponent bits whose doublings are applied together, or 0 if each doubling is reduced separately.
 #[target_feature(enable = "avx2,fma")]
 fn add_by_width<const EXACT: bool, const SINGLE: bool, const WINDOW: u32>(
-    stretch: &Stretch,
+    terms: &ComponentTerms,
     first: u64,
     rounds: u64,
 ) -> [[u64; LANES]; LIMBS_MAX] {
-    match stretch.limbs {
-        1 => add_rounds::<EXACT, SINGLE, WINDOW, 2>(stretch, first, rounds),
-        2 => add_rounds::<EXACT, SINGLE, WINDOW, 4>(stretch, first, rounds),
-        3 => add_rounds::<EXACT, SINGLE, WINDOW, 6>(stretch, first, rounds),
-        _ => add_rounds::<EXACT, SINGLE, WINDOW, 8>(stretch, first, rounds),
+    match terms.limbs {
+        1 => add_rounds::<EXACT, SINGLE, WINDOW, 2>(terms, first, rounds),
+        2 => add_rounds::<EXACT, SINGLE, WINDOW, 4>(terms, first, rounds),
+        3 => add_rounds::<EXACT, SINGLE, WINDOW, 6>(terms, first, rounds),
+        _ => add_rounds::<EXACT, SINGLE, WINDOW, 8>(terms, first, rounds),
     }
 }
 
@@ -117,27 +117,27 @@ fn add_by_width<const EXACT: bool, const SINGLE: bool, const WINDOW: u32>(
 /// terms, far more than a chunk has.
 #[target_feature(enable = "avx2,fma")]
 fn add_rounds<const EXACT: bool, const SINGLE: bool, const WINDOW: u32, const LIMBS: usize>(
-    stretch: &Stretch,
+    terms: &ComponentTerms,
     first: u64,
     rounds: u64,
 ) -> [[u64; LANES]; LIMBS_MAX] {
-    let exponent_bits = 64 - stretch.exponent(first).leading_zeros();
-    let head_bits = stretch.head_bits(first);
+    let exponent_bits = 64 - terms.exponent(first).leading_zeros();
+    let head_bits = terms.head_bits(first);
     let window = WINDOW.max(1);
     // Round the remaining bits up to whole windows.
     let tail_bits = (exponent_bits - head_bits).next_multiple_of(window);
     let mut sums = [_mm256_setzero_si256(); LIMBS];
     for round in 0..rounds {
-        let mut registers = [Register::ZERO; REGISTERS];
+        let mut registers = [FmaTerms::ZERO; REGISTERS];
         let mut powers = [_mm256_setzero_pd(); REGISTERS];
         for number in 0..REGISTERS {
             let k = first + round * ROUND + (number * LANES) as u64;
-            (registers[number], powers[number]) = opened(stretch, k, tail_bits);
+            (registers[number], powers[number]) = init_terms(terms, k, tail_bits);
         }
-        for place in (0..tail_bits / window).rev() {
+        for window_index in (0..tail_bits / window).rev() {
             // Shift the next exponent bits into the exponent field of a double. `tail_bits` is at most 52,
             // because positions are limited to 10^16.
-            let shift = _mm_cvtsi64_si128(52 - i64::from(place * window));
+            let shift = _mm_cvtsi64_si128(52 - i64::from(window_index * window));
             let bits = splat(((1 << window) - 1) << 52);
             for (register, power) in registers.iter().zip(&mut powers) {
                 for _ in 0..window {
@@ -164,7 +164,7 @@ fn add_rounds<const EXACT: bool, const SINGLE: bool, const WINDOW: u32, const LI
 
 /// The per-term constants of four terms. Their running powers are stored separately.
 #[derive(Clone, Copy)]
-struct Register {
+struct FmaTerms {
     exponent: __m256i,
     /// The odd part of the denominator.
     modulus: __m256d,
@@ -172,7 +172,7 @@ struct Register {
     reciprocal: __m256d,
 }
 
-impl Register {
+impl FmaTerms {
     // SAFETY: both are 32 bytes of plain numbers, and every bit pattern is valid in either.
     const ZERO: Self = unsafe { std::mem::transmute([0_u64; 3 * LANES]) };
 
@@ -227,24 +227,24 @@ impl Register {
 /// exponent bits above the lowest `tail_bits`.
 #[inline]
 #[target_feature(enable = "avx2,fma")]
-fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> (Register, __m256d) {
+fn init_terms(terms: &ComponentTerms, k: u64, tail_bits: u32) -> (FmaTerms, __m256d) {
     // Denominators are below 2^52, so doubles hold them exactly. Intermediate wraparound in the exponents
     // cancels out.
     let ramp = |by: u64| {
         let by = by.cast_signed();
         _mm256_setr_epi64x(0, by, by.wrapping_mul(2), by.wrapping_mul(3))
     };
-    let base = _mm256_add_epi64(splat((stretch.step * k + stretch.start).cast_signed()), ramp(stretch.step));
-    let whole = if stretch.is_squared { _mm256_mul_epu32(base, base) } else { base };
-    let lowest = _mm256_and_si256(whole, _mm256_sub_epi64(_mm256_setzero_si256(), whole));
+    let base = _mm256_add_epi64(splat((terms.step * k + terms.start).cast_signed()), ramp(terms.step));
+    let denominator = if terms.is_squared { _mm256_mul_epu32(base, base) } else { base };
+    let lowest = _mm256_and_si256(denominator, _mm256_sub_epi64(_mm256_setzero_si256(), denominator));
     let lowest = _mm256_castpd_si256(as_double(lowest));
     let twos = _mm256_sub_epi64(_mm256_srli_epi64::<52>(lowest), splat(1023));
-    let modulus = as_double(_mm256_srlv_epi64(whole, twos));
+    let modulus = as_double(_mm256_srlv_epi64(denominator, twos));
     let reciprocal = _mm256_div_pd(_mm256_set1_pd(1.0), modulus);
-    let step_bits = stretch.exponent(k) - stretch.exponent(k + 1);
-    let exponent = _mm256_sub_epi64(splat(stretch.exponent(k).cast_signed()), ramp(step_bits));
+    let step_bits = terms.exponent(k) - terms.exponent(k + 1);
+    let exponent = _mm256_sub_epi64(splat(terms.exponent(k).cast_signed()), ramp(step_bits));
     let exponent = _mm256_sub_epi64(exponent, twos);
-    let register = Register { exponent, modulus, reciprocal };
+    let register = FmaTerms { exponent, modulus, reciprocal };
     let head = _mm256_srl_epi64(exponent, _mm_cvtsi64_si128(i64::from(tail_bits)));
     let power = times_power_of_two(_mm256_set1_pd(1.0), _mm256_slli_epi64::<52>(head));
     (register, register.reduced(power))

@@ -23,7 +23,7 @@ use std::arch::x86_64::{
     _mm512_xor_si512,
 };
 
-use super::{stretch::Stretch, wide::Sums};
+use super::{component::ComponentTerms, wide::ParitySums};
 
 /// Terms per register.
 const LANES: usize = 8;
@@ -51,8 +51,8 @@ pub(super) fn is_available() -> bool {
 
 /// Adds terms from `first` on, in whole rounds, and returns the first k that was not added. Adds nothing if a
 /// denominator before `end` is too large or the CPU lacks the required features.
-pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) -> u64 {
-    let bits = stretch.denominator_bits(end - 1);
+pub(super) fn add_terms(terms: &ComponentTerms, first: u64, end: u64, sums: &mut ParitySums) -> u64 {
+    let bits = terms.denominator_bits(end - 1);
     if bits > DENOMINATOR_BITS_MAX || !is_available() {
         return first;
     }
@@ -62,11 +62,11 @@ pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums
         // SAFETY: `is_available` has just confirmed that the CPU has avx512f, avx512cd and avx512ifma.
         let limbs = unsafe {
             if bits <= LAZY_BITS {
-                add_wide::<0>(stretch, k, rounds)
+                add_wide::<0>(terms, k, rounds)
             } else if bits <= SINGLE_BITS {
-                add_wide::<1>(stretch, k, rounds)
+                add_wide::<1>(terms, k, rounds)
             } else {
-                add_wide::<2>(stretch, k, rounds)
+                add_wide::<2>(terms, k, rounds)
             }
         };
         for (limb, shift) in limbs.iter().zip((0..).step_by(52)) {
@@ -81,15 +81,15 @@ pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums
 
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
 fn add_wide<const SUBTRACTIONS: u32>(
-    stretch: &Stretch,
+    terms: &ComponentTerms,
     first: u64,
     rounds: u64,
 ) -> [[u64; LANES]; LIMBS_MAX] {
-    match stretch.limbs {
-        1 => add_rounds::<SUBTRACTIONS, 2>(stretch, first, rounds),
-        2 => add_rounds::<SUBTRACTIONS, 3>(stretch, first, rounds),
-        3 => add_rounds::<SUBTRACTIONS, 4>(stretch, first, rounds),
-        _ => add_rounds::<SUBTRACTIONS, 5>(stretch, first, rounds),
+    match terms.limbs {
+        1 => add_rounds::<SUBTRACTIONS, 2>(terms, first, rounds),
+        2 => add_rounds::<SUBTRACTIONS, 3>(terms, first, rounds),
+        3 => add_rounds::<SUBTRACTIONS, 4>(terms, first, rounds),
+        _ => add_rounds::<SUBTRACTIONS, 5>(terms, first, rounds),
     }
 }
 
@@ -97,20 +97,20 @@ fn add_wide<const SUBTRACTIONS: u32>(
 /// subtractions per step.
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
 fn add_rounds<const SUBTRACTIONS: u32, const LIMBS: usize>(
-    stretch: &Stretch,
+    terms: &ComponentTerms,
     first: u64,
     rounds: u64,
 ) -> [[u64; LANES]; LIMBS_MAX] {
-    let exponent_bits = 64 - stretch.exponent(first).leading_zeros();
-    let tail_bits = exponent_bits - stretch.head_bits(first);
+    let exponent_bits = 64 - terms.exponent(first).leading_zeros();
+    let tail_bits = exponent_bits - terms.head_bits(first);
     let mut sums = [_mm512_setzero_si512(); LIMBS];
     for round in 0..rounds {
-        let mut registers = [Register::ZERO; REGISTERS];
+        let mut registers = [IfmaTerms::ZERO; REGISTERS];
         for (register, number) in registers.iter_mut().zip(0..) {
-            *register = opened(stretch, first + round * ROUND + number * LANES as u64, tail_bits);
+            *register = init_terms(terms, first + round * ROUND + number * LANES as u64, tail_bits);
         }
-        for place in (0..tail_bits).rev() {
-            let bit = splat(1 << place);
+        for bit_index in (0..tail_bits).rev() {
+            let bit = splat(1 << bit_index);
             for register in &mut registers {
                 register.step::<SUBTRACTIONS>(bit);
             }
@@ -129,7 +129,7 @@ fn add_rounds<const SUBTRACTIONS: u32, const LIMBS: usize>(
 
 /// The state of the exponentiation for eight terms.
 #[derive(Clone, Copy)]
-struct Register {
+struct IfmaTerms {
     exponent: __m512i,
     /// The odd part of the denominator.
     modulus: __m512i,
@@ -138,7 +138,7 @@ struct Register {
     power: __m512i,
 }
 
-impl Register {
+impl IfmaTerms {
     // SAFETY: both are 64 bytes of plain integers, and every bit pattern is valid in either.
     const ZERO_LANES: __m512i = unsafe { std::mem::transmute([0_u64; LANES]) };
     const ZERO: Self = Self {
@@ -189,18 +189,18 @@ impl Register {
 /// processed.
 #[inline]
 #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
-fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> Register {
+fn init_terms(terms: &ComponentTerms, k: u64, tail_bits: u32) -> IfmaTerms {
     let zero = _mm512_setzero_si512();
     let numbers = _mm512_setr_epi64(0, 1, 2, 3, 4, 5, 6, 7);
-    let base = splat(stretch.step * k + stretch.start);
-    let base = _mm512_madd52lo_epu64(base, splat(stretch.step), numbers);
-    let whole = if stretch.is_squared { _mm512_madd52lo_epu64(zero, base, base) } else { base };
-    let lowest = _mm512_and_si512(whole, _mm512_sub_epi64(zero, whole));
+    let base = splat(terms.step * k + terms.start);
+    let base = _mm512_madd52lo_epu64(base, splat(terms.step), numbers);
+    let denominator = if terms.is_squared { _mm512_madd52lo_epu64(zero, base, base) } else { base };
+    let lowest = _mm512_and_si512(denominator, _mm512_sub_epi64(zero, denominator));
     let twos = _mm512_sub_epi64(splat(63), _mm512_lzcnt_epi64(lowest));
-    let modulus = _mm512_srlv_epi64(whole, twos);
-    let step_bits = splat(stretch.exponent(k) - stretch.exponent(k + 1));
+    let modulus = _mm512_srlv_epi64(denominator, twos);
+    let step_bits = splat(terms.exponent(k) - terms.exponent(k + 1));
     let exponent = _mm512_sub_epi64(
-        splat(stretch.exponent(k)),
+        splat(terms.exponent(k)),
         _mm512_add_epi64(twos, _mm512_madd52lo_epu64(zero, step_bits, numbers)),
     );
 
@@ -211,7 +211,7 @@ fn opened(stretch: &Stretch, k: u64, tail_bits: u32) -> Register {
         inverse = _mm512_madd52lo_epu64(zero, inverse, _mm512_sub_epi64(splat(2), product));
     }
     let head = _mm512_srl_epi64(exponent, _mm_cvtsi64_si128(i64::from(tail_bits)));
-    Register { exponent, modulus, inverse, power: power_of_two(head, modulus) }
+    IfmaTerms { exponent, modulus, inverse, power: power_of_two(head, modulus) }
 }
 
 /// Computes `2^(head + 52)` modulo `modulus`. One reduction in doubles must suffice for `2^head`; see

@@ -3,7 +3,7 @@
 //! A task is the sum modulo 1 of a range of a BBP-type series, with each term truncated separately
 //! ([`job::hex_digits::HexTerms`]). [`reference_sum`] implements the definition by long division, and all
 //! other implementations are tested against it. [`partial_sum`] yields the same bytes by modular
-//! exponentiation and exact division, on the fastest [`Path`] of this CPU. The GPU kernel `digit_extraction`
+//! exponentiation and exact division, on the fastest [`HexSumPath`] of this CPU. The GPU kernel `digit_extraction`
 //! also yields the same bytes.
 //!
 //! # From the definition to a residue
@@ -40,13 +40,13 @@
 //! modulus of a dispatch is below 2^32, the kernel uses R = 2^32 and single limbs, at a fifth of the cost.
 //! That holds for pi by Bellard's formula up to 10^9 digits. The result does not depend on R.
 
+mod component;
 #[cfg(target_arch = "x86_64")]
 mod fma;
 #[cfg(target_arch = "x86_64")]
 mod ifma;
 mod reference;
 mod scalar;
-mod stretch;
 mod wide;
 
 use std::{
@@ -58,8 +58,8 @@ use job::hex_digits::{Fraction, HexTerms, HexTermsFault, SeriesComponent};
 use rayon::prelude::*;
 
 use self::{
-    stretch::Stretch,
-    wide::{Sums, Wide},
+    component::ComponentTerms,
+    wide::{ParitySums, Wrapping256},
 };
 use crate::control::{Cancelled, Control};
 
@@ -79,18 +79,18 @@ pub enum HexSumError {
 
 /// A CPU implementation of the summation. All yield the same bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Path {
+pub enum HexSumPath {
     /// 64-bit integers.
     Scalar,
-    /// AVX2 with FMA, four terms per register. Falls back to [`Path::Scalar`] for denominators of 2^52 and
+    /// AVX2 with FMA, four terms per register. Falls back to [`HexSumPath::Scalar`] for denominators of 2^52 and
     /// above.
     Avx2,
-    /// AVX-512-IFMA, eight terms per register. Falls back to [`Path::Scalar`] for denominators of 2^52 and
+    /// AVX-512-IFMA, eight terms per register. Falls back to [`HexSumPath::Scalar`] for denominators of 2^52 and
     /// above.
     Ifma,
 }
 
-impl Path {
+impl HexSumPath {
     /// The paths that this CPU supports, fastest first.
     #[must_use]
     pub fn available() -> &'static [Self] {
@@ -105,7 +105,7 @@ impl Path {
     }
 }
 
-impl fmt::Display for Path {
+impl fmt::Display for HexSumPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Scalar => "scalar",
@@ -120,15 +120,15 @@ impl fmt::Display for Path {
 /// # Errors
 /// [`HexSumError`] if the task is cancelled or invalid.
 pub fn partial_sum(task: &HexTerms, control: &Control) -> Result<Fraction, HexSumError> {
-    partial_sum_by(Path::available()[0], task, control)
+    partial_sum_by(HexSumPath::available()[0], task, control)
 }
 
-/// Like [`partial_sum`], with a given path. A path that is not in [`Path::available`] falls back to
-/// [`Path::Scalar`].
+/// Like [`partial_sum`], with a given path. A path that is not in [`HexSumPath::available`] falls back to
+/// [`HexSumPath::Scalar`].
 ///
 /// # Errors
 /// [`HexSumError`] if the task is cancelled or invalid.
-pub fn partial_sum_by(path: Path, task: &HexTerms, control: &Control) -> Result<Fraction, HexSumError> {
+pub fn partial_sum_by(path: HexSumPath, task: &HexTerms, control: &Control) -> Result<Fraction, HexSumError> {
     task.check()?;
     let done = AtomicU64::new(0);
     let chunks = (task.end_term - task.first_term).div_ceil(CHUNK_TERMS);
@@ -140,12 +140,12 @@ pub fn partial_sum_by(path: Path, task: &HexTerms, control: &Control) -> Result<
             let component = &task.series.components[usize::try_from(number % components).unwrap_or(0)];
             let first = task.first_term + number / components * CHUNK_TERMS;
             let end = task.end_term.min(first + CHUNK_TERMS);
-            let sum = chunk(path, task, component, first, end)?;
+            let sum = sum_chunk(path, task, component, first, end)?;
             let so_far = done.fetch_add(1, Ordering::Relaxed) + 1;
             control.set_permille(u16::try_from(so_far * 1000 / (chunks * components)).unwrap_or(1000));
             Ok::<_, HexSumError>(sum)
         })
-        .try_reduce(Wide::default, |mut left, right| {
+        .try_reduce(Wrapping256::default, |mut left, right| {
             left.add_scaled(&right, 1);
             Ok(left)
         })?;
@@ -153,32 +153,32 @@ pub fn partial_sum_by(path: Path, task: &HexTerms, control: &Control) -> Result<
 }
 
 /// Sums the terms `first..end` of one component, with their signs and coefficient.
-fn chunk(
-    path: Path,
+fn sum_chunk(
+    path: HexSumPath,
     task: &HexTerms,
     component: &SeriesComponent,
     first: u64,
     end: u64,
-) -> Result<Wide, HexTermsFault> {
-    let (stretch, tail) = Stretch::new(task, component);
+) -> Result<Wrapping256, HexTermsFault> {
+    let (terms, tail) = ComponentTerms::new(task, component);
     let tail = tail.clamp(first, end);
-    let mut sums = Sums::default();
+    let mut sums = ParitySums::default();
     let mut next = first;
     #[cfg(target_arch = "x86_64")]
     if next < tail {
         next = match path {
-            Path::Ifma => ifma::add_terms(&stretch, next, tail, &mut sums),
-            Path::Avx2 => fma::add_terms(&stretch, next, tail, &mut sums),
-            Path::Scalar => next,
+            HexSumPath::Ifma => ifma::add_terms(&terms, next, tail, &mut sums),
+            HexSumPath::Avx2 => fma::add_terms(&terms, next, tail, &mut sums),
+            HexSumPath::Scalar => next,
         };
     }
     if next < tail {
-        scalar::add_terms(&stretch, next, tail, &mut sums);
+        scalar::add_terms(&terms, next, tail, &mut sums);
     }
     for k in tail..end {
         reference::add_term(task, component, k, sums.of(k))?;
     }
-    let mut total = Wide::default();
+    let mut total = Wrapping256::default();
     total.add_scaled(&sums.even, component.coefficient);
     total.add_scaled(
         &sums.odd,

@@ -3,7 +3,7 @@
 
 use job::hex_digits::{Fraction, HexTerms, HexTermsFault, SeriesComponent};
 
-use super::wide::{Wide, low};
+use super::wide::{Wrapping256, low};
 
 /// Computes the outcome of a task by long division.
 ///
@@ -27,7 +27,7 @@ pub(super) fn add_term(
     task: &HexTerms,
     component: &SeriesComponent,
     k: u64,
-    sum: &mut Wide,
+    sum: &mut Wrapping256,
 ) -> Result<(), HexTermsFault> {
     let denominator = component.denominator(k).ok_or(HexTermsFault::Denominator(k))?;
     let term = truncated_quotient(task.exponent(component, k), denominator, task.limbs());
@@ -45,13 +45,13 @@ fn truncated_quotient(exponent: i128, denominator: u64, limbs: usize) -> Vec<u64
     let Ok(exponent) = u64::try_from(exponent) else { return quotient };
     // Write 2^exponent = 2^(exponent - bits) * 2^bits and reduce the first factor. If exponent < bits, the
     // dividend is a single bit instead.
-    let (mut remainder, place) = match u64::try_from(i128::from(exponent) - bits) {
+    let (mut remainder, bit_index) = match u64::try_from(i128::from(exponent) - bits) {
         Ok(above) => (power_of_two(above, denominator), None),
         Err(_) => (0, Some(exponent)),
     };
     for (number, limb) in quotient.iter_mut().enumerate().rev() {
-        let digit = match place {
-            Some(place) if place / 64 == number as u64 => 1_u64 << (place % 64),
+        let digit = match bit_index {
+            Some(bit_index) if bit_index / 64 == number as u64 => 1_u64 << (bit_index % 64),
             _ => 0,
         };
         let dividend = u128::from(remainder) << 64 | u128::from(digit);
@@ -65,9 +65,9 @@ fn truncated_quotient(exponent: i128, denominator: u64, limbs: usize) -> Vec<u64
 fn power_of_two(exponent: u64, modulus: u64) -> u64 {
     let modulus = u128::from(modulus);
     let mut power = 1 % modulus;
-    for place in (0..u64::BITS - exponent.leading_zeros()).rev() {
+    for bit_index in (0..u64::BITS - exponent.leading_zeros()).rev() {
         power = power * power % modulus;
-        if exponent >> place & 1 == 1 {
+        if exponent >> bit_index & 1 == 1 {
             power = power * 2 % modulus;
         }
     }

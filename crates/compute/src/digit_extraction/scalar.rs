@@ -22,8 +22,8 @@
 //! plus 1. A limb thus costs two multiplications and no carry test.
 
 use super::{
-    stretch::Stretch,
-    wide::{Sums, low},
+    component::ComponentTerms,
+    wide::{ParitySums, low},
 };
 
 /// The number of interleaved terms.
@@ -34,40 +34,40 @@ const LAZY_BITS: u32 = 60;
 const START_BITS: u32 = LAZY_BITS - 2;
 
 /// Adds the terms `first..end`.
-pub(super) fn add_terms(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) {
-    if stretch.denominator_bits(end - 1) <= LAZY_BITS {
-        add_by::<false>(stretch, first, end, sums);
+pub(super) fn add_terms(component: &ComponentTerms, first: u64, end: u64, sums: &mut ParitySums) {
+    if component.denominator_bits(end - 1) <= LAZY_BITS {
+        add_by::<false>(component, first, end, sums);
     } else {
-        add_by::<true>(stretch, first, end, sums);
+        add_by::<true>(component, first, end, sums);
     }
 }
 
-fn add_by<const REDUCE: bool>(stretch: &Stretch, first: u64, end: u64, sums: &mut Sums) {
-    match stretch.limbs {
-        1 => add_wide::<REDUCE, 1>(stretch, first, end, sums),
-        2 => add_wide::<REDUCE, 2>(stretch, first, end, sums),
-        3 => add_wide::<REDUCE, 3>(stretch, first, end, sums),
-        _ => add_wide::<REDUCE, 4>(stretch, first, end, sums),
+fn add_by<const REDUCE: bool>(component: &ComponentTerms, first: u64, end: u64, sums: &mut ParitySums) {
+    match component.limbs {
+        1 => add_wide::<REDUCE, 1>(component, first, end, sums),
+        2 => add_wide::<REDUCE, 2>(component, first, end, sums),
+        3 => add_wide::<REDUCE, 3>(component, first, end, sums),
+        _ => add_wide::<REDUCE, 4>(component, first, end, sums),
     }
 }
 
 fn add_wide<const REDUCE: bool, const LIMBS: usize>(
-    stretch: &Stretch,
+    component: &ComponentTerms,
     first: u64,
     end: u64,
-    sums: &mut Sums,
+    sums: &mut ParitySums,
 ) {
-    let exponent_bits = 64 - stretch.exponent(first).leading_zeros();
+    let exponent_bits = 64 - component.exponent(first).leading_zeros();
     let mut limbs = [[0_u128; LIMBS]; 2];
-    let whole = first + (end - first) / LANES as u64 * LANES as u64;
-    for k in (first..whole).step_by(LANES) {
-        let terms: [_; LANES] = quotients::<REDUCE, LIMBS, LANES>(stretch, k, exponent_bits);
+    let interleaved_end = first + (end - first) / LANES as u64 * LANES as u64;
+    for k in (first..interleaved_end).step_by(LANES) {
+        let terms: [_; LANES] = quotients::<REDUCE, LIMBS, LANES>(component, k, exponent_bits);
         for (lane, term) in terms.iter().enumerate() {
             add_to(&mut limbs[lane % 2], term);
         }
     }
-    for k in whole..end {
-        let [term] = quotients::<REDUCE, LIMBS, 1>(stretch, k, exponent_bits);
+    for k in interleaved_end..end {
+        let [term] = quotients::<REDUCE, LIMBS, 1>(component, k, exponent_bits);
         add_to(&mut limbs[usize::from((k - first) % 2 == 1)], &term);
     }
     for (k, limbs) in (first..).zip(limbs) {
@@ -85,7 +85,7 @@ fn add_to<const LIMBS: usize>(sums: &mut [u128; LIMBS], term: &[u64; LIMBS]) {
 
 /// The state of the exponentiation for one term. Inverses are modulo 2^64.
 #[derive(Clone, Copy, Default)]
-struct Lane {
+struct ScalarTerm {
     exponent: u64,
     denominator: u64,
     inverse: u64,
@@ -98,20 +98,20 @@ struct Lane {
 /// must have at most `exponent_bits` bits and be at least 64 LIMBS.
 #[inline]
 fn quotients<const REDUCE: bool, const LIMBS: usize, const LANES: usize>(
-    stretch: &Stretch,
+    component: &ComponentTerms,
     first: u64,
     exponent_bits: u32,
 ) -> [[u64; LIMBS]; LANES] {
-    let mut lanes = [Lane::default(); LANES];
+    let mut lanes = [ScalarTerm::default(); LANES];
     for (lane, k) in lanes.iter_mut().zip(first..) {
-        *lane = opened::<REDUCE>(stretch, k, exponent_bits);
+        *lane = init_term::<REDUCE>(component, k, exponent_bits);
     }
-    for place in (0..exponent_bits - 2).rev() {
+    for bit_index in (0..exponent_bits - 2).rev() {
         for lane in &mut lanes {
             let square = u128::from(lane.power) * u128::from(lane.power);
             let factor = low(square).wrapping_mul(lane.modulus_inverse);
             let product = high(u128::from(factor) * u128::from(lane.modulus));
-            let bit = lane.exponent >> place & 1;
+            let bit = lane.exponent >> bit_index & 1;
             lane.power = if REDUCE {
                 let (difference, is_below) = high(square).overflowing_sub(product);
                 let power = if is_below { difference.wrapping_add(lane.modulus) } else { difference };
@@ -121,17 +121,17 @@ fn quotients<const REDUCE: bool, const LIMBS: usize, const LANES: usize>(
             };
         }
     }
-    lanes.map(closed)
+    lanes.map(quotient_limbs)
 }
 
 /// Sets up the lane for `k`, with the top two exponent bits already processed. The power is in Montgomery
 /// form.
 #[inline]
-fn opened<const REDUCE: bool>(stretch: &Stretch, k: u64, exponent_bits: u32) -> Lane {
-    let denominator = stretch.denominator(k);
+fn init_term<const REDUCE: bool>(component: &ComponentTerms, k: u64, exponent_bits: u32) -> ScalarTerm {
+    let denominator = component.denominator(k);
     let twos = denominator.trailing_zeros();
     let denominator = denominator >> twos;
-    let exponent = stretch.exponent(k) - u64::from(twos);
+    let exponent = component.exponent(k) - u64::from(twos);
     let shift = (LAZY_BITS - 1).saturating_sub(64 - denominator.leading_zeros());
     let factor = if REDUCE || shift == 0 { 1 } else { (1 << shift) + 1 };
     let modulus = denominator * factor;
@@ -148,12 +148,12 @@ fn opened<const REDUCE: bool>(stretch: &Stretch, k: u64, exponent_bits: u32) -> 
     for step in 0..3 {
         power = reduced(power << u32::from(step < head), modulus);
     }
-    Lane { exponent, denominator, inverse, modulus, modulus_inverse, power }
+    ScalarTerm { exponent, denominator, inverse, modulus, modulus_inverse, power }
 }
 
 /// Hensel division, lowest limb first: each limb t makes `remainder + t q` divisible by 2^64.
 #[inline]
-fn closed<const LIMBS: usize>(lane: Lane) -> [u64; LIMBS] {
+fn quotient_limbs<const LIMBS: usize>(lane: ScalarTerm) -> [u64; LIMBS] {
     // For q > 1 no power of two is a multiple of q, so the low half always carries. The first step, whose
     // limb is discarded, leaves the remainder between 0 and q.
     let step = |remainder: u64| {

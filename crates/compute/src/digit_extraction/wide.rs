@@ -2,17 +2,17 @@
 
 /// An integer modulo 2^256, least significant limb first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Wide(pub(super) [u64; 4]);
+pub(super) struct Wrapping256(pub(super) [u64; 4]);
 
-impl Wide {
+impl Wrapping256 {
     /// Adds `value * 2^shift`.
     pub(super) fn add_shifted(&mut self, value: u128, shift: u32) {
-        let (place, bits) = ((shift / 64) as usize, shift % 64);
+        let (limb_index, bits) = ((shift / 64) as usize, shift % 64);
         let above = if bits == 0 { 0 } else { low(value >> (128 - bits)) };
         let shifted = value << bits;
         let mut carry = false;
         let limbs = [low(shifted), low(shifted >> 64), above, 0];
-        for (total, limb) in self.0.iter_mut().skip(place).zip(limbs) {
+        for (total, limb) in self.0.iter_mut().skip(limb_index).zip(limbs) {
             (*total, carry) = total.carrying_add(limb, carry);
         }
     }
@@ -35,14 +35,14 @@ impl Wide {
 
 /// Separate sums of the truncated terms with even k and with odd k.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Sums {
-    pub(super) even: Wide,
-    pub(super) odd: Wide,
+pub(super) struct ParitySums {
+    pub(super) even: Wrapping256,
+    pub(super) odd: Wrapping256,
 }
 
-impl Sums {
+impl ParitySums {
     /// Returns the sum for the parity of `k`.
-    pub(super) fn of(&mut self, k: u64) -> &mut Wide {
+    pub(super) fn of(&mut self, k: u64) -> &mut Wrapping256 {
         if k.is_multiple_of(2) { &mut self.even } else { &mut self.odd }
     }
 }

@@ -6,14 +6,14 @@ use wire::limits::NAME_BYTES_MAX;
 
 /// Returns the CPU model if the system reports one, and otherwise the architecture. The name is cached,
 /// because every ballot needs it.
-pub fn processor_name() -> String {
+pub fn cpu_name() -> String {
     static NAME: OnceLock<String> = OnceLock::new();
-    NAME.get_or_init(read_processor_name).clone()
+    NAME.get_or_init(read_cpu_name).clone()
 }
 
-fn read_processor_name() -> String {
-    let told = std::fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| model_name(&text));
-    let mut name = told.unwrap_or_else(|| std::env::consts::ARCH.to_owned());
+fn read_cpu_name() -> String {
+    let model = std::fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| model_name(&text));
+    let mut name = model.unwrap_or_else(|| std::env::consts::ARCH.to_owned());
     name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
     name
 }
@@ -37,7 +37,7 @@ mod tests {
 
     #[test]
     fn a_machine_always_has_a_name_within_the_limit() {
-        let name = processor_name();
+        let name = cpu_name();
         assert!(!name.is_empty() && name.len() <= NAME_BYTES_MAX);
     }
 }

@@ -5,7 +5,7 @@
 //! individual comparisons. The logic is Kleene's three-valued logic: a result that depends on sides that only
 //! agree is unknown.
 
-use expression::{Comparison, Expression, Formula, Term};
+use expression::{Comparison, Expression, LogicFormula, Term};
 
 /// The three-valued result of a formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,14 +15,14 @@ pub(super) enum Truth {
     /// Proven false. Holds the index of the deciding formula if a single comparison decides.
     False(Option<u32>),
     /// Neither proven nor disproven.
-    Open(Open),
+    Unknown(Uncertainty),
 }
 
 /// The reason that a formula is neither proven nor disproven.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Open {
+pub enum Uncertainty {
     /// Two sides agree to the requested number of digits.
-    Alike,
+    SidesAgree,
     /// A number is a probable prime but was not proven prime.
     ProbablePrime,
 }
@@ -32,23 +32,23 @@ impl Truth {
         match self {
             Self::True => Self::False(formula),
             Self::False(_) => Self::True,
-            Self::Open(open) => Self::Open(open),
+            Self::Unknown(unknown) => Self::Unknown(unknown),
         }
     }
 }
 
 /// An atomic formula, which the caller of `Circuit::run` evaluates.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Question {
+pub(crate) enum Atom {
     Compare { operator: Comparison, left: Term, right: Term },
     IsPrime(Term),
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Instruction {
-    Ask {
+pub(crate) enum CircuitOp {
+    Evaluate {
         formula: u32,
-        question: Question,
+        atom: Atom,
     },
     Not {
         operand: u32,
@@ -68,7 +68,7 @@ pub(crate) enum Instruction {
 /// A compiled formula.
 #[derive(Debug)]
 pub(crate) struct Circuit {
-    instructions: Vec<Instruction>,
+    instructions: Vec<CircuitOp>,
 }
 
 impl Circuit {
@@ -82,9 +82,9 @@ impl Circuit {
         for (index, formula) in (0_u32..).zip(formulas) {
             let begin = |operand: u32| begins.get(operand as usize).copied().unwrap_or(index);
             begins.push(match *formula {
-                Formula::Compare { .. } | Formula::IsPrime(_) => index,
-                Formula::Not(operand) => begin(operand),
-                Formula::And(left, right) | Formula::Or(left, right) => {
+                LogicFormula::Compare { .. } | LogicFormula::IsPrime(_) => index,
+                LogicFormula::Not(operand) => begin(operand),
+                LogicFormula::And(left, right) | LogicFormula::Or(left, right) => {
                     gates[begin(right) as usize] = Some(index);
                     begin(left)
                 }
@@ -97,24 +97,24 @@ impl Circuit {
                 waiting.push((gate, instructions.len()));
                 let target = usize::MAX;
                 instructions.push(match formulas[gate as usize] {
-                    Formula::And(..) => Instruction::SkipIfFalse { target },
-                    _ => Instruction::SkipIfTrue { target },
+                    LogicFormula::And(..) => CircuitOp::SkipIfFalse { target },
+                    _ => CircuitOp::SkipIfTrue { target },
                 });
             }
             instructions.push(match *formula {
-                Formula::Compare { operator, left, right } => {
-                    Instruction::Ask { formula: index, question: Question::Compare { operator, left, right } }
+                LogicFormula::Compare { operator, left, right } => {
+                    CircuitOp::Evaluate { formula: index, atom: Atom::Compare { operator, left, right } }
                 }
-                Formula::IsPrime(term) => {
-                    Instruction::Ask { formula: index, question: Question::IsPrime(term) }
+                LogicFormula::IsPrime(term) => {
+                    CircuitOp::Evaluate { formula: index, atom: Atom::IsPrime(term) }
                 }
-                Formula::Not(operand) => Instruction::Not { operand },
-                Formula::And(..) => Instruction::And,
-                Formula::Or(..) => Instruction::Or,
+                LogicFormula::Not(operand) => CircuitOp::Not { operand },
+                LogicFormula::And(..) => CircuitOp::And,
+                LogicFormula::Or(..) => CircuitOp::Or,
             });
             if let Some((_, skip)) = waiting.pop_if(|(gate, _)| *gate == index) {
                 let end = instructions.len();
-                if let Instruction::SkipIfFalse { target } | Instruction::SkipIfTrue { target } =
+                if let CircuitOp::SkipIfFalse { target } | CircuitOp::SkipIfTrue { target } =
                     &mut instructions[skip]
                 {
                     *target = end;
@@ -124,55 +124,55 @@ impl Circuit {
         Self { instructions }
     }
 
-    pub(crate) fn instructions(&self) -> &[Instruction] {
+    pub(crate) fn instructions(&self) -> &[CircuitOp] {
         &self.instructions
     }
 
     /// Returns the atoms in order, each with the index of its formula.
-    pub(super) fn questions(&self) -> impl Iterator<Item = (u32, Question)> + '_ {
+    pub(super) fn atoms(&self) -> impl Iterator<Item = (u32, Atom)> + '_ {
         self.instructions.iter().filter_map(|instruction| match instruction {
-            Instruction::Ask { formula, question } => Some((*formula, *question)),
+            CircuitOp::Evaluate { formula, atom } => Some((*formula, *atom)),
             _ => None,
         })
     }
 
-    /// Runs the circuit. `judge` evaluates each atom and receives the index of its formula. `stack` is
+    /// Runs the circuit. `evaluate` evaluates each atom and receives the index of its formula. `stack` is
     /// scratch space.
     pub(super) fn run<E>(
         &self,
         stack: &mut Vec<Truth>,
-        mut judge: impl FnMut(u32, &Question) -> Result<Truth, E>,
+        mut evaluate: impl FnMut(u32, &Atom) -> Result<Truth, E>,
     ) -> Result<Truth, E> {
         stack.clear();
         let mut next = 0;
         while let Some(instruction) = self.instructions.get(next) {
             next += 1;
             let result = match instruction {
-                Instruction::Ask { formula, question } => judge(*formula, question)?,
-                Instruction::Not { operand } => pop(stack).not(Some(*operand)),
-                Instruction::And => {
+                CircuitOp::Evaluate { formula, atom } => evaluate(*formula, atom)?,
+                CircuitOp::Not { operand } => pop(stack).not(Some(*operand)),
+                CircuitOp::And => {
                     let right = pop(stack);
                     match (pop(stack), right) {
                         (left @ Truth::False(_), _) => left,
                         (_, right @ Truth::False(_)) | (Truth::True, right) => right,
-                        (open, _) => open,
+                        (unknown, _) => unknown,
                     }
                 }
-                Instruction::Or => {
+                CircuitOp::Or => {
                     let right = pop(stack);
                     match (pop(stack), right) {
                         (Truth::True, _) | (_, Truth::True) => Truth::True,
                         (Truth::False(_), Truth::False(_)) => Truth::False(None),
-                        (Truth::False(_), open) | (open, _) => open,
+                        (Truth::False(_), unknown) | (unknown, _) => unknown,
                     }
                 }
-                Instruction::SkipIfFalse { target } => {
+                CircuitOp::SkipIfFalse { target } => {
                     if matches!(stack.last(), Some(Truth::False(_))) {
                         next = *target;
                     }
                     continue;
                 }
-                Instruction::SkipIfTrue { target } => {
+                CircuitOp::SkipIfTrue { target } => {
                     if matches!(stack.last(), Some(Truth::True)) {
                         next = *target;
                     }
@@ -187,5 +187,5 @@ impl Circuit {
 
 /// The compiler never emits an instruction that pops an empty stack.
 fn pop(stack: &mut Vec<Truth>) -> Truth {
-    stack.pop().unwrap_or(Truth::Open(Open::Alike))
+    stack.pop().unwrap_or(Truth::Unknown(Uncertainty::SidesAgree))
 }

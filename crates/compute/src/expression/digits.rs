@@ -9,16 +9,16 @@ use rug::{Float, Integer, Rational, float::Round, ops::Pow};
 use wire::limits::VALUE_DIGITS_MAX;
 
 use super::{
-    enclosed::{Sight, precisions, unsettled},
-    interval::{Interval, Side},
-    relation::see,
-    term::Value,
-    work::{Stop, Work, bits, integer_bits, linear_units, product_units},
+    enclosed::{EnclosureResult, precisions, unsettled},
+    interval::{Interval, IntervalSign},
+    relation::enclose_value,
+    term::TermValue,
+    work::{EvalStop, WorkBudget, bits, integer_bits, linear_units, product_units},
 };
 
 /// The leading digits of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Leading {
+pub(super) enum LeadingDigits {
     /// Proven digits, truncated to the requested count.
     Truncated(Decimal),
     /// The value is indistinguishable from this number, which has exactly the requested digit count.
@@ -73,19 +73,19 @@ impl Decimal {
 }
 
 /// Returns the first `count` digits of `value`, raising the precision until they are proven.
-pub(super) fn leading(
-    work: &mut Work<'_>,
-    value: &Value,
+pub(super) fn leading_digits(
+    work: &mut WorkBudget<'_>,
+    value: &TermValue,
     count: u32,
     precision_bits_max: u32,
-) -> Result<Leading, Stop> {
+) -> Result<LeadingDigits, EvalStop> {
     let last_bits = precision_bits_max.max(4 * count + 128);
-    let mut trouble = Words::DigitsOpen;
+    let mut reason = Words::DigitsOpen;
     for (bits, is_last) in precisions(last_bits) {
-        let interval = match see(work, value, bits)? {
-            Sight::Within(interval) => interval,
-            Sight::Unclear(what) => {
-                trouble = what;
+        let interval = match enclose_value(work, value, bits)? {
+            EnclosureResult::Within(interval) => interval,
+            EnclosureResult::Unclear(what) => {
+                reason = what;
                 continue;
             }
         };
@@ -94,51 +94,58 @@ pub(super) fn leading(
             return Ok(found);
         }
     }
-    Err(unsettled(trouble, last_bits))
+    Err(unsettled(reason, last_bits))
 }
 
 /// Returns the digits that both ends share. At the last precision, also accepts the boundary between the
 /// ends.
-fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<Leading> {
-    let (inner, outer) = match interval.side() {
-        Side::Positive => (&interval.low, &interval.high),
-        Side::Negative => (&interval.high, &interval.low),
+fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<LeadingDigits> {
+    let (inner, outer) = match interval.sign() {
+        IntervalSign::Positive => (&interval.low, &interval.high),
+        IntervalSign::Negative => (&interval.high, &interval.low),
         // At the last precision, an interval that contains zero counts as zero only if it is narrow.
-        Side::AroundZero => {
+        IntervalSign::AroundZero => {
             let is_tiny = |end: &Float| end.get_exp().is_none_or(|exponent| exponent < -256);
-            return (is_last && is_tiny(&interval.low) && is_tiny(&interval.high)).then_some(Leading::Zero);
+            return (is_last && is_tiny(&interval.low) && is_tiny(&interval.high))
+                .then_some(LeadingDigits::Zero);
         }
     };
     let (inner, outer) = (Decimal::of_end(inner, count), Decimal::of_end(outer, count));
     if inner == outer {
-        return Some(Leading::Truncated(inner));
+        return Some(LeadingDigits::Truncated(inner));
     }
-    (is_last && outer.follows(&inner)).then_some(Leading::Boundary(outer))
+    (is_last && outer.follows(&inner)).then_some(LeadingDigits::Boundary(outer))
 }
 
 /// Formats a value for an answer. Also returns whether the string is exact.
 pub(super) fn value_text(
-    work: &mut Work<'_>,
-    value: &Value,
+    work: &mut WorkBudget<'_>,
+    value: &TermValue,
     digits: u32,
     precision_bits_max: u32,
-) -> Result<(String, bool), Stop> {
-    if let Value::Exact(exact) = value
-        && let Some(text) = whole_text(work, exact)?
+) -> Result<(String, bool), EvalStop> {
+    if let TermValue::Exact(exact) = value
+        && let Some(text) = exact_text(work, exact)?
     {
         return Ok((text, true));
     }
     let count = digits.clamp(1, VALUE_DIGITS_MAX);
-    let text = match (leading(work, value, count, precision_bits_max)?, value) {
-        (Leading::Boundary(decimal), Value::Exact(exact)) => below_or_at(work, decimal, exact)?.text("…"),
-        (Leading::Truncated(decimal) | Leading::Boundary(decimal), _) => decimal.text("…"),
-        (Leading::Zero, _) => "0…".to_owned(),
+    let text = match (leading_digits(work, value, count, precision_bits_max)?, value) {
+        (LeadingDigits::Boundary(decimal), TermValue::Exact(exact)) => {
+            truncate_near_boundary(work, decimal, exact)?.text("…")
+        }
+        (LeadingDigits::Truncated(decimal) | LeadingDigits::Boundary(decimal), _) => decimal.text("…"),
+        (LeadingDigits::Zero, _) => "0…".to_owned(),
     };
     Ok((text, false))
 }
 
 /// Truncates an exact value that is indistinguishable from `boundary`, by comparing the two exactly.
-fn below_or_at(work: &mut Work<'_>, boundary: Decimal, value: &Rational) -> Result<Decimal, Stop> {
+fn truncate_near_boundary(
+    work: &mut WorkBudget<'_>,
+    boundary: Decimal,
+    value: &Rational,
+) -> Result<Decimal, EvalStop> {
     let count = i64::try_from(boundary.digits.len()).unwrap_or(i64::MAX);
     let shift = boundary.exponent - count;
     let size = bits(value) + (boundary.exponent.unsigned_abs() + count.unsigned_abs()) * 10 / 3;
@@ -160,7 +167,7 @@ fn below_or_at(work: &mut Work<'_>, boundary: Decimal, value: &Rational) -> Resu
 
 /// Formats an exact value as an integer, a terminating decimal or a fraction. Returns `None` if it has more
 /// than [`VALUE_DIGITS_MAX`] digits.
-fn whole_text(work: &mut Work<'_>, value: &Rational) -> Result<Option<String>, Stop> {
+fn exact_text(work: &mut WorkBudget<'_>, value: &Rational) -> Result<Option<String>, EvalStop> {
     // A terminating decimal with more places is shown as a fraction. A digit takes under four bits.
     const DECIMALS_SHOWN: u32 = 60;
     let limit = u64::from(VALUE_DIGITS_MAX);

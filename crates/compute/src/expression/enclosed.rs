@@ -10,9 +10,9 @@ use job::expressions::{Message, RefusalKind, Words};
 use rug::Rational;
 
 use super::{
-    interval::{Interval, Trouble},
+    interval::{Interval, IntervalError},
     interval_function,
-    work::{Stop, Work, bits, elementary_units, linear_units, product_units, refuse},
+    work::{EvalStop, WorkBudget, bits, elementary_units, linear_units, product_units, refuse},
 };
 
 const PRECISION_BITS_FIRST: u32 = 128;
@@ -36,16 +36,16 @@ pub(super) enum EnclosedStep {
     /// A unary function. The `u32` is the degree if the function is a root.
     Function(Function, u32),
     /// An operator applied to the top two values.
-    Binary(Operation),
+    Binary(IntervalOp),
     /// An operator with an exact left operand.
-    ExactLeft(Operation, Rational),
+    ExactLeft(IntervalOp, Rational),
     /// An operator with an exact right operand.
-    ExactRight(Operation, Rational),
+    ExactRight(IntervalOp, Rational),
 }
 
 /// A binary operation on intervals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Operation {
+pub(super) enum IntervalOp {
     Add,
     Subtract,
     Multiply,
@@ -55,7 +55,7 @@ pub(super) enum Operation {
     Logarithm,
 }
 
-impl Operation {
+impl IntervalOp {
     /// Maps `//` and `%` to `Divide`. The caller composes them from other operations.
     pub(super) fn of(operator: BinaryOperator) -> Self {
         match operator {
@@ -76,7 +76,7 @@ impl Operation {
         }
     }
 
-    fn apply(self, left: Interval, right: Interval) -> Result<Interval, Trouble> {
+    fn apply(self, left: Interval, right: Interval) -> Result<Interval, IntervalError> {
         match self {
             Self::Add => Ok(left.sum(&right)),
             Self::Subtract => Ok(left.difference(&right)),
@@ -89,7 +89,7 @@ impl Operation {
 }
 
 /// The result of evaluating a value at one precision.
-pub(super) enum Sight {
+pub(super) enum EnclosureResult {
     /// An interval that contains the value.
     Within(Interval),
     /// The precision is too low to show that the value is defined. Holds the reason.
@@ -98,25 +98,25 @@ pub(super) enum Sight {
 
 /// Runs the program at one precision.
 pub(super) fn enclose(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     steps: &[EnclosedStep],
     precision_bits: u32,
-) -> Result<Sight, Stop> {
+) -> Result<EnclosureResult, EvalStop> {
     let mut stack: Vec<Interval> = Vec::new();
     for step in steps {
         let outcome = run_step(work, &mut stack, step, precision_bits)?;
         match outcome.and_then(Interval::checked) {
             Ok(interval) => stack.push(interval),
-            Err(Trouble::Unclear(what)) => return Ok(Sight::Unclear(what)),
-            Err(Trouble::Undefined(what)) => {
-                return Err(refuse(RefusalKind::Undefined, Words::NotDefined.of([what.into()])));
+            Err(IntervalError::Unclear(reason)) => return Ok(EnclosureResult::Unclear(reason)),
+            Err(IntervalError::Undefined(reason)) => {
+                return Err(refuse(RefusalKind::Undefined, Words::NotDefined.of([reason.into()])));
             }
-            Err(Trouble::Huge(what)) => {
-                return Err(refuse(RefusalKind::Size, Words::TooLarge.of([what.into()])));
+            Err(IntervalError::OutOfRange(reason)) => {
+                return Err(refuse(RefusalKind::Size, Words::TooLarge.of([reason.into()])));
             }
         }
     }
-    Ok(stack.pop().map_or(Sight::Unclear(Words::EmptyTerm), Sight::Within))
+    Ok(stack.pop().map_or(EnclosureResult::Unclear(Words::EmptyTerm), EnclosureResult::Within))
 }
 
 /// Returns the cost of evaluating a function at both ends of an interval. The factors were measured with MPFR
@@ -134,11 +134,11 @@ fn function_units(function: Function, precision_bits: u32) -> u64 {
 }
 
 fn run_step(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     stack: &mut Vec<Interval>,
     step: &EnclosedStep,
     precision_bits: u32,
-) -> Result<Result<Interval, Trouble>, Stop> {
+) -> Result<Result<Interval, IntervalError>, EvalStop> {
     let elementary = elementary_units(u64::from(precision_bits));
     let mut pop = || stack.pop().unwrap_or_else(|| Interval::of_rational(precision_bits, &Rational::new()));
     Ok(match step {
@@ -173,8 +173,8 @@ fn run_step(
             work.charge(operation.units(precision_bits) + linear_units(bits(left)))?;
             operation.apply(Interval::of_rational(precision_bits, left), pop())
         }
-        EnclosedStep::ExactRight(Operation::Power, exponent) if *exponent.denom() == 1 => {
-            work.charge(Operation::Power.units(precision_bits))?;
+        EnclosedStep::ExactRight(IntervalOp::Power, exponent) if *exponent.denom() == 1 => {
+            work.charge(IntervalOp::Power.units(precision_bits))?;
             pop().integer_power(exponent.numer())
         }
         EnclosedStep::ExactRight(operation, right) => {
@@ -195,6 +195,6 @@ pub(super) fn precisions(last_bits: u32) -> impl Iterator<Item = (u32, bool)> {
 }
 
 /// Returns the refusal for a question that the maximum precision does not decide.
-pub(super) fn unsettled(what: impl Into<Message>, precision_bits: u32) -> Stop {
-    refuse(RefusalKind::Undefined, Words::Unsettled.of([what.into(), Message::shown(precision_bits)]))
+pub(super) fn unsettled(reason: impl Into<Message>, precision_bits: u32) -> EvalStop {
+    refuse(RefusalKind::Undefined, Words::Unsettled.of([reason.into(), Message::shown(precision_bits)]))
 }

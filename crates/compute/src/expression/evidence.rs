@@ -39,10 +39,10 @@ use rug::{Integer, Rational, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
 
 use super::{
-    digits::{Decimal, Leading, leading},
+    digits::{Decimal, LeadingDigits, leading_digits},
     prime::Primality,
-    term::Value,
-    work::{Stop, Work, bits, linear_units},
+    term::TermValue,
+    work::{EvalStop, WorkBudget, bits, linear_units},
 };
 use crate::residues::Modulus;
 
@@ -53,11 +53,16 @@ const MIX_FIRST: u64 = 0xbf58_476d_1ce4_e5b9;
 const MIX_SECOND: u64 = 0x94d0_49bb_1331_11eb;
 
 /// Absorbs the sides of an answer in evaluation order.
-pub(super) trait Evidence {
+pub(super) trait EvidenceSink {
     /// Absorbs one side of a comparison, or the argument of `is_prime`.
-    fn side(&mut self, work: &mut Work<'_>, value: &Value, precision_bits_max: u32) -> Result<(), Stop>;
+    fn side(
+        &mut self,
+        work: &mut WorkBudget<'_>,
+        value: &TermValue,
+        precision_bits_max: u32,
+    ) -> Result<(), EvalStop>;
     /// Absorbs the result of `is_prime`.
-    fn verdict(&mut self, primality: Primality);
+    fn primality(&mut self, primality: Primality);
 }
 
 /// The checksum state of a single expression.
@@ -83,13 +88,18 @@ impl DigestEvidence {
     }
 }
 
-impl Evidence for DigestEvidence {
-    fn side(&mut self, work: &mut Work<'_>, value: &Value, precision_bits_max: u32) -> Result<(), Stop> {
+impl EvidenceSink for DigestEvidence {
+    fn side(
+        &mut self,
+        work: &mut WorkBudget<'_>,
+        value: &TermValue,
+        precision_bits_max: u32,
+    ) -> Result<(), EvalStop> {
         self.0.update(&side_bytes(work, value, precision_bits_max)?);
         Ok(())
     }
 
-    fn verdict(&mut self, primality: Primality) {
+    fn primality(&mut self, primality: Primality) {
         self.0.update(match primality {
             Primality::Prime => b"P",
             Primality::Composite => b"C",
@@ -130,10 +140,15 @@ impl MixedEvidence {
     }
 }
 
-impl Evidence for MixedEvidence {
-    fn side(&mut self, work: &mut Work<'_>, value: &Value, precision_bits_max: u32) -> Result<(), Stop> {
+impl EvidenceSink for MixedEvidence {
+    fn side(
+        &mut self,
+        work: &mut WorkBudget<'_>,
+        value: &TermValue,
+        precision_bits_max: u32,
+    ) -> Result<(), EvalStop> {
         match value {
-            Value::Exact(exact) if *exact.denom() == 1 => self.word(exact.numer().to_u128_wrapping()),
+            TermValue::Exact(exact) if *exact.denom() == 1 => self.word(exact.numer().to_u128_wrapping()),
             _ => {
                 let digest = Digest::of(Domain::Values, &side_bytes(work, value, precision_bits_max)?);
                 let mut half = [0; 16];
@@ -144,7 +159,7 @@ impl Evidence for MixedEvidence {
         Ok(())
     }
 
-    fn verdict(&mut self, primality: Primality) {
+    fn primality(&mut self, primality: Primality) {
         match primality {
             Primality::Prime => self.prime(true),
             Primality::Composite => self.prime(false),
@@ -172,16 +187,20 @@ fn mix(mut word: u64) -> u64 {
     word ^ word >> 31
 }
 
-fn side_bytes(work: &mut Work<'_>, value: &Value, precision_bits_max: u32) -> Result<Vec<u8>, Stop> {
+fn side_bytes(
+    work: &mut WorkBudget<'_>,
+    value: &TermValue,
+    precision_bits_max: u32,
+) -> Result<Vec<u8>, EvalStop> {
     match value {
-        Value::Exact(value) => {
+        TermValue::Exact(value) => {
             work.charge(linear_units(bits(value)))?;
             Ok(exact_bytes(value))
         }
-        Value::Enclosed(_) => Ok(match leading(work, value, SIDE_DIGITS, precision_bits_max)? {
-            Leading::Truncated(decimal) => decimal_bytes('D', &decimal),
-            Leading::Boundary(decimal) => decimal_bytes('B', &decimal),
-            Leading::Zero => b"Z".to_vec(),
+        TermValue::Enclosed(_) => Ok(match leading_digits(work, value, SIDE_DIGITS, precision_bits_max)? {
+            LeadingDigits::Truncated(decimal) => decimal_bytes('D', &decimal),
+            LeadingDigits::Boundary(decimal) => decimal_bytes('B', &decimal),
+            LeadingDigits::Zero => b"Z".to_vec(),
         }),
     }
 }

@@ -11,15 +11,16 @@ use rug::{Complete, Float, Integer, Rational, float::Round, ops::Pow};
 use wire::limits::EXACT_BITS_MAX;
 
 use super::work::{
-    Stop, Work, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse, shown,
+    EvalStop, WorkBudget, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse,
+    shown,
 };
 
 pub(super) fn binary(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     operator: BinaryOperator,
     left: &Rational,
     right: &Rational,
-) -> Result<Option<Rational>, Stop> {
+) -> Result<Option<Rational>, EvalStop> {
     match operator {
         BinaryOperator::Add | BinaryOperator::Subtract => sum(work, operator, left, right).map(Some),
         BinaryOperator::Multiply => product(work, operator, left, right).map(Some),
@@ -37,13 +38,13 @@ pub(super) fn binary(
     }
 }
 
-fn named(operator: BinaryOperator, left: &Rational, right: &Rational) -> Message {
+fn describe_operation(operator: BinaryOperator, left: &Rational, right: &Rational) -> Message {
     Words::Operation.of([shown(left), operator.symbol().into(), shown(right)])
 }
 
-fn check_divisor(operator: BinaryOperator, left: &Rational, right: &Rational) -> Result<(), Stop> {
+fn check_divisor(operator: BinaryOperator, left: &Rational, right: &Rational) -> Result<(), EvalStop> {
     if right.is_zero() {
-        let message = Words::DivisorZero.of([named(operator, left, right)]);
+        let message = Words::DivisorZero.of([describe_operation(operator, left, right)]);
         return Err(refuse(RefusalKind::Undefined, message));
     }
     Ok(())
@@ -54,21 +55,21 @@ fn is_integer(value: &Rational) -> bool {
 }
 
 fn sum(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     operator: BinaryOperator,
     left: &Rational,
     right: &Rational,
-) -> Result<Rational, Stop> {
+) -> Result<Rational, EvalStop> {
     if is_integer(left) && is_integer(right) {
         let size = bits(left).max(bits(right)) + 1;
-        check_bits(u128::from(size), || named(operator, left, right))?;
+        check_bits(u128::from(size), || describe_operation(operator, left, right))?;
         work.charge(linear_units(size))?;
     } else {
         let denominators = integer_bits(left.denom()) + integer_bits(right.denom());
         let numerators = (integer_bits(left.numer()) + integer_bits(right.denom()))
             .max(integer_bits(right.numer()) + integer_bits(left.denom()));
         let size = denominators + numerators + 1;
-        check_bits(u128::from(size), || named(operator, left, right))?;
+        check_bits(u128::from(size), || describe_operation(operator, left, right))?;
         work.charge(4 * product_units(size) + 2 * gcd_units(denominators))?;
     }
     Ok(match operator {
@@ -79,13 +80,13 @@ fn sum(
 
 /// Multiplies, or divides by a nonzero value.
 fn product(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     operator: BinaryOperator,
     left: &Rational,
     right: &Rational,
-) -> Result<Rational, Stop> {
+) -> Result<Rational, EvalStop> {
     let size = bits(left) + bits(right);
-    check_bits(u128::from(size), || named(operator, left, right))?;
+    check_bits(u128::from(size), || describe_operation(operator, left, right))?;
     let is_plain = operator == BinaryOperator::Multiply && is_integer(left) && is_integer(right);
     work.charge(product_units(size) + if is_plain { 0 } else { 2 * gcd_units(bits(left).max(bits(right))) })?;
     Ok(if operator == BinaryOperator::Multiply {
@@ -96,14 +97,14 @@ fn product(
 }
 
 fn floor_quotient(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     operator: BinaryOperator,
     left: &Rational,
     right: &Rational,
-) -> Result<Rational, Stop> {
+) -> Result<Rational, EvalStop> {
     check_divisor(operator, left, right)?;
     let size = bits(left) + bits(right);
-    check_bits(u128::from(size), || named(operator, left, right))?;
+    check_bits(u128::from(size), || describe_operation(operator, left, right))?;
     work.charge(4 * product_units(size))?;
     if is_integer(left) && is_integer(right) {
         return Ok(left.numer().clone().div_rem_floor(right.numer().clone()).0.into());
@@ -114,8 +115,12 @@ fn floor_quotient(
 }
 
 /// `0^0` is 1.
-fn power(work: &mut Work<'_>, base: &Rational, exponent: &Rational) -> Result<Option<Rational>, Stop> {
-    let name = || named(BinaryOperator::Power, base, exponent);
+fn power(
+    work: &mut WorkBudget<'_>,
+    base: &Rational,
+    exponent: &Rational,
+) -> Result<Option<Rational>, EvalStop> {
+    let name = || describe_operation(BinaryOperator::Power, base, exponent);
     if exponent.is_zero() {
         return Ok(Some(Rational::from(1)));
     }
@@ -147,8 +152,8 @@ fn power(work: &mut Work<'_>, base: &Rational, exponent: &Rational) -> Result<Op
     let magnitude = Integer::from(exponent.numer().abs_ref());
     let times = magnitude.to_u64().map_or(u128::from(u64::MAX), u128::from);
     let size = power_bits(base.numer(), times) + power_bits(base.denom(), times);
-    let is_whole = is_integer(base) && *exponent > 0;
-    check_bits(size, || if is_whole { Words::PowerForPowmod.of([name()]) } else { name() })?;
+    let is_integer_power = is_integer(base) && *exponent > 0;
+    check_bits(size, || if is_integer_power { Words::PowerForPowmod.of([name()]) } else { name() })?;
     let (Some(times), Ok(size)) = (magnitude.to_u32(), u64::try_from(size)) else {
         // Only bases 0, 1 and -1 stay within the limit for such an exponent, and they are handled above.
         return Err(refuse(RefusalKind::Size, Words::TooLargePower.of([name()])));
@@ -176,11 +181,11 @@ fn power_bits(base: &Integer, times: u128) -> u128 {
     exact.to_integer().and_then(|exact| exact.to_u128()).map_or(rough, |exact| exact + 1)
 }
 
-trait Shape {
+trait IntegerExt {
     fn is_one_or_minus_one(&self) -> bool;
 }
 
-impl Shape for Integer {
+impl IntegerExt for Integer {
     fn is_one_or_minus_one(&self) -> bool {
         self.cmp_abs(&Self::from(1)).is_eq()
     }
@@ -189,10 +194,10 @@ impl Shape for Integer {
 /// Returns the `degree`-th root of `value` if it is rational. `value` must be non-negative unless `degree` is
 /// odd.
 pub(super) fn perfect_root(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     value: &Rational,
     degree: u32,
-) -> Result<Option<Rational>, Stop> {
+) -> Result<Option<Rational>, EvalStop> {
     if value.is_zero() || degree == 1 {
         return Ok(Some(value.clone()));
     }
@@ -202,12 +207,12 @@ pub(super) fn perfect_root(
         return Ok(None);
     }
     work.charge(8 * product_units(bits(value)) + gcd_units(bits(value) / u64::from(degree)))?;
-    let (numerator, rest) = value.numer().clone().root_rem(Integer::new(), degree);
-    if !rest.is_zero() {
+    let (numerator, remainder) = value.numer().clone().root_rem(Integer::new(), degree);
+    if !remainder.is_zero() {
         return Ok(None);
     }
-    let (denominator, rest) = value.denom().clone().root_rem(Integer::new(), degree);
-    if !rest.is_zero() {
+    let (denominator, remainder) = value.denom().clone().root_rem(Integer::new(), degree);
+    if !remainder.is_zero() {
         return Ok(None);
     }
     Ok(Some(Rational::from((numerator, denominator))))

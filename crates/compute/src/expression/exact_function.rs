@@ -9,16 +9,17 @@ use wire::limits::ROOT_DEGREE_MAX;
 use super::{
     exact::perfect_root,
     work::{
-        Stop, Work, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse, shown,
+        EvalStop, WorkBudget, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse,
+        shown,
     },
 };
 
 /// Returns `None` if the result is irrational or not known to be rational.
 pub(super) fn call(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     function: Function,
     arguments: &[Rational],
-) -> Result<Option<Rational>, Stop> {
+) -> Result<Option<Rational>, EvalStop> {
     match (function, arguments) {
         (Function::Abs, [x]) => Ok(Some(x.abs_ref().complete())),
         (Function::Floor, [x]) => {
@@ -59,7 +60,7 @@ pub(super) fn call(
 }
 
 /// Returns the argument as an integer, or refuses with a type error.
-fn integer(function: Function, argument: &Rational) -> Result<&Integer, Stop> {
+fn integer(function: Function, argument: &Rational) -> Result<&Integer, EvalStop> {
     if *argument.denom() == 1 {
         return Ok(argument.numer());
     }
@@ -67,12 +68,12 @@ fn integer(function: Function, argument: &Rational) -> Result<&Integer, Stop> {
     Err(refuse(RefusalKind::Type, message))
 }
 
-fn undefined(message: Message) -> Stop {
+fn undefined(message: Message) -> EvalStop {
     refuse(RefusalKind::Undefined, message)
 }
 
 /// Validates the degree of `root(x, n)`.
-pub(super) fn root_degree(degree: &Rational) -> Result<u32, Stop> {
+pub(super) fn root_degree(degree: &Rational) -> Result<u32, EvalStop> {
     let degree = integer(Function::Root, degree)?;
     match degree.to_u32() {
         Some(degree @ 1..=ROOT_DEGREE_MAX) => Ok(degree),
@@ -81,7 +82,7 @@ pub(super) fn root_degree(degree: &Rational) -> Result<u32, Stop> {
 }
 
 /// Validates the argument of `zeta(n)`.
-pub(super) fn zeta_argument(n: &Rational) -> Result<u32, Stop> {
+pub(super) fn zeta_argument(n: &Rational) -> Result<u32, EvalStop> {
     match integer(Function::Zeta, n)?.to_u32() {
         Some(n) if n >= 2 => Ok(n),
         _ => {
@@ -92,11 +93,11 @@ pub(super) fn zeta_argument(n: &Rational) -> Result<u32, Stop> {
 }
 
 fn root(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     function: Function,
     x: &Rational,
     degree: u32,
-) -> Result<Option<Rational>, Stop> {
+) -> Result<Option<Rational>, EvalStop> {
     if *x < 0 && degree.is_multiple_of(2) {
         let message = Words::NotReal.of([function.name().into(), shown(x)]);
         return Err(undefined(message));
@@ -106,11 +107,11 @@ fn root(
 
 /// Returns the logarithm if it is an integer, as in `ln(1)`, `log(1000)` and `log(1/8, 2)`.
 fn logarithm(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     function: Function,
     x: &Rational,
     base: Option<&Rational>,
-) -> Result<Option<Rational>, Stop> {
+) -> Result<Option<Rational>, EvalStop> {
     if *x <= 0 {
         let message = Words::LogarithmOf.of([function.name().into(), shown(x)]);
         return Err(undefined(message));
@@ -139,7 +140,11 @@ fn logarithm(
 
 /// Returns the k with base^k = x, if there is one. Both must be above 1. The only candidate is the integer
 /// nearest to the quotient of the logarithms, and it is tested exactly.
-fn integer_logarithm(work: &mut Work<'_>, x: &Rational, base: &Rational) -> Result<Option<u32>, Stop> {
+fn integer_logarithm(
+    work: &mut WorkBudget<'_>,
+    x: &Rational,
+    base: &Rational,
+) -> Result<Option<u32>, EvalStop> {
     const PRECISION_BITS: u32 = 128;
     let quotient =
         Float::with_val(PRECISION_BITS, x.numer()).ln() / Float::with_val(PRECISION_BITS, base.numer()).ln();
@@ -152,19 +157,19 @@ fn integer_logarithm(work: &mut Work<'_>, x: &Rational, base: &Rational) -> Resu
     Ok((Rational::from(base.pow(candidate)) == *x).then_some(candidate))
 }
 
-fn gcd(work: &mut Work<'_>, a: &Integer, b: &Integer) -> Result<Integer, Stop> {
+fn gcd(work: &mut WorkBudget<'_>, a: &Integer, b: &Integer) -> Result<Integer, EvalStop> {
     work.charge(gcd_units(integer_bits(a).max(integer_bits(b))))?;
     Ok(a.gcd_ref(b).complete())
 }
 
-fn lcm(work: &mut Work<'_>, a: &Integer, b: &Integer) -> Result<Integer, Stop> {
+fn lcm(work: &mut WorkBudget<'_>, a: &Integer, b: &Integer) -> Result<Integer, EvalStop> {
     let size = integer_bits(a) + integer_bits(b);
     check_bits(u128::from(size), || Words::CallOfTwo.of(["lcm".into(), shown(&a.into()), shown(&b.into())]))?;
     work.charge(gcd_units(integer_bits(a).max(integer_bits(b))) + 3 * product_units(size))?;
     Ok(a.lcm_ref(b).complete())
 }
 
-fn factorial(work: &mut Work<'_>, n: &Integer) -> Result<Integer, Stop> {
+fn factorial(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::FactorialOf.of([shown(&n.into())]);
     if *n < 0 {
         return Err(undefined(Words::NotDefinedOfNegative.of([name()])));
@@ -180,7 +185,7 @@ fn factorial(work: &mut Work<'_>, n: &Integer) -> Result<Integer, Stop> {
     Ok(Integer::factorial(n).complete())
 }
 
-fn fibonacci(work: &mut Work<'_>, n: &Integer) -> Result<Integer, Stop> {
+fn fibonacci(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::CallOf.of(["fib".into(), shown(&n.into())]);
     if *n < 0 {
         return Err(undefined(Words::NotDefinedOfNegative.of([name()])));
@@ -196,7 +201,7 @@ fn fibonacci(work: &mut Work<'_>, n: &Integer) -> Result<Integer, Stop> {
 }
 
 /// Returns zero if `k` exceeds `n`.
-fn binomial(work: &mut Work<'_>, n: &Integer, k: &Integer) -> Result<Integer, Stop> {
+fn binomial(work: &mut WorkBudget<'_>, n: &Integer, k: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::CallOfTwo.of(["binomial".into(), shown(&n.into()), shown(&k.into())]);
     if *n < 0 || *k < 0 {
         return Err(undefined(Words::NotDefinedOfNegatives.of([name()])));
@@ -233,11 +238,11 @@ fn binomial(work: &mut Work<'_>, n: &Integer, k: &Integer) -> Result<Integer, St
 }
 
 fn power_modulo(
-    work: &mut Work<'_>,
+    work: &mut WorkBudget<'_>,
     base: &Integer,
     exponent: &Integer,
     modulus: &Integer,
-) -> Result<Integer, Stop> {
+) -> Result<Integer, EvalStop> {
     if *modulus <= 0 {
         let message = Words::Modulus.of([shown(&modulus.into())]);
         return Err(undefined(message));
@@ -254,7 +259,7 @@ fn power_modulo(
 
 /// Returns the rational value of an elementary function at its special argument, which is 1 for `acos` and 0
 /// for the others.
-fn special_value(function: Function, x: &Rational) -> Result<Option<Rational>, Stop> {
+fn special_value(function: Function, x: &Rational) -> Result<Option<Rational>, EvalStop> {
     if matches!(function, Function::Asin | Function::Acos) && x.cmp_abs(&Rational::from(1)).is_gt() {
         let message = Words::OutsideOne.of([function.name().into(), shown(x)]);
         return Err(undefined(message));

@@ -5,10 +5,10 @@
 //! meets an overflow, an inexact quotient, a non-integer function result or an undefined operation. The
 //! general evaluator then handles that value. Any answer from the fast path equals the general evaluator's.
 
-use expression::{BinaryOperator, Comparison, Expression, Function, Step, Term};
+use expression::{BinaryOperator, Comparison, Expression, Function, PostfixStep, Term};
 
 use super::{
-    circuit::{Circuit, Question, Truth},
+    circuit::{Atom, Circuit, Truth},
     evidence::MixedEvidence,
     prime::is_prime_u64,
 };
@@ -17,7 +17,7 @@ use super::{
 const STACK_DEPTH: usize = 32;
 
 #[derive(Debug, Clone, Copy)]
-enum Operation {
+enum FastOp {
     Integer(i128),
     Variable,
     Negate,
@@ -28,36 +28,36 @@ enum Operation {
 }
 
 #[derive(Debug)]
-struct Program(Vec<Operation>);
+struct FastProgram(Vec<FastOp>);
 
 #[derive(Debug)]
-enum FastQuestion {
-    Compare { operator: Comparison, left: Program, right: Program },
-    IsPrime(Program),
+enum FastAtom {
+    Compare { operator: Comparison, left: FastProgram, right: FastProgram },
+    IsPrime(FastProgram),
 }
 
 /// A body compiled to checked 128-bit arithmetic.
 #[derive(Debug)]
 pub(super) struct FastBody {
     /// Indexed by formula. `None` for a connective.
-    questions: Vec<Option<FastQuestion>>,
+    atoms: Vec<Option<FastAtom>>,
 }
 
 impl FastBody {
     /// Returns `None` if the body has an operation that the fast path does not support.
     pub(super) fn compile(expression: &Expression, circuit: &Circuit) -> Option<Self> {
-        let mut questions: Vec<Option<FastQuestion>> = Vec::new();
-        questions.resize_with(expression.formulas().len(), || None);
-        for (formula, question) in circuit.questions() {
-            let program = |term: Term| Program::compile(expression.term(term));
-            questions[formula as usize] = Some(match question {
-                Question::Compare { operator, left, right } => {
-                    FastQuestion::Compare { operator, left: program(left)?, right: program(right)? }
+        let mut atoms: Vec<Option<FastAtom>> = Vec::new();
+        atoms.resize_with(expression.formulas().len(), || None);
+        for (formula, atom) in circuit.atoms() {
+            let program = |term: Term| FastProgram::compile(expression.term(term));
+            atoms[formula as usize] = Some(match atom {
+                Atom::Compare { operator, left, right } => {
+                    FastAtom::Compare { operator, left: program(left)?, right: program(right)? }
                 }
-                Question::IsPrime(term) => FastQuestion::IsPrime(program(term)?),
+                Atom::IsPrime(term) => FastAtom::IsPrime(program(term)?),
             });
         }
-        Some(Self { questions })
+        Some(Self { atoms })
     }
 
     /// Returns the body's result at `variable` and its contribution to the range's sum, or `None` if the fast
@@ -69,23 +69,23 @@ impl FastBody {
         variable: i128,
     ) -> Option<(bool, u128)> {
         let mut evidence = MixedEvidence::new(variable);
-        let is_true = if let [Some(question)] = self.questions.as_slice() {
-            question.judge(variable, &mut evidence)?
+        let is_true = if let [Some(atom)] = self.atoms.as_slice() {
+            atom.evaluate(variable, &mut evidence)?
         } else {
-            let judge = |formula: u32, _: &Question| {
-                let question = self.questions[formula as usize].as_ref().ok_or(())?;
-                let is_true = question.judge(variable, &mut evidence).ok_or(())?;
+            let evaluate = |formula: u32, _: &Atom| {
+                let atom = self.atoms[formula as usize].as_ref().ok_or(())?;
+                let is_true = atom.evaluate(variable, &mut evidence).ok_or(())?;
                 Ok::<Truth, ()>(if is_true { Truth::True } else { Truth::False(None) })
             };
-            circuit.run(stack, judge).ok().filter(|truth: &Truth| !matches!(truth, Truth::Open(_)))?
+            circuit.run(stack, evaluate).ok().filter(|truth: &Truth| !matches!(truth, Truth::Unknown(_)))?
                 == Truth::True
         };
         Some((is_true, evidence.term()))
     }
 }
 
-impl FastQuestion {
-    fn judge(&self, variable: i128, evidence: &mut MixedEvidence) -> Option<bool> {
+impl FastAtom {
+    fn evaluate(&self, variable: i128, evidence: &mut MixedEvidence) -> Option<bool> {
         match self {
             Self::Compare { operator, left, right } => {
                 let left = left.run(variable)?;
@@ -105,36 +105,36 @@ impl FastQuestion {
     }
 }
 
-impl Program {
-    fn compile(steps: &[Step]) -> Option<Self> {
-        let mut operations: Vec<Operation> = Vec::with_capacity(steps.len());
+impl FastProgram {
+    fn compile(steps: &[PostfixStep]) -> Option<Self> {
+        let mut operations: Vec<FastOp> = Vec::with_capacity(steps.len());
         let mut depth = 0;
         for step in steps {
             let previous = operations.last().copied();
             let operation = match step {
-                Step::Integer(value) => Operation::Integer(i128::from(*value)),
-                Step::Variable => Operation::Variable,
-                Step::Negate => Operation::Negate,
-                Step::Binary(operator) => match (operator, previous) {
-                    (BinaryOperator::Power, Some(Operation::Integer(exponent @ 0..=1000))) => {
+                PostfixStep::Integer(value) => FastOp::Integer(i128::from(*value)),
+                PostfixStep::Variable => FastOp::Variable,
+                PostfixStep::Negate => FastOp::Negate,
+                PostfixStep::Binary(operator) => match (operator, previous) {
+                    (BinaryOperator::Power, Some(FastOp::Integer(exponent @ 0..=1000))) => {
                         operations.pop();
-                        Operation::PowerBy(u32::try_from(exponent).ok()?)
+                        FastOp::PowerBy(u32::try_from(exponent).ok()?)
                     }
-                    (BinaryOperator::Modulo, Some(Operation::Integer(modulus)))
+                    (BinaryOperator::Modulo, Some(FastOp::Integer(modulus)))
                         if modulus > 0 && i64::try_from(modulus).is_ok() =>
                     {
                         operations.pop();
-                        Operation::ModuloBy(i64::try_from(modulus).ok()?)
+                        FastOp::ModuloBy(i64::try_from(modulus).ok()?)
                     }
-                    _ => Operation::Binary(*operator),
+                    _ => FastOp::Binary(*operator),
                 },
-                Step::Call(function) if has_integer_form(*function) => Operation::Call(*function),
-                Step::Number(_) | Step::Constant(_) | Step::Call(_) => return None,
+                PostfixStep::Call(function) if has_integer_form(*function) => FastOp::Call(*function),
+                PostfixStep::Number(_) | PostfixStep::Constant(_) | PostfixStep::Call(_) => return None,
             };
             match step {
-                Step::Integer(_) | Step::Variable => depth += 1,
-                Step::Binary(_) => depth -= 1,
-                Step::Call(function) => depth -= function.arity() - 1,
+                PostfixStep::Integer(_) | PostfixStep::Variable => depth += 1,
+                PostfixStep::Binary(_) => depth -= 1,
+                PostfixStep::Call(function) => depth -= function.arity() - 1,
                 _ => {}
             }
             if depth > STACK_DEPTH {
@@ -151,28 +151,28 @@ impl Program {
         let mut top = 0;
         for operation in &self.0 {
             match *operation {
-                Operation::Integer(value) => {
+                FastOp::Integer(value) => {
                     top += 1;
                     *stack.get_mut(top)? = value;
                 }
-                Operation::Variable => {
+                FastOp::Variable => {
                     top += 1;
                     *stack.get_mut(top)? = variable;
                 }
-                Operation::Negate => stack[top] = stack[top].checked_neg()?,
-                Operation::PowerBy(exponent) => stack[top] = stack[top].checked_pow(exponent)?,
-                Operation::ModuloBy(modulus) => {
+                FastOp::Negate => stack[top] = stack[top].checked_neg()?,
+                FastOp::PowerBy(exponent) => stack[top] = stack[top].checked_pow(exponent)?,
+                FastOp::ModuloBy(modulus) => {
                     stack[top] = match i64::try_from(stack[top]) {
                         Ok(value) => i128::from(value.rem_euclid(modulus)),
                         Err(_) => stack[top].rem_euclid(i128::from(modulus)),
                     };
                 }
-                Operation::Binary(operator) => {
+                FastOp::Binary(operator) => {
                     let right = stack[top];
                     top -= 1;
                     stack[top] = binary(operator, stack[top], right)?;
                 }
-                Operation::Call(function) => {
+                FastOp::Call(function) => {
                     top -= function.arity() - 1;
                     stack[top] = call(function, stack.get(top..)?)?;
                 }

@@ -60,12 +60,12 @@ impl IntegerAnswers {
 /// The result of a formula. `sides` holds the operands of its only comparison, or of the comparison that
 /// makes it false.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Claim {
+pub(crate) struct IntegerTruth {
     is_true: bool,
     sides: Option<(i128, i128)>,
 }
 
-impl Claim {
+impl IntegerTruth {
     /// Returns the number of digits to which the unequal sides agree: the largest k with
     /// `|a - b| * 10^k <= max(|a|, |b|)`.
     fn parts_after(self) -> Option<u32> {
@@ -78,7 +78,7 @@ impl Claim {
 
 impl IntegerAlgebra for IntegerAnswers {
     type Number = i128;
-    type Truth = Claim;
+    type Truth = IntegerTruth;
 
     #[inline]
     fn integer(&mut self, value: i128) -> i128 {
@@ -100,36 +100,36 @@ impl IntegerAlgebra for IntegerAnswers {
     }
 
     #[inline]
-    fn compare(&mut self, operator: Comparison, left: i128, right: i128) -> Claim {
+    fn compare(&mut self, operator: Comparison, left: i128, right: i128) -> IntegerTruth {
         if self.skipped == 0 {
             integer_bytes(left, &mut self.evidence);
             integer_bytes(right, &mut self.evidence);
         }
-        Claim { is_true: operator.accepts(left.cmp(&right)), sides: Some((left, right)) }
+        IntegerTruth { is_true: operator.accepts(left.cmp(&right)), sides: Some((left, right)) }
     }
 
-    fn not(&mut self, operand: Claim) -> Claim {
+    fn not(&mut self, operand: IntegerTruth) -> IntegerTruth {
         let is_true = !operand.is_true;
-        Claim { is_true, sides: operand.sides.filter(|_| !is_true) }
+        IntegerTruth { is_true, sides: operand.sides.filter(|_| !is_true) }
     }
 
-    fn begin_right(&mut self, connective: Connective, left: Claim) {
-        self.skipped += u32::from(decides(connective, left));
+    fn begin_right(&mut self, connective: Connective, left: IntegerTruth) {
+        self.skipped += u32::from(short_circuits(connective, left));
     }
 
-    fn join(&mut self, connective: Connective, left: Claim, right: Claim) -> Claim {
-        self.skipped -= u32::from(decides(connective, left));
+    fn join(&mut self, connective: Connective, left: IntegerTruth, right: IntegerTruth) -> IntegerTruth {
+        self.skipped -= u32::from(short_circuits(connective, left));
         match (connective, left.is_true, right.is_true) {
             (Connective::And, false, _) => left,
             (Connective::And, true, false) => right,
-            (Connective::And, true, true) => Claim { is_true: true, sides: None },
-            (Connective::Or, left, right) => Claim { is_true: left || right, sides: None },
+            (Connective::And, true, true) => IntegerTruth { is_true: true, sides: None },
+            (Connective::Or, left, right) => IntegerTruth { is_true: left || right, sides: None },
         }
     }
 }
 
 /// Returns whether the left operand short-circuits the connective.
-fn decides(connective: Connective, left: Claim) -> bool {
+fn short_circuits(connective: Connective, left: IntegerTruth) -> bool {
     left.is_true == (connective == Connective::Or)
 }
 
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn checks_of_integers_are_answered_the_quick_way_and_no_others() {
+    fn fast_path_answers_only_integer_checks() {
         let mut answers = IntegerAnswers::default();
         for text in [
             "2 * 2 * 2 * 2 == 16",

@@ -3,7 +3,7 @@
 //! Every operation returns an interval that contains the result for every choice of operands within the input
 //! intervals. The true value is therefore always enclosed, and a higher precision narrows the enclosure. If
 //! the precision cannot decide whether an operation is defined (a divisor is nonzero, a logarithm's argument
-//! is positive), the operation returns [`Trouble::Unclear`] and the caller retries at a higher precision.
+//! is positive), the operation returns [`IntervalError::Unclear`] and the caller retries at a higher precision.
 
 use std::cmp::Ordering;
 
@@ -18,13 +18,13 @@ use wire::limits::ENCLOSED_EXPONENT_MAX;
 
 /// The reason that an operation yields no interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(super) enum IntervalError {
     /// The operation is undefined for every value of the operands.
     Undefined(Words),
     /// The operation is defined for only some values of the operands. A higher precision may decide.
     Unclear(Words),
     /// The binary exponent exceeds [`ENCLOSED_EXPONENT_MAX`], or an argument is too large for its function.
-    Huge(Words),
+    OutOfRange(Words),
 }
 
 /// The closed interval from `low` to `high`.
@@ -36,7 +36,7 @@ pub(super) struct Interval {
 
 /// The position of an interval relative to zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Side {
+pub(super) enum IntervalSign {
     Negative,
     /// The interval contains zero.
     AroundZero,
@@ -88,19 +88,19 @@ impl Interval {
         self.low.prec()
     }
 
-    pub(super) fn side(&self) -> Side {
+    pub(super) fn sign(&self) -> IntervalSign {
         if self.low > 0 {
-            Side::Positive
+            IntervalSign::Positive
         } else if self.high < 0 {
-            Side::Negative
+            IntervalSign::Negative
         } else {
-            Side::AroundZero
+            IntervalSign::AroundZero
         }
     }
 
-    /// Checks the exponents against the limit. Returns `Huge` if the whole interval is beyond the limit, and
+    /// Checks the exponents against the limit. Returns `OutOfRange` if the whole interval is beyond the limit, and
     /// `Unclear` if only part of a wide interval is.
-    pub(super) fn checked(self) -> Result<Self, Trouble> {
+    pub(super) fn checked(self) -> Result<Self, IntervalError> {
         let exponent =
             |end: &Float| if end.is_zero() { None } else { Some(end.get_exp().unwrap_or(i32::MAX)) };
         let is_above = |end: &Float| exponent(end).is_some_and(|exponent| exponent > ENCLOSED_EXPONENT_MAX);
@@ -109,19 +109,23 @@ impl Interval {
         if !ends.into_iter().any(|end| is_above(end) || is_below(end)) {
             return Ok(self);
         }
-        let is_large = self.side() != Side::AroundZero && ends.into_iter().all(is_above);
+        let is_large = self.sign() != IntervalSign::AroundZero && ends.into_iter().all(is_above);
         let is_small = ends.into_iter().all(|end| end.is_zero() || is_below(end));
         if is_large || is_small {
-            return Err(Trouble::Huge(Words::ExponentHuge));
+            return Err(IntervalError::OutOfRange(Words::ExponentHuge));
         }
-        Err(Trouble::Unclear(Words::SizeOpen))
+        Err(IntervalError::Unclear(Words::SizeOpen))
     }
 
     /// Returns a lower bound on the binary exponent of every number in the interval: the smaller exponent of
     /// the two ends, or 0 if the interval contains a magnitude below 1.
     pub(super) fn least_exponent(&self) -> u32 {
         let exponent = |end: &Float| end.get_exp().unwrap_or(0).max(0).unsigned_abs();
-        if self.side() == Side::AroundZero { 0 } else { exponent(&self.low).min(exponent(&self.high)) }
+        if self.sign() == IntervalSign::AroundZero {
+            0
+        } else {
+            exponent(&self.low).min(exponent(&self.high))
+        }
     }
 
     /// Returns whether the integer part of every number in the interval fits in `bits` bits.
@@ -136,10 +140,10 @@ impl Interval {
     }
 
     pub(super) fn absolute(self) -> Self {
-        match self.side() {
-            Side::Positive => self,
-            Side::Negative => self.negated(),
-            Side::AroundZero => {
+        match self.sign() {
+            IntervalSign::Positive => self,
+            IntervalSign::Negative => self.negated(),
+            IntervalSign::AroundZero => {
                 let bits = self.bits();
                 let low = -self.low;
                 let high = if low > self.high { low } else { self.high };
@@ -168,9 +172,9 @@ impl Interval {
         self.corners(other, |a, b, round| Float::with_val_round(a.prec(), a * b, round).0)
     }
 
-    pub(super) fn quotient(&self, other: &Self) -> Result<Self, Trouble> {
-        if other.side() == Side::AroundZero {
-            return Err(Trouble::Unclear(Words::DivisorNearZero));
+    pub(super) fn quotient(&self, other: &Self) -> Result<Self, IntervalError> {
+        if other.sign() == IntervalSign::AroundZero {
+            return Err(IntervalError::Unclear(Words::DivisorNearZero));
         }
         Ok(self.corners(other, |a, b, round| Float::with_val_round(a.prec(), a / b, round).0))
     }
@@ -197,13 +201,13 @@ impl Interval {
         Self { low: extreme(Round::Down, Ordering::Less), high: extreme(Round::Up, Ordering::Greater) }
     }
 
-    pub(super) fn integer_power(self, exponent: &Integer) -> Result<Self, Trouble> {
+    pub(super) fn integer_power(self, exponent: &Integer) -> Result<Self, IntervalError> {
         let bits = self.bits();
         if exponent.is_zero() {
             return Ok(Self::of_rational(bits, &Rational::from(1)));
         }
         if exponent.significant_bits() > u64::BITS {
-            return Err(Trouble::Huge(Words::PowerHuge));
+            return Err(IntervalError::OutOfRange(Words::PowerHuge));
         }
         if *exponent < 0 {
             let power = self.integer_power(&Integer::from(-exponent))?;

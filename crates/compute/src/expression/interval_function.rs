@@ -8,21 +8,21 @@ use job::expressions::Words;
 use rug::{Float, float::Round};
 use wire::limits::TRIGONOMETRIC_BITS_MAX;
 
-use super::interval::{Interval, Side, Trouble};
+use super::interval::{Interval, IntervalError, IntervalSign};
 
-type Result<T> = std::result::Result<T, Trouble>;
+type Result<T> = std::result::Result<T, IntervalError>;
 
 /// Applies a unary function. `degree` is used only for roots.
 pub(super) fn apply(function: Function, degree: u32, x: Interval) -> Result<Interval> {
     match function {
         Function::Abs => Ok(x.absolute()),
         Function::Sqrt | Function::Root => root(degree, x),
-        Function::Exp => Ok(rising(x, |end, round| {
+        Function::Exp => Ok(increasing(x, |end, round| {
             end.exp_round(round);
         })),
         Function::Ln | Function::Log10 => {
             let x = positive(x)?;
-            Ok(rising(x, |end, round| {
+            Ok(increasing(x, |end, round| {
                 if function == Function::Ln {
                     end.ln_round(round)
                 } else {
@@ -32,19 +32,19 @@ pub(super) fn apply(function: Function, degree: u32, x: Interval) -> Result<Inte
         }
         Function::Sin | Function::Cos | Function::Tan => trigonometric(function, &x),
         Function::Asin | Function::Acos => inverse_trigonometric(function, x),
-        Function::Atan => Ok(rising(x, |end, round| {
+        Function::Atan => Ok(increasing(x, |end, round| {
             end.atan_round(round);
         })),
-        Function::Sinh => Ok(rising(x, |end, round| {
+        Function::Sinh => Ok(increasing(x, |end, round| {
             end.sinh_round(round);
         })),
-        Function::Tanh => Ok(rising(x, |end, round| {
+        Function::Tanh => Ok(increasing(x, |end, round| {
             end.tanh_round(round);
         })),
-        Function::Cosh => Ok(rising(x.absolute(), |end, round| {
+        Function::Cosh => Ok(increasing(x.absolute(), |end, round| {
             end.cosh_round(round);
         })),
-        _ => Err(Trouble::Undefined(Words::InexactArgument)),
+        _ => Err(IntervalError::Undefined(Words::InexactArgument)),
     }
 }
 
@@ -58,31 +58,31 @@ pub(super) fn logarithm(x: Interval, base: Interval) -> Result<Interval> {
     apply(Function::Ln, 0, x)?.quotient(&apply(Function::Ln, 0, base)?)
 }
 
-fn rising(mut x: Interval, function: impl Fn(&mut Float, Round)) -> Interval {
+fn increasing(mut x: Interval, function: impl Fn(&mut Float, Round)) -> Interval {
     function(&mut x.low, Round::Down);
     function(&mut x.high, Round::Up);
     x
 }
 
 fn positive(x: Interval) -> Result<Interval> {
-    match x.side() {
-        Side::Positive => Ok(x),
-        Side::Negative => Err(Trouble::Undefined(Words::LogarithmNegative)),
-        Side::AroundZero => Err(Trouble::Unclear(Words::LogarithmNearZero)),
+    match x.sign() {
+        IntervalSign::Positive => Ok(x),
+        IntervalSign::Negative => Err(IntervalError::Undefined(Words::LogarithmNegative)),
+        IntervalSign::AroundZero => Err(IntervalError::Unclear(Words::LogarithmNearZero)),
     }
 }
 
 fn root(degree: u32, x: Interval) -> Result<Interval> {
     if degree.is_multiple_of(2) {
-        match x.side() {
-            Side::Negative => return Err(Trouble::Undefined(Words::RootNegative)),
-            Side::AroundZero if x.low < 0 => {
-                return Err(Trouble::Unclear(Words::RootNearZero));
+        match x.sign() {
+            IntervalSign::Negative => return Err(IntervalError::Undefined(Words::RootNegative)),
+            IntervalSign::AroundZero if x.low < 0 => {
+                return Err(IntervalError::Unclear(Words::RootNearZero));
             }
             _ => {}
         }
     }
-    Ok(rising(x, |end, round| {
+    Ok(increasing(x, |end, round| {
         if degree == 2 {
             end.sqrt_round(round)
         } else {
@@ -98,9 +98,9 @@ fn trigonometric(function: Function, x: &Interval) -> Result<Interval> {
     };
     if is_large(&x.low) || is_large(&x.high) {
         return Err(if x.least_exponent() > TRIGONOMETRIC_BITS_MAX {
-            Trouble::Huge(Words::AngleHuge)
+            IntervalError::OutOfRange(Words::AngleHuge)
         } else {
-            Trouble::Unclear(Words::AngleOpen)
+            IntervalError::Unclear(Words::AngleOpen)
         });
     }
     if function == Function::Tan {
@@ -130,13 +130,13 @@ fn trigonometric(function: Function, x: &Interval) -> Result<Interval> {
 
 fn inverse_trigonometric(function: Function, x: Interval) -> Result<Interval> {
     if x.low > 1 || x.high < -1 {
-        return Err(Trouble::Undefined(Words::SineOutsideOne));
+        return Err(IntervalError::Undefined(Words::SineOutsideOne));
     }
     if x.low < -1 || x.high > 1 {
-        return Err(Trouble::Unclear(Words::SineNearOne));
+        return Err(IntervalError::Unclear(Words::SineNearOne));
     }
     if function == Function::Asin {
-        return Ok(rising(x, |end, round| {
+        return Ok(increasing(x, |end, round| {
             end.asin_round(round);
         }));
     }
@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     const BITS: u32 = 64;
-    const MANY_BITS: u32 = 400;
+    const REFERENCE_BITS: u32 = 400;
 
     /// Computes the reference value with MPFR at the precision of `x`, rounded to nearest.
     fn reference(function: Function, x: &Float) -> Float {
@@ -215,7 +215,7 @@ mod tests {
             };
             let degree = if function == Function::Sqrt { 2 } else { 5 };
             if let Ok(y) = apply(function, degree, x) {
-                let value = reference(function, &Float::with_val(MANY_BITS, &point));
+                let value = reference(function, &Float::with_val(REFERENCE_BITS, &point));
                 prop_assert!(y.low <= value && value <= y.high, "{:?}({}) = {} not in {:?}", function, point, value, y);
             }
         }
@@ -231,19 +231,19 @@ mod tests {
                 high: Float::with_val(BITS, a.max(b)),
             };
             let point = |x: &Interval, part: u32| {
-                Float::with_val(MANY_BITS, &x.high - &x.low) * part / 10_u32 + &x.low
+                Float::with_val(REFERENCE_BITS, &x.high - &x.low) * part / 10_u32 + &x.low
             };
             let (x, y) = (interval(ends[0], ends[1]), interval(ends[2], ends[3]));
             let (a, b) = (point(&x, inside[0]), point(&y, inside[1]));
             let holds = |z: &Interval, value: &Float| z.low <= *value && *value <= z.high;
-            prop_assert!(holds(&x.sum(&y), &Float::with_val(MANY_BITS, &a + &b)));
-            prop_assert!(holds(&x.difference(&y), &Float::with_val(MANY_BITS, &a - &b)));
-            prop_assert!(holds(&x.product(&y), &Float::with_val(MANY_BITS, &a * &b)));
+            prop_assert!(holds(&x.sum(&y), &Float::with_val(REFERENCE_BITS, &a + &b)));
+            prop_assert!(holds(&x.difference(&y), &Float::with_val(REFERENCE_BITS, &a - &b)));
+            prop_assert!(holds(&x.product(&y), &Float::with_val(REFERENCE_BITS, &a * &b)));
             if let Ok(z) = x.quotient(&y) {
-                prop_assert!(z.low <= Float::with_val(MANY_BITS, &a / &b) && Float::with_val(BITS, &a / &b) <= z.high);
+                prop_assert!(z.low <= Float::with_val(REFERENCE_BITS, &a / &b) && Float::with_val(BITS, &a / &b) <= z.high);
             }
             if let Ok(z) = x.clone().integer_power(&exponent.into()) {
-                let power = Float::with_val(MANY_BITS, rug::ops::Pow::pow(&a, exponent));
+                let power = Float::with_val(REFERENCE_BITS, rug::ops::Pow::pow(&a, exponent));
                 prop_assert!(power.is_nan() || z.low <= Float::with_val(BITS, &power) && Float::with_val(BITS, &power) <= z.high);
             }
         }

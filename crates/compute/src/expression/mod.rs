@@ -44,6 +44,7 @@
 pub(crate) mod circuit;
 mod digits;
 mod enclosed;
+mod evaluator;
 mod evidence;
 mod exact;
 mod exact_function;
@@ -51,7 +52,6 @@ mod fast;
 mod integers;
 mod interval;
 mod interval_function;
-mod judge;
 mod prime;
 mod range;
 mod relation;
@@ -67,26 +67,26 @@ use job::{
 use wire::limits::{AGREE_DIGITS_MAX, TASK_RANGE_VALUES_MAX, WORK_UNITS_MAX};
 
 use self::{
-    circuit::{Circuit, Open, Truth},
+    circuit::{Circuit, Truth, Uncertainty},
+    evaluator::Evaluator,
     evidence::DigestEvidence,
-    judge::Judge,
-    work::Work,
+    work::WorkBudget,
 };
 use crate::control::{Cancelled, Control};
 
-pub use self::range::{End, Stretch, Walk};
-pub(crate) use self::{evidence::MixedEvidence, integers::IntegerAnswers, work::Stop};
+pub use self::range::{RangeScanner, ScanEnd, SegmentResult};
+pub(crate) use self::{evidence::MixedEvidence, integers::IntegerAnswers, work::EvalStop};
 
 /// The evaluation settings of a task.
 #[derive(Debug, Clone, Copy)]
-pub struct Rules {
+pub struct AnswerRules {
     /// The number of significant digits to which inexact sides are compared, from 1 to [`AGREE_DIGITS_MAX`].
     pub agree_digits: u32,
     /// The answer version. A task of an earlier version gets the answers of that version.
     pub answers: Version,
 }
 
-impl Rules {
+impl AnswerRules {
     /// Returns the rules for newly submitted tasks.
     #[must_use]
     pub fn newest(agree_digits: u32) -> Self {
@@ -94,8 +94,8 @@ impl Rules {
     }
 
     /// Returns the refusal in the form that workers vote on in this answer version.
-    fn voted(self, refusal: Refusal) -> Refusal {
-        if self.answers.is_first() { refusal.in_words() } else { refusal }
+    fn canonical_refusal(self, refusal: Refusal) -> Refusal {
+        if self.answers.is_first() { refusal.rendered() } else { refusal }
     }
 
     fn digits(self) -> u32 {
@@ -109,7 +109,7 @@ impl Rules {
 ///
 /// # Errors
 /// Returns [`Cancelled`] if the task is cancelled. Any other failure, including a parse error, is an answer.
-pub fn answer(text: &str, rules: Rules, control: &Control) -> Result<Answer, Cancelled> {
+pub fn answer(text: &str, rules: AnswerRules, control: &Control) -> Result<Answer, Cancelled> {
     control.check()?;
     if let Some(answer) = IntegerAnswers::default().answer(text) {
         return Ok(answer);
@@ -118,45 +118,53 @@ pub fn answer(text: &str, rules: Rules, control: &Control) -> Result<Answer, Can
 }
 
 /// Like [`answer`], but skips the integer fast path. The result must be the same.
-pub(crate) fn answer_generally(text: &str, rules: Rules, control: &Control) -> Result<Answer, Cancelled> {
+pub(crate) fn answer_generally(
+    text: &str,
+    rules: AnswerRules,
+    control: &Control,
+) -> Result<Answer, Cancelled> {
     let outcome = match parse(text) {
         Ok(Statement::Plain(expression)) => match answer_plain(&expression, rules, control) {
-            Err(Stop::Refused(first)) => residue::second_look(text, &expression, *first, control),
+            Err(EvalStop::Refused(first)) => residue::retry_modulo_primes(text, &expression, *first, control),
             other => other,
         },
-        Ok(Statement::Range(statement)) => answer_statement(&statement, rules, control).map_err(Stop::from),
-        Err(error) => Ok(Answer::Refused(Refusal::of_text(&error, rules.answers.is_first()))),
+        Ok(Statement::Range(statement)) => {
+            answer_statement(&statement, rules, control).map_err(EvalStop::from)
+        }
+        Err(error) => Ok(Answer::Refused(Refusal::from_parse_error(&error, rules.answers.is_first()))),
     };
     match outcome {
-        Ok(Answer::Refused(refusal)) => Ok(Answer::Refused(rules.voted(refusal))),
+        Ok(Answer::Refused(refusal)) => Ok(Answer::Refused(rules.canonical_refusal(refusal))),
         Ok(answer) => Ok(answer),
-        Err(Stop::Refused(refusal)) => Ok(Answer::Refused(rules.voted(*refusal))),
-        Err(Stop::Cancelled(cancelled)) => Err(cancelled),
+        Err(EvalStop::Refused(refusal)) => Ok(Answer::Refused(rules.canonical_refusal(*refusal))),
+        Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
     }
 }
 
-fn answer_plain(expression: &Expression, rules: Rules, control: &Control) -> Result<Answer, Stop> {
-    let work = Work::new(WORK_UNITS_MAX, control);
-    let mut judge = Judge::new(expression, None, rules, work, DigestEvidence::new()).with_parts();
+fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) -> Result<Answer, EvalStop> {
+    let work = WorkBudget::new(WORK_UNITS_MAX, control);
+    let mut evaluator =
+        Evaluator::new(expression, None, rules, work, DigestEvidence::new()).with_digit_counts();
     if expression.is_value() {
-        let (text, exact) = judge.value()?;
+        let (text, exact) = evaluator.value()?;
         return Ok(Answer::Value { text, exact });
     }
-    let truth = judge.run(&Circuit::compile(expression), &mut Vec::new())?;
-    let checksum = judge.evidence().checksum();
+    let truth = evaluator.run(&Circuit::compile(expression), &mut Vec::new())?;
+    let checksum = evaluator.evidence().checksum();
     Ok(match truth {
         Truth::True => Answer::True { checksum },
-        Truth::False(formula) => {
-            Answer::False { parts_after: formula.and_then(|formula| judge.parts_after(formula)), checksum }
-        }
-        Truth::Open(Open::Alike) => Answer::Agrees { digits: rules.digits(), checksum },
-        Truth::Open(Open::ProbablePrime) => Answer::ProbablePrime { checksum },
+        Truth::False(formula) => Answer::False {
+            parts_after: formula.and_then(|formula| evaluator.parts_after(formula)),
+            checksum,
+        },
+        Truth::Unknown(Uncertainty::SidesAgree) => Answer::Agrees { digits: rules.digits(), checksum },
+        Truth::Unknown(Uncertainty::ProbablePrime) => Answer::ProbablePrime { checksum },
     })
 }
 
 fn answer_statement(
     statement: &RangeStatement,
-    rules: Rules,
+    rules: AnswerRules,
     control: &Control,
 ) -> Result<Answer, Cancelled> {
     let RangeStatement { first, last, body, variable, .. } = statement;
@@ -167,7 +175,7 @@ fn answer_statement(
         let message = Words::TooLongRange.of([first, last, most]);
         return Ok(Answer::Refused(Refusal { kind: RefusalKind::Work, message }));
     }
-    Ok(match Walk::new(body, rules, control).answer(*first, *last)? {
+    Ok(match RangeScanner::new(body, rules, control).answer(*first, *last)? {
         RangeAnswer::AllTrue { checksum } => Answer::True { checksum },
         RangeAnswer::Counterexample { checksum, .. } => Answer::False { parts_after: None, checksum },
         RangeAnswer::Unsettled { digits, checksum, .. } => Answer::Agrees { digits, checksum },
@@ -193,13 +201,13 @@ pub fn answer_range(
     body: &RangeBody,
     first: i128,
     last: i128,
-    rules: Rules,
+    rules: AnswerRules,
     control: &Control,
 ) -> Result<RangeAnswer, Cancelled> {
     match body.expression() {
-        Ok(expression) => Walk::new(expression, rules, control).answer(first, last),
+        Ok(expression) => RangeScanner::new(expression, rules, control).answer(first, last),
         Err(error) => {
-            let refusal = Refusal::of_text(error, rules.answers.is_first());
+            let refusal = Refusal::from_parse_error(error, rules.answers.is_first());
             Ok(RangeAnswer::Refused { value: first, refusal })
         }
     }

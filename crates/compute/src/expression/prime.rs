@@ -8,14 +8,14 @@
 //! within a share of the work budget. A number that passes every quick test but has no proof is only
 //! "probably prime".
 
-mod curve;
+mod ecm;
 mod proof;
 
 use job::expressions::{Message, RefusalKind, Words};
 use rug::{Complete, Integer, integer::IsPrime};
 use wire::limits::PRIME_BITS_MAX;
 
-use super::work::{Stop, Work, integer_bits, product_units, refuse};
+use super::work::{EvalStop, WorkBudget, integer_bits, product_units, refuse};
 pub(super) use crate::residues::is_prime as is_prime_u64;
 
 /// Miller-Rabin bases that are deterministic for every odd number below [`DECIDED_BELOW`].
@@ -40,13 +40,13 @@ impl From<bool> for Primality {
 }
 
 /// Tests `n` for primality. A proof may use half of the remaining work budget.
-pub(super) fn primality(work: &mut Work<'_>, n: &Integer) -> Result<Primality, Stop> {
+pub(super) fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
     primality_within(work, n, 2)
 }
 
 /// Tests `n` for primality. A proof may use `1 / shares` of the remaining work budget.
-fn primality_within(work: &mut Work<'_>, n: &Integer, shares: u64) -> Result<Primality, Stop> {
-    if let Some(is_prime) = quickly(work, n)? {
+fn primality_within(work: &mut WorkBudget<'_>, n: &Integer, shares: u64) -> Result<Primality, EvalStop> {
+    if let Some(is_prime) = quick_test(work, n)? {
         return Ok(is_prime.into());
     }
     let proven = work.attempt(shares, |work| proof::prove(work, n))?;
@@ -54,7 +54,7 @@ fn primality_within(work: &mut Work<'_>, n: &Integer, shares: u64) -> Result<Pri
 }
 
 /// Returns whether `n` is prime, or `None` if the quick tests prove neither answer.
-fn quickly(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
+fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
     if *n < 2 {
         return Ok(Some(false));
     }
@@ -85,8 +85,8 @@ fn quickly(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
 
 /// The [`primality`] test of the first answer version, which proves fewer primes and refuses a number that it
 /// cannot prove.
-pub(super) fn first_primality(work: &mut Work<'_>, n: &Integer) -> Result<bool, Stop> {
-    if let Some(is_prime) = quickly(work, n)? {
+pub(super) fn primality_v1(work: &mut WorkBudget<'_>, n: &Integer) -> Result<bool, EvalStop> {
+    if let Some(is_prime) = quick_test(work, n)? {
         return Ok(is_prime);
     }
     let bits = integer_bits(n);
@@ -108,16 +108,16 @@ fn power_units(bits: u64) -> u64 {
 }
 
 fn is_strong_probable_prime(n: &Integer, base: u32) -> bool {
-    let even = Integer::from(n - 1u32);
-    let twos = even.find_one(0).unwrap_or(0);
-    let odd = Integer::from(&even >> twos);
+    let n_minus_one = Integer::from(n - 1u32);
+    let twos = n_minus_one.find_one(0).unwrap_or(0);
+    let odd = Integer::from(&n_minus_one >> twos);
     let Ok(mut power) = Integer::from(base).pow_mod(&odd, n) else { return false };
-    if power == 1 || power == even {
+    if power == 1 || power == n_minus_one {
         return true;
     }
     for _ in 1..twos {
         power = power.square() % n;
-        if power == even {
+        if power == n_minus_one {
             return true;
         }
     }
@@ -143,51 +143,51 @@ fn is_mersenne_prime(n: &Integer) -> bool {
 /// Applies Pocklington's criterion: n is prime if the factored part of n - 1 exceeds sqrt(n) and each of its
 /// primes q has a base a with a^(n-1) = 1 modulo n and gcd(a^((n-1)/q) - 1, n) = 1. Returns `None` if the
 /// criterion is inconclusive.
-fn pocklington(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
-    let before = Integer::from(n - 1u32);
+fn pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
+    let n_minus_one = Integer::from(n - 1u32);
     let bits = integer_bits(n);
     work.charge(u64::from(TRIAL_LIMIT) * (20 + bits / 64))?;
-    let (mut primes, rest) = trial_factors(&before);
-    let mut factored = Integer::from(&before / &rest);
-    if let Some(rest_u64) = rest.to_u64()
-        && rest_u64 > 1
-        && is_prime_u64(rest_u64)
+    let (mut primes, cofactor) = trial_factors(&n_minus_one);
+    let mut factored = Integer::from(&n_minus_one / &cofactor);
+    if let Some(cofactor_u64) = cofactor.to_u64()
+        && cofactor_u64 > 1
+        && is_prime_u64(cofactor_u64)
     {
-        primes.push(rest.clone());
-        factored *= &rest;
+        primes.push(cofactor.clone());
+        factored *= &cofactor;
     }
-    if factored.square_ref().complete() <= *n && rest.to_u64().is_none() {
+    if factored.square_ref().complete() <= *n && cofactor.to_u64().is_none() {
         work.charge(4 * power_units(bits))?;
         // The cofactor may be a large prime. It is smaller than n, so it can be proven recursively.
-        if rest.is_probably_prime(24) == IsPrime::No || !first_primality(work, &rest)? {
+        if cofactor.is_probably_prime(24) == IsPrime::No || !primality_v1(work, &cofactor)? {
             return Ok(None);
         }
-        factored *= &rest;
-        primes.push(rest);
+        factored *= &cofactor;
+        primes.push(cofactor);
     }
     if factored.square_ref().complete() <= *n {
         return Ok(None);
     }
     for prime in &primes {
-        let mut is_shown = false;
+        let mut has_witness = false;
         for base in BASES_WIDE {
             work.charge(2 * power_units(bits))?;
-            let Ok(whole) = Integer::from(base).pow_mod(&before, n) else { return Ok(Some(false)) };
+            let Ok(whole) = Integer::from(base).pow_mod(&n_minus_one, n) else { return Ok(Some(false)) };
             if whole != 1 {
                 return Ok(Some(false));
             }
-            let part = Integer::from(&before / prime);
+            let part = Integer::from(&n_minus_one / prime);
             let Ok(power) = Integer::from(base).pow_mod(&part, n) else { return Ok(Some(false)) };
             let divisor = (power - 1u32).gcd(n);
             if divisor == 1 {
-                is_shown = true;
+                has_witness = true;
                 break;
             }
             if divisor != *n {
                 return Ok(Some(false));
             }
         }
-        if !is_shown {
+        if !has_witness {
             return Ok(None);
         }
     }
@@ -197,15 +197,15 @@ fn pocklington(work: &mut Work<'_>, n: &Integer) -> Result<Option<bool>, Stop> {
 /// Returns the distinct small prime factors of `number` and the remaining cofactor.
 fn trial_factors(number: &Integer) -> (Vec<Integer>, Integer) {
     let mut primes = Vec::new();
-    let mut rest = number.clone();
+    let mut cofactor = number.clone();
     for candidate in std::iter::once(2).chain((3..TRIAL_LIMIT).step_by(2)) {
-        if rest.is_divisible_u(candidate) {
+        if cofactor.is_divisible_u(candidate) {
             let prime = Integer::from(candidate);
-            rest.remove_factor_mut(&prime);
+            cofactor.remove_factor_mut(&prime);
             primes.push(prime);
         }
     }
-    (primes, rest)
+    (primes, cofactor)
 }
 
 #[cfg(test)]
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn small_primes_are_those_that_trial_division_finds() {
+    fn small_primes_match_trial_division() {
         let by_trial = |n: u64| n > 1 && (2..n).take_while(|d| d * d <= n).all(|d| !n.is_multiple_of(d));
         for n in 0..20_000 {
             assert_eq!(is_prime_u64(n), by_trial(n), "{n}");
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn sixty_four_bit_primes_are_those_of_gmp() {
+    fn sixty_four_bit_primes_match_gmp() {
         let mut n = 0x9e37_79b9_7f4a_7c15_u64;
         for _ in 0..20_000 {
             n = n.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -14,12 +14,12 @@ use rayon::prelude::*;
 use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 
 use super::{
-    Rules,
-    circuit::{Circuit, Open, Truth},
+    AnswerRules,
+    circuit::{Circuit, Truth, Uncertainty},
+    evaluator::Evaluator,
     evidence::{MixedEvidence, range_checksum},
     fast::FastBody,
-    judge::Judge,
-    work::{Stop, Work},
+    work::{EvalStop, WorkBudget},
 };
 use crate::control::{Cancelled, Control};
 
@@ -30,31 +30,31 @@ const WAVE_CHUNKS: u64 = 256;
 
 /// A compiled body that can be evaluated over ranges.
 #[derive(Debug)]
-pub struct Walk<'e> {
+pub struct RangeScanner<'e> {
     expression: &'e Expression,
     circuit: Circuit,
     fast: Option<FastBody>,
-    rules: Rules,
+    rules: AnswerRules,
     control: &'e Control,
 }
 
 /// The result of scanning a segment of a range.
 #[derive(Debug, Default)]
-pub struct Stretch {
+pub struct SegmentResult {
     pub sum: u128,
-    pub open_at: Option<(i128, Open)>,
-    pub end: Option<(i128, End)>,
+    pub first_unknown: Option<(i128, Uncertainty)>,
+    pub end: Option<(i128, ScanEnd)>,
 }
 
 /// The reason that a scan stops early.
 #[derive(Debug)]
-pub enum End {
+pub enum ScanEnd {
     False,
     Refused(Refusal),
 }
 
-impl<'e> Walk<'e> {
-    pub fn new(expression: &'e Expression, rules: Rules, control: &'e Control) -> Self {
+impl<'e> RangeScanner<'e> {
+    pub fn new(expression: &'e Expression, rules: AnswerRules, control: &'e Control) -> Self {
         let circuit = Circuit::compile(expression);
         let fast = FastBody::compile(expression, &circuit);
         Self { expression, circuit, fast, rules, control }
@@ -68,28 +68,28 @@ impl<'e> Walk<'e> {
     }
 
     pub(super) fn answer(&self, first: i128, last: i128) -> Result<RangeAnswer, Cancelled> {
-        Ok(self.stretch(first, last)?.answer(self.rules))
+        Ok(self.scan(first, last)?.answer(self.rules))
     }
 
     /// Scans `first..=last` in parallel, stopping early at a false or refused value.
     ///
     /// # Errors
     /// Returns [`Cancelled`] if the task is cancelled.
-    pub fn stretch(&self, first: i128, last: i128) -> Result<Stretch, Cancelled> {
-        let mut total = Stretch::default();
+    pub fn scan(&self, first: i128, last: i128) -> Result<SegmentResult, Cancelled> {
+        let mut total = SegmentResult::default();
         let mut next = Some(first).filter(|first| *first <= last);
         while let Some(start) = next {
             self.control.check()?;
             let wave_last =
                 start.checked_add(i128::from(WAVE_CHUNKS * CHUNK_VALUES - 1)).unwrap_or(last).min(last);
             total.append(self.wave(start, wave_last)?);
-            self.tell_progress(first, wave_last, last);
+            self.report_progress(first, wave_last, last);
             next = if total.end.is_none() && wave_last < last { Some(wave_last + 1) } else { None };
         }
         Ok(total)
     }
 
-    fn tell_progress(&self, first: i128, done: i128, last: i128) {
+    fn report_progress(&self, first: i128, done: i128, last: i128) {
         // Halving before subtracting avoids an overflow, and is precise enough for permille.
         let (width, part) = ((last / 2 - first / 2).unsigned_abs(), (done / 2 - first / 2).unsigned_abs());
         let permille = part / (width / 1000).max(1);
@@ -97,28 +97,28 @@ impl<'e> Walk<'e> {
     }
 
     /// Scans one wave of chunks in parallel.
-    fn wave(&self, first: i128, last: i128) -> Result<Stretch, Cancelled> {
+    fn wave(&self, first: i128, last: i128) -> Result<SegmentResult, Cancelled> {
         let chunks = u64::try_from((last - first) / i128::from(CHUNK_VALUES)).unwrap_or(0) + 1;
         let lowest_end = AtomicU64::new(u64::MAX);
-        let stretches: Result<Vec<Stretch>, Cancelled> = (0..chunks)
+        let segments: Result<Vec<SegmentResult>, Cancelled> = (0..chunks)
             .into_par_iter()
             .map(|chunk| {
                 if chunk > lowest_end.load(Ordering::Relaxed) {
                     // An earlier chunk has ended the scan, so this result would be discarded.
-                    return Ok(Stretch::default());
+                    return Ok(SegmentResult::default());
                 }
                 let start = first + i128::from(chunk * CHUNK_VALUES);
-                let stretch =
+                let segment =
                     self.chunk(start, start.saturating_add(i128::from(CHUNK_VALUES - 1)).min(last))?;
-                if stretch.end.is_some() {
+                if segment.end.is_some() {
                     lowest_end.fetch_min(chunk, Ordering::Relaxed);
                 }
-                Ok(stretch)
+                Ok(segment)
             })
             .collect();
-        let mut total = Stretch::default();
-        for stretch in stretches? {
-            total.append(stretch);
+        let mut total = SegmentResult::default();
+        for segment in segments? {
+            total.append(segment);
         }
         Ok(total)
     }
@@ -127,9 +127,9 @@ impl<'e> Walk<'e> {
     ///
     /// # Errors
     /// Returns [`Cancelled`] if the task is cancelled.
-    pub fn chunk(&self, first: i128, last: i128) -> Result<Stretch, Cancelled> {
+    pub fn chunk(&self, first: i128, last: i128) -> Result<SegmentResult, Cancelled> {
         self.control.check()?;
-        let mut stretch = Stretch::default();
+        let mut segment = SegmentResult::default();
         let mut stack = Vec::new();
         for value in first..=last {
             let quick = self.fast.as_ref().and_then(|fast| fast.answer(&self.circuit, &mut stack, value));
@@ -137,47 +137,52 @@ impl<'e> Walk<'e> {
                 Some((is_true, term)) => (if is_true { Truth::True } else { Truth::False(None) }, term),
                 None => match self.general(&mut stack, value) {
                     Ok(answer) => answer,
-                    Err(Stop::Cancelled(cancelled)) => return Err(cancelled),
-                    Err(Stop::Refused(refusal)) => {
-                        stretch.end = Some((value, End::Refused(*refusal)));
+                    Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
+                    Err(EvalStop::Refused(refusal)) => {
+                        segment.end = Some((value, ScanEnd::Refused(*refusal)));
                         break;
                     }
                 },
             };
-            stretch.sum = stretch.sum.wrapping_add(term);
+            segment.sum = segment.sum.wrapping_add(term);
             match truth {
                 Truth::True => {}
-                Truth::Open(open) => stretch.open_at = stretch.open_at.or(Some((value, open))),
+                Truth::Unknown(uncertainty) => {
+                    segment.first_unknown = segment.first_unknown.or(Some((value, uncertainty)))
+                }
                 Truth::False(_) => {
-                    stretch.end = Some((value, End::False));
+                    segment.end = Some((value, ScanEnd::False));
                     break;
                 }
             }
         }
-        Ok(stretch)
+        Ok(segment)
     }
 
-    fn general(&self, stack: &mut Vec<Truth>, value: i128) -> Result<(Truth, u128), Stop> {
-        let work = Work::new(RANGE_VALUE_WORK_UNITS_MAX, self.control);
-        let mut judge = Judge::new(self.expression, Some(value), self.rules, work, MixedEvidence::new(value));
-        let truth = judge.run(&self.circuit, stack)?;
-        Ok((truth, judge.evidence().term()))
+    fn general(&self, stack: &mut Vec<Truth>, value: i128) -> Result<(Truth, u128), EvalStop> {
+        let work = WorkBudget::new(RANGE_VALUE_WORK_UNITS_MAX, self.control);
+        let mut evaluator =
+            Evaluator::new(self.expression, Some(value), self.rules, work, MixedEvidence::new(value));
+        let truth = evaluator.run(&self.circuit, stack)?;
+        Ok((truth, evaluator.evidence().term()))
     }
 }
 
-impl Stretch {
+impl SegmentResult {
     /// Returns the answer for a range that consists of this segment alone.
-    pub fn answer(self, rules: Rules) -> RangeAnswer {
+    pub fn answer(self, rules: AnswerRules) -> RangeAnswer {
         let checksum = range_checksum(self.sum);
-        match (self.end, self.open_at) {
-            (Some((value, End::False)), _) => RangeAnswer::Counterexample { value, checksum },
-            (Some((value, End::Refused(refusal))), _) => {
-                RangeAnswer::Refused { value, refusal: rules.voted(refusal) }
+        match (self.end, self.first_unknown) {
+            (Some((value, ScanEnd::False)), _) => RangeAnswer::Counterexample { value, checksum },
+            (Some((value, ScanEnd::Refused(refusal))), _) => {
+                RangeAnswer::Refused { value, refusal: rules.canonical_refusal(refusal) }
             }
-            (None, Some((value, Open::Alike))) => {
+            (None, Some((value, Uncertainty::SidesAgree))) => {
                 RangeAnswer::Unsettled { value, digits: rules.digits(), checksum }
             }
-            (None, Some((value, Open::ProbablePrime))) => RangeAnswer::ProbablePrime { value, checksum },
+            (None, Some((value, Uncertainty::ProbablePrime))) => {
+                RangeAnswer::ProbablePrime { value, checksum }
+            }
             (None, None) => RangeAnswer::AllTrue { checksum },
         }
     }
@@ -186,7 +191,7 @@ impl Stretch {
     pub fn append(&mut self, next: Self) {
         if self.end.is_none() {
             self.sum = self.sum.wrapping_add(next.sum);
-            self.open_at = self.open_at.or(next.open_at);
+            self.first_unknown = self.first_unknown.or(next.first_unknown);
             self.end = next.end;
         }
     }
@@ -200,7 +205,7 @@ mod tests {
 
     use super::*;
 
-    const RULES: Rules = Rules { agree_digits: 20, answers: Version::NEWEST };
+    const RULES: AnswerRules = AnswerRules { agree_digits: 20, answers: Version::NEWEST };
 
     /// Generates random terms over `n` with every operation of the fast path and some unsupported values.
     fn term() -> impl Strategy<Value = String> {
@@ -252,14 +257,14 @@ mod tests {
             let expression = parse_body(&body, "n").unwrap();
             let control = Control::default();
             let last = first.saturating_add(count);
-            let quick = Walk::new(&expression, RULES, &control).answer(first, last);
-            let general = Walk::new(&expression, RULES, &control).without_fast().answer(first, last);
+            let quick = RangeScanner::new(&expression, RULES, &control).answer(first, last);
+            let general = RangeScanner::new(&expression, RULES, &control).without_fast().answer(first, last);
             prop_assert_eq!(quick, general, "{}", body);
         }
     }
 
     #[test]
-    fn integer_bodies_have_a_quick_way_and_it_is_taken() {
+    fn integer_bodies_take_the_fast_path() {
         let control = Control::default();
         for (body, is_quick) in [
             ("n^5 % 30 == n % 30", true),
@@ -268,10 +273,10 @@ mod tests {
             ("sin(n) < 2", false),
         ] {
             let expression = parse_body(body, "n").unwrap();
-            let walk = Walk::new(&expression, RULES, &control);
-            assert_eq!(walk.fast.is_some(), is_quick, "{body}");
-            if let Some(fast) = &walk.fast {
-                assert!(fast.answer(&walk.circuit, &mut Vec::new(), 12).is_some(), "{body}");
+            let scanner = RangeScanner::new(&expression, RULES, &control);
+            assert_eq!(scanner.fast.is_some(), is_quick, "{body}");
+            if let Some(fast) = &scanner.fast {
+                assert!(fast.answer(&scanner.circuit, &mut Vec::new(), 12).is_some(), "{body}");
             }
         }
     }

@@ -12,11 +12,11 @@ use job::expressions::Words;
 use rug::{Complete, Float, Integer, Rational, float::Round, ops::Pow};
 
 use super::{
-    enclosed::{Sight, enclose, precisions, unsettled},
+    enclosed::{EnclosureResult, enclose, precisions, unsettled},
     exact,
-    interval::{Interval, Side},
-    term::Value,
-    work::{Stop, Work, bits, elementary_units, linear_units, product_units},
+    interval::{Interval, IntervalSign},
+    term::TermValue,
+    work::{EvalStop, WorkBudget, bits, elementary_units, linear_units, product_units},
 };
 
 /// The precision of the logarithm that counts digits. A ratio within 2^-180 of a power of ten is treated as
@@ -31,31 +31,31 @@ pub(super) enum Relation {
     /// At least one value is enclosed. The values are proven to have this ordering and to differ after
     /// `parts_after` digits.
     Apart { ordering: Ordering, parts_after: u32 },
-    /// The values agree to the requested digits. [`tell_apart`] may still be able to order them.
+    /// The values agree to the requested digits. [`try_separate`] may still be able to order them.
     Agree,
 }
 
 /// Compares two values to `digits` significant digits.
 pub(super) fn relate(
-    work: &mut Work<'_>,
-    left: &Value,
-    right: &Value,
+    work: &mut WorkBudget<'_>,
+    left: &TermValue,
+    right: &TermValue,
     digits: u32,
     precision_bits_max: u32,
-) -> Result<Relation, Stop> {
-    if let (Value::Exact(left), Value::Exact(right)) = (left, right) {
+) -> Result<Relation, EvalStop> {
+    if let (TermValue::Exact(left), TermValue::Exact(right)) = (left, right) {
         let is_plain = left.denom() == right.denom();
         let size = bits(left) + bits(right);
         work.charge(if is_plain { linear_units(size) } else { 2 * product_units(size) })?;
         return Ok(Relation::Exact(left.cmp(right)));
     }
     let is_absolute = is_zero(left) || is_zero(right);
-    let mut trouble = Words::SidesAlike;
+    let mut reason = Words::SidesAlike;
     for (bits, is_last) in precisions(precision_bits_max) {
-        let (left, right) = match (see(work, left, bits)?, see(work, right, bits)?) {
-            (Sight::Within(left), Sight::Within(right)) => (left, right),
-            (Sight::Unclear(what), _) | (_, Sight::Unclear(what)) => {
-                trouble = what;
+        let (left, right) = match (enclose_value(work, left, bits)?, enclose_value(work, right, bits)?) {
+            (EnclosureResult::Within(left), EnclosureResult::Within(right)) => (left, right),
+            (EnclosureResult::Unclear(what), _) | (_, EnclosureResult::Unclear(what)) => {
+                reason = what;
                 continue;
             }
         };
@@ -79,22 +79,22 @@ pub(super) fn relate(
             return Ok(Relation::Agree);
         }
     }
-    Err(unsettled(trouble, precision_bits_max))
+    Err(unsettled(reason, precision_bits_max))
 }
 
 /// Tries to order two values that agree, using up to a quarter of the remaining work budget.
-pub(super) fn tell_apart(
-    work: &mut Work<'_>,
-    left: &Value,
-    right: &Value,
+pub(super) fn try_separate(
+    work: &mut WorkBudget<'_>,
+    left: &TermValue,
+    right: &TermValue,
     precision_bits_max: u32,
-) -> Result<Relation, Stop> {
+) -> Result<Relation, EvalStop> {
     let is_absolute = is_zero(left) || is_zero(right);
     let mut relation = Relation::Agree;
     work.attempt(4, |work| {
         for (bits, _) in precisions(precision_bits_max) {
-            let (Sight::Within(left), Sight::Within(right)) =
-                (see(work, left, bits)?, see(work, right, bits)?)
+            let (EnclosureResult::Within(left), EnclosureResult::Within(right)) =
+                (enclose_value(work, left, bits)?, enclose_value(work, right, bits)?)
             else {
                 continue;
             };
@@ -114,8 +114,8 @@ pub(super) fn tell_apart(
     Ok(relation)
 }
 
-fn is_zero(value: &Value) -> bool {
-    matches!(value, Value::Exact(value) if value.is_zero())
+fn is_zero(value: &TermValue) -> bool {
+    matches!(value, TermValue::Exact(value) if value.is_zero())
 }
 
 /// The absolute difference of two sides, and the scale that it is measured against.
@@ -129,10 +129,10 @@ struct Distance {
 impl Distance {
     fn between(left: Interval, right: Interval, is_absolute: bool) -> Self {
         let difference = left.difference(&right);
-        let ordering = match difference.side() {
-            Side::Negative => Some(Ordering::Less),
-            Side::Positive => Some(Ordering::Greater),
-            Side::AroundZero => None,
+        let ordering = match difference.sign() {
+            IntervalSign::Negative => Some(Ordering::Less),
+            IntervalSign::Positive => Some(Ordering::Greater),
+            IntervalSign::AroundZero => None,
         };
         let scale = if is_absolute { one(left.bits()) } else { larger(left, right) };
         Self { ordering, difference: difference.absolute(), scale }
@@ -149,13 +149,17 @@ fn one(precision_bits: u32) -> Interval {
 }
 
 /// Encloses a value at the given precision.
-pub(super) fn see(work: &mut Work<'_>, value: &Value, precision_bits: u32) -> Result<Sight, Stop> {
+pub(super) fn enclose_value(
+    work: &mut WorkBudget<'_>,
+    value: &TermValue,
+    precision_bits: u32,
+) -> Result<EnclosureResult, EvalStop> {
     match value {
-        Value::Exact(value) => {
+        TermValue::Exact(value) => {
             work.charge(linear_units(bits(value)))?;
-            Ok(Sight::Within(Interval::of_rational(precision_bits, value)))
+            Ok(EnclosureResult::Within(Interval::of_rational(precision_bits, value)))
         }
-        Value::Enclosed(program) => enclose(work, program, precision_bits),
+        TermValue::Enclosed(program) => enclose(work, program, precision_bits),
     }
 }
 
@@ -188,7 +192,11 @@ fn digits_of(mut ratio: Float, round: Round) -> i64 {
 }
 
 /// Returns the number of digits to which two unequal exact numbers agree.
-pub(super) fn exact_parts_after(work: &mut Work<'_>, left: &Rational, right: &Rational) -> Result<u32, Stop> {
+pub(super) fn exact_parts_after(
+    work: &mut WorkBudget<'_>,
+    left: &Rational,
+    right: &Rational,
+) -> Result<u32, EvalStop> {
     let difference = exact::binary(work, BinaryOperator::Subtract, left, right)?.unwrap_or_default();
     let difference = difference.abs();
     let scale = if left.is_zero() || right.is_zero() {

@@ -11,18 +11,18 @@
 //! the source ([`random_primes`] seeded with `expression:` and the source). All workers therefore use the
 //! same primes, and a false equation that passes can be found only by brute force.
 
-use expression::{BinaryOperator, Comparison, Expression, Formula, Number, Step};
+use expression::{BinaryOperator, Comparison, Expression, LogicFormula, Number, PostfixStep};
 use job::expressions::{Answer, Message, Refusal, RefusalKind, Words};
 use rug::{Integer, ops::Pow};
 use wire::limits::RESIDUE_WORK_UNITS_MAX;
 
 use super::{
     evidence::DigestEvidence,
-    work::{Stop, Work, product_units},
+    work::{EvalStop, WorkBudget, product_units},
 };
 use crate::{
     control::Control,
-    residues::{self, Program, RANDOM_PRIME_BITS, random_primes, residues_side_by_side},
+    residues::{self, RANDOM_PRIME_BITS, ResidueProgram, interleaved_residues, random_primes},
 };
 
 /// The number of primes used for one equation.
@@ -36,35 +36,42 @@ const PRIMES_UNITS: u64 = 400_000;
 
 /// Retries an expression whose refusal `first` is for size or work. Returns the refusal if the residues prove
 /// nothing.
-pub(super) fn second_look(
+pub(super) fn retry_modulo_primes(
     text: &str,
     expression: &Expression,
     first: Refusal,
     control: &Control,
-) -> Result<Answer, Stop> {
-    let [Formula::Compare { operator: operator @ (Comparison::Equal | Comparison::NotEqual), left, right }] =
-        expression.formulas()
+) -> Result<Answer, EvalStop> {
+    let [
+        LogicFormula::Compare {
+            operator: operator @ (Comparison::Equal | Comparison::NotEqual),
+            left,
+            right,
+        },
+    ] = expression.formulas()
     else {
         return Ok(Answer::Refused(first));
     };
     if !matches!(first.kind, RefusalKind::Size | RefusalKind::Work) {
         return Ok(Answer::Refused(first));
     }
-    let mut work = Work::new(RESIDUE_WORK_UNITS_MAX, control);
-    let programs = program(&mut work, expression.term(*left)).and_then(|left| {
-        let right = program(&mut work, expression.term(*right))?;
+    let mut work = WorkBudget::new(RESIDUE_WORK_UNITS_MAX, control);
+    let programs = compile_side(&mut work, expression.term(*left)).and_then(|left| {
+        let right = compile_side(&mut work, expression.term(*right))?;
         work.charge((left.products() + right.products()) * PRODUCT_UNITS + PRIMES_UNITS)?;
         Ok((left, right))
     });
     let (left, right) = match programs {
         Ok(programs) => programs,
-        Err(NoProgram::Stop(Stop::Cancelled(cancelled))) => return Err(cancelled.into()),
-        Err(NoProgram::Foreign | NoProgram::Stop(Stop::Refused(_))) => return Ok(Answer::Refused(first)),
+        Err(ResidueCompileError::Stop(EvalStop::Cancelled(cancelled))) => return Err(cancelled.into()),
+        Err(ResidueCompileError::Unsupported | ResidueCompileError::Stop(EvalStop::Refused(_))) => {
+            return Ok(Answer::Refused(first));
+        }
     };
     let primes = random_primes(&[b"expression:", text.as_bytes()].concat(), PRIMES);
     let Ok(primes) = <[_; PRIMES]>::try_from(primes) else { return Ok(Answer::Refused(first)) };
-    let left = residues_side_by_side(&left, &primes, control)?;
-    let right = residues_side_by_side(&right, &primes, control)?;
+    let left = interleaved_residues(&left, &primes, control)?;
+    let right = interleaved_residues(&right, &primes, control)?;
     if left == right {
         let Refusal { kind, message } = first;
         let (primes, bits) = (Message::shown(PRIMES), Message::shown(RANDOM_PRIME_BITS));
@@ -82,62 +89,68 @@ pub(super) fn second_look(
 }
 
 /// The reason that a side cannot be compiled to a residue program.
-enum NoProgram {
+enum ResidueCompileError {
     /// The side uses an unsupported operation.
-    Foreign,
+    Unsupported,
     /// The work budget is exhausted, or the task is cancelled.
-    Stop(Stop),
+    Stop(EvalStop),
 }
 
-impl From<Stop> for NoProgram {
-    fn from(stop: Stop) -> Self {
+impl From<EvalStop> for ResidueCompileError {
+    fn from(stop: EvalStop) -> Self {
         Self::Stop(stop)
     }
 }
 
 /// Compiles a side to a residue program.
-fn program(work: &mut Work<'_>, steps: &[Step]) -> Result<Program, NoProgram> {
-    let mut writer = Writer { steps: Vec::new(), starts: Vec::new() };
+fn compile_side(
+    work: &mut WorkBudget<'_>,
+    steps: &[PostfixStep],
+) -> Result<ResidueProgram, ResidueCompileError> {
+    let mut compiler = ResidueCompiler { steps: Vec::new(), starts: Vec::new() };
     for step in steps {
         work.charge(5)?;
         match step {
-            Step::Integer(value) => writer.constant(Integer::from(*value)),
-            Step::Number(number) => writer.number(work, number)?,
-            Step::Negate => writer.negate()?,
-            Step::Binary(operator) => writer.binary(work, *operator)?,
-            Step::Constant(_) | Step::Variable | Step::Call(_) => return Err(NoProgram::Foreign),
+            PostfixStep::Integer(value) => compiler.constant(Integer::from(*value)),
+            PostfixStep::Number(number) => compiler.number(work, number)?,
+            PostfixStep::Negate => compiler.negate()?,
+            PostfixStep::Binary(operator) => compiler.binary(work, *operator)?,
+            PostfixStep::Constant(_) | PostfixStep::Variable | PostfixStep::Call(_) => {
+                return Err(ResidueCompileError::Unsupported);
+            }
         }
     }
-    Program::new(writer.steps).map_err(|_| NoProgram::Foreign)
+    ResidueProgram::new(compiler.steps).map_err(|_| ResidueCompileError::Unsupported)
 }
 
 /// Emits a residue program and folds small constants.
-struct Writer {
-    steps: Vec<residues::Step>,
+struct ResidueCompiler {
+    steps: Vec<residues::ResidueOp>,
     /// The index of the first step of each value on the stack.
     starts: Vec<usize>,
 }
 
-impl Writer {
+impl ResidueCompiler {
     fn constant(&mut self, value: Integer) {
         self.starts.push(self.steps.len());
-        self.steps.push(residues::Step::Constant(value));
+        self.steps.push(residues::ResidueOp::Constant(value));
     }
 
-    fn number(&mut self, work: &mut Work<'_>, number: &Number) -> Result<(), NoProgram> {
+    fn number(&mut self, work: &mut WorkBudget<'_>, number: &Number) -> Result<(), ResidueCompileError> {
         // A saturated exponent may stand for a larger one.
-        let exponent = u64::try_from(number.exponent).map_err(|_| NoProgram::Foreign)?;
+        let exponent = u64::try_from(number.exponent).map_err(|_| ResidueCompileError::Unsupported)?;
         if number.exponent == i64::MAX {
-            return Err(NoProgram::Foreign);
+            return Err(ResidueCompileError::Unsupported);
         }
         work.charge(4 * product_units(4 * number.digits.len() as u64))?;
-        let digits = Integer::from_str_radix(&number.digits, 10).map_err(|_| NoProgram::Foreign)?;
+        let digits =
+            Integer::from_str_radix(&number.digits, 10).map_err(|_| ResidueCompileError::Unsupported)?;
         self.constant(digits);
         if exponent > 0 {
             let power = [
-                residues::Step::Constant(Integer::from(10)),
-                residues::Step::Power(Integer::from(exponent)),
-                residues::Step::Multiply,
+                residues::ResidueOp::Constant(Integer::from(10)),
+                residues::ResidueOp::Power(Integer::from(exponent)),
+                residues::ResidueOp::Multiply,
             ];
             match small_power(&Integer::from(10), &Integer::from(exponent)) {
                 Some(power) => {
@@ -153,27 +166,33 @@ impl Writer {
     /// Returns the value of `steps[start..end]` if it is a single small constant.
     fn small(&self, start: usize, end: usize) -> Option<&Integer> {
         match self.steps.get(start..end)? {
-            [residues::Step::Constant(value)] if value.significant_bits() <= EXPONENT_BITS_MAX => Some(value),
+            [residues::ResidueOp::Constant(value)] if value.significant_bits() <= EXPONENT_BITS_MAX => {
+                Some(value)
+            }
             _ => None,
         }
     }
 
-    fn negate(&mut self) -> Result<(), NoProgram> {
-        let start = *self.starts.last().ok_or(NoProgram::Foreign)?;
+    fn negate(&mut self) -> Result<(), ResidueCompileError> {
+        let start = *self.starts.last().ok_or(ResidueCompileError::Unsupported)?;
         match self.steps.get_mut(start..) {
-            Some([residues::Step::Constant(value)]) => *value = -std::mem::take(value),
-            _ => self.steps.push(residues::Step::Negate),
+            Some([residues::ResidueOp::Constant(value)]) => *value = -std::mem::take(value),
+            _ => self.steps.push(residues::ResidueOp::Negate),
         }
         Ok(())
     }
 
-    fn binary(&mut self, work: &mut Work<'_>, operator: BinaryOperator) -> Result<(), NoProgram> {
+    fn binary(
+        &mut self,
+        work: &mut WorkBudget<'_>,
+        operator: BinaryOperator,
+    ) -> Result<(), ResidueCompileError> {
         let (Some(right), Some(left)) = (self.starts.pop(), self.starts.last().copied()) else {
-            return Err(NoProgram::Foreign);
+            return Err(ResidueCompileError::Unsupported);
         };
         let (left_small, right_small) = (self.small(left, right), self.small(right, self.steps.len()));
         if operator == BinaryOperator::Power && right_small.is_none_or(|exponent| *exponent < 0) {
-            return Err(NoProgram::Foreign);
+            return Err(ResidueCompileError::Unsupported);
         }
         if let (Some(a), Some(b)) = (left_small, right_small) {
             work.charge(product_units(2 * u64::from(EXPONENT_BITS_MAX)))?;
@@ -186,20 +205,20 @@ impl Writer {
             };
             if let Some(value) = value {
                 self.steps.truncate(left);
-                self.steps.push(residues::Step::Constant(value));
+                self.steps.push(residues::ResidueOp::Constant(value));
                 return Ok(());
             }
         }
         let step = match operator {
-            BinaryOperator::Add => residues::Step::Add,
-            BinaryOperator::Subtract => residues::Step::Subtract,
-            BinaryOperator::Multiply => residues::Step::Multiply,
+            BinaryOperator::Add => residues::ResidueOp::Add,
+            BinaryOperator::Subtract => residues::ResidueOp::Subtract,
+            BinaryOperator::Multiply => residues::ResidueOp::Multiply,
             BinaryOperator::Power => match self.steps.pop() {
-                Some(residues::Step::Constant(exponent)) => residues::Step::Power(exponent),
-                _ => return Err(NoProgram::Foreign),
+                Some(residues::ResidueOp::Constant(exponent)) => residues::ResidueOp::Power(exponent),
+                _ => return Err(ResidueCompileError::Unsupported),
             },
             BinaryOperator::Divide | BinaryOperator::FloorDivide | BinaryOperator::Modulo => {
-                return Err(NoProgram::Foreign);
+                return Err(ResidueCompileError::Unsupported);
             }
         };
         self.steps.push(step);

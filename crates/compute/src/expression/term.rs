@@ -5,20 +5,20 @@
 //! is appended to the program instead of executed. `floor`, `ceil`, `//` and `%` of a deferred item are
 //! resolved immediately, by narrowing its enclosure until only one integer is possible.
 
-use expression::{BinaryOperator, Function, Number, Step};
+use expression::{BinaryOperator, Function, Number, PostfixStep};
 use job::expressions::{Message, RefusalKind, Words};
 use rug::{Integer, Rational, ops::Pow};
 use wire::limits::{EXACT_BITS_MAX, EXACT_HELD_BITS_MAX};
 
 use super::{
-    enclosed::{EnclosedStep, Operation, Sight, enclose, precisions, unsettled},
+    enclosed::{EnclosedStep, EnclosureResult, IntervalOp, enclose, precisions, unsettled},
     exact,
     exact_function::{self, root_degree, zeta_argument},
-    work::{Stop, Work, bits, check_bits, product_units, refuse},
+    work::{EvalStop, WorkBudget, bits, check_bits, product_units, refuse},
 };
 
 #[derive(Debug)]
-pub(super) enum Value {
+pub(super) enum TermValue {
     Exact(Rational),
     /// A program that encloses the value.
     Enclosed(Vec<EnclosedStep>),
@@ -27,44 +27,46 @@ pub(super) enum Value {
 /// An operand: an exact number, or the program steps from `start` up to the next operand's.
 enum Item {
     Exact(Rational),
-    Open { start: usize },
+    Deferred { start: usize },
 }
 
 /// Evaluates a term at the given value of the variable. A value that must be rounded to an integer is
 /// enclosed with up to `precision_bits_max` bits. If that does not determine the integer, a share of the
 /// remaining work budget is spent on up to `settled_bits_max` bits.
 pub(super) fn evaluate(
-    work: &mut Work<'_>,
-    steps: &[Step],
+    work: &mut WorkBudget<'_>,
+    steps: &[PostfixStep],
     variable: Option<i128>,
     (precision_bits_max, settled_bits_max): (u32, u32),
-) -> Result<Value, Stop> {
+) -> Result<TermValue, EvalStop> {
     let (items, program) = (Vec::new(), Vec::new());
-    let mut folder = Folder { work, precision_bits_max, settled_bits_max, held_bits: 0, items, program };
+    let mut folder = TermFolder { work, precision_bits_max, settled_bits_max, held_bits: 0, items, program };
     for step in steps {
         folder.work.charge(5)?;
         match step {
-            Step::Integer(value) => folder.items.push(Item::Exact(Rational::from(*value))),
-            Step::Number(number) => {
+            PostfixStep::Integer(value) => folder.items.push(Item::Exact(Rational::from(*value))),
+            PostfixStep::Number(number) => {
                 let value = literal(folder.work, number)?;
                 folder.items.push(Item::Exact(value));
             }
-            Step::Variable => folder.items.push(Item::Exact(Rational::from(variable.unwrap_or_default()))),
-            Step::Constant(constant) => folder.open(EnclosedStep::Constant(*constant)),
-            Step::Negate => folder.negate(),
-            Step::Binary(operator) => folder.binary(*operator)?,
-            Step::Call(function) => folder.call(*function)?,
+            PostfixStep::Variable => {
+                folder.items.push(Item::Exact(Rational::from(variable.unwrap_or_default())))
+            }
+            PostfixStep::Constant(constant) => folder.push_deferred(EnclosedStep::Constant(*constant)),
+            PostfixStep::Negate => folder.negate(),
+            PostfixStep::Binary(operator) => folder.binary(*operator)?,
+            PostfixStep::Call(function) => folder.call(*function)?,
         }
     }
     match folder.items.pop() {
-        Some(Item::Exact(value)) => Ok(Value::Exact(value)),
-        Some(Item::Open { .. }) => Ok(Value::Enclosed(folder.program)),
+        Some(Item::Exact(value)) => Ok(TermValue::Exact(value)),
+        Some(Item::Deferred { .. }) => Ok(TermValue::Enclosed(folder.program)),
         None => Err(refuse(RefusalKind::Syntax, Words::Malformed)),
     }
 }
 
 /// Converts a numeric literal to a rational.
-fn literal(work: &mut Work<'_>, number: &Number) -> Result<Rational, Stop> {
+fn literal(work: &mut WorkBudget<'_>, number: &Number) -> Result<Rational, EvalStop> {
     // A digit takes at most four bits, and ten is below 2^(10/3).
     let size = number.digits.len() as u128 * 4 + u128::from(number.exponent.unsigned_abs()) * 10 / 3;
     check_bits(size, || Words::Exponent.of([Message::shown(number.exponent)]))?;
@@ -76,8 +78,8 @@ fn literal(work: &mut Work<'_>, number: &Number) -> Result<Rational, Stop> {
     Ok(if number.exponent < 0 { Rational::from((digits, power)) } else { Rational::from(digits * power) })
 }
 
-struct Folder<'w, 'c> {
-    work: &'w mut Work<'c>,
+struct TermFolder<'w, 'c> {
+    work: &'w mut WorkBudget<'c>,
     precision_bits_max: u32,
     settled_bits_max: u32,
     held_bits: u64,
@@ -85,15 +87,15 @@ struct Folder<'w, 'c> {
     program: Vec<EnclosedStep>,
 }
 
-impl Folder<'_, '_> {
+impl TermFolder<'_, '_> {
     /// Pushes a deferred item that starts with `step`.
-    fn open(&mut self, step: EnclosedStep) {
-        self.items.push(Item::Open { start: self.program.len() });
+    fn push_deferred(&mut self, step: EnclosedStep) {
+        self.items.push(Item::Deferred { start: self.program.len() });
         self.program.push(step);
     }
 
     /// Counts an exact value that the program retains against `EXACT_HELD_BITS_MAX`.
-    fn hold(&mut self, value: Rational) -> Result<Rational, Stop> {
+    fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
         self.held_bits += bits(&value);
         if self.held_bits > EXACT_HELD_BITS_MAX {
             let message = Words::TooLargeTogether.of([Message::shown(EXACT_HELD_BITS_MAX)]);
@@ -102,7 +104,7 @@ impl Folder<'_, '_> {
         Ok(value)
     }
 
-    fn pop(&mut self) -> Result<Item, Stop> {
+    fn pop(&mut self) -> Result<Item, EvalStop> {
         // The parser never emits a step whose operands are missing.
         self.items.pop().ok_or_else(|| refuse(RefusalKind::Syntax, Words::Malformed))
     }
@@ -114,7 +116,7 @@ impl Folder<'_, '_> {
         }
     }
 
-    fn binary(&mut self, operator: BinaryOperator) -> Result<(), Stop> {
+    fn binary(&mut self, operator: BinaryOperator) -> Result<(), EvalStop> {
         let right = self.pop()?;
         let left = self.pop()?;
         if let (Item::Exact(left), Item::Exact(right)) = (&left, &right)
@@ -126,24 +128,24 @@ impl Folder<'_, '_> {
         if matches!(operator, BinaryOperator::FloorDivide | BinaryOperator::Modulo) {
             return self.floor_division(operator, left, right);
         }
-        self.operate(Operation::of(operator), left, right)
+        self.operate(IntervalOp::of(operator), left, right)
     }
 
     /// Appends an operation that has an inexact operand or result.
-    fn operate(&mut self, operation: Operation, left: Item, right: Item) -> Result<(), Stop> {
+    fn operate(&mut self, operation: IntervalOp, left: Item, right: Item) -> Result<(), EvalStop> {
         match (left, right) {
             (Item::Exact(left), Item::Exact(right)) => {
                 let (left, right) = (self.hold(left)?, self.hold(right)?);
-                self.open(EnclosedStep::Exact(left));
+                self.push_deferred(EnclosedStep::Exact(left));
                 self.program.push(EnclosedStep::ExactRight(operation, right));
             }
-            (Item::Exact(left), Item::Open { start }) => {
+            (Item::Exact(left), Item::Deferred { start }) => {
                 let left = self.hold(left)?;
                 self.program.push(EnclosedStep::ExactLeft(operation, left));
-                self.items.push(Item::Open { start });
+                self.items.push(Item::Deferred { start });
             }
-            (Item::Open { start }, Item::Exact(right)) => {
-                if operation == Operation::Divide && right.is_zero() {
+            (Item::Deferred { start }, Item::Exact(right)) => {
+                if operation == IntervalOp::Divide && right.is_zero() {
                     return Err(refuse(
                         RefusalKind::Undefined,
                         Words::NotDefined.of([Words::DivisionByZero.into()]),
@@ -151,11 +153,11 @@ impl Folder<'_, '_> {
                 }
                 let right = self.hold(right)?;
                 self.program.push(EnclosedStep::ExactRight(operation, right));
-                self.items.push(Item::Open { start });
+                self.items.push(Item::Deferred { start });
             }
-            (Item::Open { start }, Item::Open { .. }) => {
+            (Item::Deferred { start }, Item::Deferred { .. }) => {
                 self.program.push(EnclosedStep::Binary(operation));
-                self.items.push(Item::Open { start });
+                self.items.push(Item::Deferred { start });
             }
         }
         Ok(())
@@ -163,16 +165,16 @@ impl Folder<'_, '_> {
 
     /// Computes `a // b` or `a % b` when an operand is deferred. The floor of the quotient is an exact
     /// integer q, and the remainder is `a - b * q`.
-    fn floor_division(&mut self, operator: BinaryOperator, left: Item, right: Item) -> Result<(), Stop> {
+    fn floor_division(&mut self, operator: BinaryOperator, left: Item, right: Item) -> Result<(), EvalStop> {
         let is_modulo = operator == BinaryOperator::Modulo;
         let exact_left = if let Item::Exact(left) = &left { Some(left.clone()) } else { None };
         let exact_right = if let Item::Exact(right) = &right { Some(right.clone()) } else { None };
         let start = match (&left, &right) {
-            (Item::Open { start }, _) | (_, Item::Open { start }) => *start,
+            (Item::Deferred { start }, _) | (_, Item::Deferred { start }) => *start,
             (Item::Exact(_), Item::Exact(_)) => self.program.len(),
         };
-        self.operate(Operation::Divide, left, right)?;
-        let quotient = self.settle(operator.symbol(), start, false)?;
+        self.operate(IntervalOp::Divide, left, right)?;
+        let quotient = self.round_to_integer(operator.symbol(), start, false)?;
         self.items.pop();
         self.program.pop();
         if !is_modulo {
@@ -185,21 +187,21 @@ impl Folder<'_, '_> {
             let multiple =
                 exact::binary(self.work, BinaryOperator::Multiply, &right, &quotient)?.unwrap_or_default();
             let multiple = self.hold(multiple)?;
-            self.program.push(EnclosedStep::ExactRight(Operation::Subtract, multiple));
+            self.program.push(EnclosedStep::ExactRight(IntervalOp::Subtract, multiple));
         } else {
             let quotient = self.hold(quotient)?;
-            self.program.push(EnclosedStep::ExactRight(Operation::Multiply, quotient));
+            self.program.push(EnclosedStep::ExactRight(IntervalOp::Multiply, quotient));
             let subtraction = match exact_left {
-                Some(left) => EnclosedStep::ExactLeft(Operation::Subtract, self.hold(left)?),
-                None => EnclosedStep::Binary(Operation::Subtract),
+                Some(left) => EnclosedStep::ExactLeft(IntervalOp::Subtract, self.hold(left)?),
+                None => EnclosedStep::Binary(IntervalOp::Subtract),
             };
             self.program.push(subtraction);
         }
-        self.items.push(Item::Open { start });
+        self.items.push(Item::Deferred { start });
         Ok(())
     }
 
-    fn call(&mut self, function: Function) -> Result<(), Stop> {
+    fn call(&mut self, function: Function) -> Result<(), EvalStop> {
         let first = self.items.len().saturating_sub(function.arity());
         let mut arguments: Vec<Item> = self.items.split_off(first);
         let exact: Option<Vec<Rational>> = arguments
@@ -214,11 +216,11 @@ impl Folder<'_, '_> {
         }
         match (function, arguments.pop(), arguments.pop()) {
             (Function::Zeta, Some(Item::Exact(argument)), None) => {
-                self.open(EnclosedStep::Zeta(zeta_argument(&argument)?));
+                self.push_deferred(EnclosedStep::Zeta(zeta_argument(&argument)?));
                 Ok(())
             }
-            (Function::Floor | Function::Ceil, Some(Item::Open { start }), None) => {
-                let value = self.settle(function.name(), start, function == Function::Ceil)?;
+            (Function::Floor | Function::Ceil, Some(Item::Deferred { start }), None) => {
+                let value = self.round_to_integer(function.name(), start, function == Function::Ceil)?;
                 self.program.truncate(start);
                 self.items.push(Item::Exact(value.into()));
                 Ok(())
@@ -228,7 +230,7 @@ impl Folder<'_, '_> {
                 self.apply(function, degree, radicand)
             }
             (Function::LogBase, Some(base), Some(argument)) => {
-                self.operate(Operation::Logarithm, argument, base)
+                self.operate(IntervalOp::Logarithm, argument, base)
             }
             (
                 Function::Root
@@ -250,60 +252,58 @@ impl Folder<'_, '_> {
     }
 
     /// Appends a unary function.
-    fn apply(&mut self, function: Function, degree: u32, argument: Item) -> Result<(), Stop> {
+    fn apply(&mut self, function: Function, degree: u32, argument: Item) -> Result<(), EvalStop> {
         match argument {
             Item::Exact(value) => {
                 let value = self.hold(value)?;
-                self.open(EnclosedStep::Exact(value));
+                self.push_deferred(EnclosedStep::Exact(value));
             }
-            open @ Item::Open { .. } => self.items.push(open),
+            deferred @ Item::Deferred { .. } => self.items.push(deferred),
         }
         self.program.push(EnclosedStep::Function(function, degree));
         Ok(())
     }
 
     /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
-    fn settle(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, Stop> {
+    fn round_to_integer(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, EvalStop> {
         let program = &self.program[start..];
         let (bits_max, settled_bits_max) = (self.precision_bits_max, self.settled_bits_max);
-        let (trouble, last_bits) = match settle_within(self.work, program, (name, is_ceiling), (0, bits_max))?
-        {
-            Settled::Integer(value) => return Ok(value),
-            Settled::Open { trouble, last_bits } => (trouble, last_bits),
+        let (reason, last_bits) = match round_within(self.work, program, (name, is_ceiling), (0, bits_max))? {
+            RoundingResult::Integer(value) => return Ok(value),
+            RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
         let beyond = (last_bits, settled_bits_max);
-        let further =
-            self.work.attempt(4, |work| settle_within(work, program, (name, is_ceiling), beyond))?;
+        let further = self.work.attempt(4, |work| round_within(work, program, (name, is_ceiling), beyond))?;
         match further {
-            Some(Settled::Integer(value)) => Ok(value),
-            _ => Err(unsettled(Words::Within.of([name.into(), trouble.into()]), last_bits)),
+            Some(RoundingResult::Integer(value)) => Ok(value),
+            _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),
         }
     }
 }
 
 /// The result of trying to round an enclosed value to an integer.
-enum Settled {
+enum RoundingResult {
     Integer(Integer),
-    Open { trouble: Words, last_bits: u32 },
+    Undecided { reason: Words, last_bits: u32 },
 }
 
 /// Tries to determine the floor (or ceiling) of a value. The precision starts above `bits` and grows to at
 /// most `bits_max` fractional bits.
-fn settle_within(
-    work: &mut Work<'_>,
+fn round_within(
+    work: &mut WorkBudget<'_>,
     program: &[EnclosedStep],
     (name, is_ceiling): (&str, bool),
     (mut bits, bits_max): (u32, u32),
-) -> Result<Settled, Stop> {
+) -> Result<RoundingResult, EvalStop> {
     let mut last_bits = bits_max;
-    let mut trouble = Words::NearInteger;
+    let mut reason = Words::NearInteger;
     while bits < last_bits {
         // Follows `precisions`, except that the limit rises once a large value's magnitude is known.
         bits = precisions(last_bits).map(|(next, _)| next).find(|next| *next > bits).unwrap_or(last_bits);
         let interval = match enclose(work, program, bits)? {
-            Sight::Within(interval) => interval,
-            Sight::Unclear(what) => {
-                trouble = what;
+            EnclosureResult::Within(interval) => interval,
+            EnclosureResult::Unclear(what) => {
+                reason = what;
                 continue;
             }
         };
@@ -315,8 +315,8 @@ fn settle_within(
         if interval.is_within_bits(bits)
             && let Some(floor) = interval.floor()
         {
-            return Ok(Settled::Integer(if is_ceiling { -floor } else { floor }));
+            return Ok(RoundingResult::Integer(if is_ceiling { -floor } else { floor }));
         }
     }
-    Ok(Settled::Open { trouble, last_bits })
+    Ok(RoundingResult::Undecided { reason, last_bits })
 }

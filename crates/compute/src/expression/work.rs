@@ -13,38 +13,38 @@ use crate::control::{Cancelled, Control};
 
 /// The reason that an evaluation ends without a value.
 #[derive(Debug)]
-pub(crate) enum Stop {
+pub(crate) enum EvalStop {
     /// The expression is refused, identically on every machine.
     Refused(Box<Refusal>),
     Cancelled(Cancelled),
 }
 
-impl From<Cancelled> for Stop {
+impl From<Cancelled> for EvalStop {
     fn from(cancelled: Cancelled) -> Self {
         Self::Cancelled(cancelled)
     }
 }
 
-pub(super) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> Stop {
-    Stop::Refused(Box::new(Refusal { kind, message: message.into() }))
+pub(super) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> EvalStop {
+    EvalStop::Refused(Box::new(Refusal { kind, message: message.into() }))
 }
 
 /// The remaining work budget of an evaluation.
 #[derive(Debug)]
-pub(super) struct Work<'c> {
+pub(super) struct WorkBudget<'c> {
     control: &'c Control,
     limit: u64,
     left: u64,
 }
 
-impl<'c> Work<'c> {
+impl<'c> WorkBudget<'c> {
     /// Creates a budget of `limit` units. Every charge also checks `control` for cancellation.
     pub(super) fn new(limit: u64, control: &'c Control) -> Self {
         Self { control, limit, left: limit }
     }
 
     /// Charges for an operation that is about to run.
-    pub(super) fn charge(&mut self, units: u64) -> Result<(), Stop> {
+    pub(super) fn charge(&mut self, units: u64) -> Result<(), EvalStop> {
         self.control.check()?;
         match self.left.checked_sub(units) {
             Some(left) => {
@@ -60,15 +60,15 @@ impl<'c> Work<'c> {
     pub(super) fn attempt<T>(
         &mut self,
         shares: u64,
-        attempt: impl FnOnce(&mut Self) -> Result<T, Stop>,
-    ) -> Result<Option<T>, Stop> {
+        attempt: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
+    ) -> Result<Option<T>, EvalStop> {
         let given = self.left / shares;
         let mut part = Self { left: given, ..*self };
         let result = attempt(&mut part);
         self.left -= given - part.left;
         match result {
             Ok(found) => Ok(Some(found)),
-            Err(Stop::Refused(_)) => Ok(None),
+            Err(EvalStop::Refused(_)) => Ok(None),
             Err(cancelled) => Err(cancelled),
         }
     }
@@ -76,7 +76,7 @@ impl<'c> Work<'c> {
 
 /// Refuses a value whose size bound exceeds `EXACT_BITS_MAX`. `what` describes the operation and its
 /// operands.
-pub(super) fn check_bits(bits: u128, what: impl FnOnce() -> Message) -> Result<(), Stop> {
+pub(super) fn check_bits(bits: u128, what: impl FnOnce() -> Message) -> Result<(), EvalStop> {
     if bits <= u128::from(EXACT_BITS_MAX) {
         return Ok(());
     }

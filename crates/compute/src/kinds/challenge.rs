@@ -8,7 +8,7 @@ use wire::formula::Formula;
 use super::AuditFault;
 use crate::{
     control::{Cancelled, Control},
-    residues::{HypergeometricSeries, Modulus, SeriesResiduesError, StretchResidues, series_residues},
+    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError, series_residues},
 };
 
 /// An outcome to audit, with the inputs of the audit.
@@ -38,7 +38,7 @@ impl Challenge<'_> {
     pub(super) fn digits(&self) -> Result<&str, AuditFault> {
         match Outcome::digits_in(self.outcome) {
             Some(digits) if self.outcome.len() <= self.outcome_bytes_max => Ok(digits),
-            _ => Err(self.outcome().err().unwrap_or_else(AuditFault::of_another_kind)),
+            _ => Err(self.outcome().err().unwrap_or_else(AuditFault::wrong_kind)),
         }
     }
 }
@@ -48,15 +48,13 @@ impl Challenge<'_> {
 pub enum Strength {
     /// For any wrong outcome and any witness, the probability of passing is at most `2^log2`, over the choice
     /// of the random primes.
-    ErrorBelow {
-        log2: i64,
-    },
+    ErrorBelow { log2: i64 },
     /// `checked` out of `members` items were recomputed.
     Sampled { checked: u64, members: u128 },
 }
 
 /// Why an audit ended without passing.
-pub(crate) enum Stop {
+pub(crate) enum AuditAbort {
     /// The outcome or its witness is wrong.
     Fault(AuditFault),
     Cancelled(Cancelled),
@@ -64,13 +62,13 @@ pub(crate) enum Stop {
     Impossible(String),
 }
 
-impl From<AuditFault> for Stop {
+impl From<AuditFault> for AuditAbort {
     fn from(fault: AuditFault) -> Self {
         Self::Fault(fault)
     }
 }
 
-impl From<Cancelled> for Stop {
+impl From<Cancelled> for AuditAbort {
     fn from(cancelled: Cancelled) -> Self {
         Self::Cancelled(cancelled)
     }
@@ -85,24 +83,24 @@ pub trait SeriesSums: Sync {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        range: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<Vec<StretchResidues>, SeriesResiduesError>;
+    ) -> Result<Vec<RangeResidues>, SeriesResiduesError>;
 }
 
 /// Sums series on the caller's rayon pool.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Processor;
+pub struct CpuSeriesSums;
 
-impl SeriesSums for Processor {
+impl SeriesSums for CpuSeriesSums {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        range: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<Vec<StretchResidues>, SeriesResiduesError> {
-        series_residues(series, stretch, moduli, control)
+    ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
+        series_residues(series, range, moduli, control)
     }
 }

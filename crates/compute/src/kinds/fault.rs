@@ -6,21 +6,14 @@ use job::series::SeriesFault;
 pub enum AuditFault {
     /// The bytes are not a valid outcome for this kind of task.
     #[error("the outcome is not in the form of its task: {reason}")]
-    Outcome {
-        reason: String,
-    },
+    Outcome { reason: String },
     #[error("no witness came with the outcome, and without one it cannot be audited")]
     NoWitness,
     #[error("the witness has {bytes} bytes, more than the limit of {limit} for this task")]
-    WitnessTooLong {
-        bytes: u64,
-        limit: u64,
-    },
+    WitnessTooLong { bytes: u64, limit: u64 },
     /// A field of the witness is missing, malformed or out of bounds.
     #[error("the witness is malformed or out of bounds at its `{what}`")]
-    Witness {
-        what: &'static str,
-    },
+    Witness { what: &'static str },
     /// The output of a program run is wrong.
     #[error("run {number} {reason}")]
     Run {
@@ -44,20 +37,12 @@ pub enum AuditFault {
     #[error(
         "the {what} is a multiple of the prime {prime}; a number that was not made for it almost never is"
     )]
-    Divisor {
-        what: &'static str,
-        prime: u64,
-    },
+    Divisor { what: &'static str, prime: u64 },
     #[error("the {what} does not hold modulo the prime {prime}")]
-    Relation {
-        what: &'static str,
-        prime: u64,
-    },
+    Relation { what: &'static str, prime: u64 },
     /// The relations hold, but an error bound is too large to prove the digits.
     #[error("what the numbers prove is too coarse for the digits: the {what} is too large")]
-    TooCoarse {
-        what: &'static str,
-    },
+    TooCoarse { what: &'static str },
     /// The enclosure also admits a neighbouring digit string.
     #[error("the last digit is not proven: what follows it is all nines as far as the witness goes")]
     NotProven,
@@ -80,22 +65,15 @@ pub enum AuditFault {
         computed: String,
     },
     #[error("the outcome has {answers} answers to {expressions} expressions")]
-    Count {
-        answers: u64,
-        expressions: u64,
-    },
+    Count { answers: u64, expressions: u64 },
     /// One value of the range's variable contradicts the outcome.
     #[error("the outcome says `{claimed}`, and at {value} the answer is `{computed}`")]
-    Value {
-        value: i128,
-        claimed: String,
-        computed: String,
-    },
+    Value { value: i128, claimed: String, computed: String },
 }
 
 impl AuditFault {
     /// The fault for an outcome that belongs to another kind of task.
-    pub(super) fn of_another_kind() -> Self {
+    pub(super) fn wrong_kind() -> Self {
         Self::Outcome { reason: "it is of another kind".to_owned() }
     }
 }

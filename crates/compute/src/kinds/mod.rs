@@ -6,11 +6,11 @@
 
 mod challenge;
 mod digits;
-mod draw;
 mod expressions;
 mod fault;
 mod hex_digits;
 mod programs;
+mod rng;
 mod series;
 
 use std::{error::Error, num::NonZeroUsize};
@@ -23,13 +23,13 @@ use crate::{
     control::{Cancelled, Control, HardwareFault},
 };
 
-pub(crate) use challenge::{Challenge, Stop};
-pub use challenge::{Processor, SeriesSums, Strength};
+pub(crate) use challenge::{AuditAbort, Challenge};
+pub use challenge::{CpuSeriesSums, SeriesSums, Strength};
 pub use expressions::EXPRESSION_BYTES;
 pub use fault::AuditFault;
 
 /// Returns the implementation that computes and audits `task`.
-pub(crate) fn of(task: &Task) -> &dyn Kind {
+pub(crate) fn of(task: &Task) -> &dyn ComputeKind {
     match task {
         Task::Digits(task) => task,
         Task::Expressions(task) => task,
@@ -54,11 +54,11 @@ pub enum EngineError {
 }
 
 /// Computes and audits tasks of one kind. All methods run on the caller's rayon pool.
-pub(crate) trait Kind {
+pub(crate) trait ComputeKind {
     /// Computes the task on the CPU. Every formula yields the same outcome.
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError>;
 
-    /// Like [`Kind::compute`], but also returns the witness if an audit needs one.
+    /// Like [`ComputeKind::compute`], but also returns the witness if an audit needs one.
     fn compute_with_witness(
         &self,
         formula: Formula,
@@ -86,7 +86,7 @@ pub(crate) trait Kind {
         0
     }
 
-    fn audit(&self, _challenge: &Challenge<'_>) -> Result<Strength, Stop> {
+    fn audit(&self, _challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         Err(AuditFault::NotAuditable.into())
     }
 }

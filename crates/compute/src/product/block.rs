@@ -10,39 +10,39 @@ pub(super) const WIDTH: usize = 8;
 /// Eight complex numbers, with real and imaginary parts in separate arrays.
 #[derive(Debug, Clone, Copy)]
 #[repr(C, align(64))]
-pub(super) struct Block {
+pub(super) struct FftBlock {
     pub(super) re: [f64; WIDTH],
     pub(super) im: [f64; WIDTH],
 }
 
-impl Block {
+impl FftBlock {
     pub(super) const ZERO: Self = Self { re: [0.0; WIDTH], im: [0.0; WIDTH] };
 }
 
 /// A twiddle factor, as real and imaginary part.
-pub(super) type Factor = [f64; 2];
+pub(super) type Twiddle = [f64; 2];
 
 /// The complex numbers of a block that fit in one pair of SIMD registers.
 #[derive(Clone, Copy)]
-pub(super) struct Part<L> {
+pub(super) struct ComplexVector<L> {
     pub(super) re: L,
     pub(super) im: L,
 }
 
-impl<L: Lanes> Part<L> {
+impl<L: Lanes> ComplexVector<L> {
     #[inline(always)]
-    pub(super) fn of(block: &Block, from: usize) -> Self {
+    pub(super) fn load(block: &FftBlock, from: usize) -> Self {
         Self { re: L::load(&block.re[from..]), im: L::load(&block.im[from..]) }
     }
 
     #[inline(always)]
-    pub(super) fn put(self, block: &mut Block, from: usize) {
+    pub(super) fn store(self, block: &mut FftBlock, from: usize) {
         self.re.store(&mut block.re[from..]);
         self.im.store(&mut block.im[from..]);
     }
 
     #[inline(always)]
-    pub(super) fn all([re, im]: Factor) -> Self {
+    pub(super) fn all([re, im]: Twiddle) -> Self {
         Self { re: L::all(re), im: L::all(im) }
     }
 

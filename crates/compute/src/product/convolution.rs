@@ -4,25 +4,25 @@ use rayon::join;
 use rug::Integer;
 
 use super::{
-    block::{Block, WIDTH},
+    block::{FftBlock, WIDTH},
     buffer::Buffer,
-    digits::{bits, carried, digits, spread, spread_sum},
+    digits::{bits, digits, propagate_carries, spread, spread_sum},
     lanes::Registers,
-    tree::{IN_PARTS_BLOCKS, Tree},
+    tree::{FftPlan, IN_PARTS_BLOCKS},
 };
 
 /// From this transform size on, the two factors are transformed in parallel.
 const PARALLEL_BLOCKS: usize = 512;
 /// From this transform size on, two products are computed sequentially.
-const ALONE_BLOCKS: usize = 1 << 17;
+const SEQUENTIAL_BLOCKS: usize = 1 << 17;
 
 /// Computes `a b`, or `a^2` if `b` is `None`. Returns `None` if rounding errors may have changed the result.
 pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     let words = a.len() + b.unwrap_or(a).len();
     let bits = bits(3 * words);
-    let blocks = blocks_of([a, b.unwrap_or(a)], bits);
-    let data = convolved(registers, (a, b), bits, blocks);
-    Some(carried(registers, data.as_slice(), bits, words)?.0)
+    let blocks = blocks_for_product([a, b.unwrap_or(a)], bits);
+    let data = convolve(registers, (a, b), bits, blocks);
+    Some(propagate_carries(registers, data.as_slice(), bits, words)?.0)
 }
 
 /// Computes `a b`, or `a^2` if `b` is `None`, modulo `2^N + 1` for some `N >= least`, and also returns N.
@@ -36,34 +36,34 @@ pub(super) fn product_modulo(
     let bits = bits(3 * (factors[0].len() + factors[1].len()));
     let words = least.div_ceil(64).max(factors[0].len()).max(factors[1].len());
     let blocks = blocks(digits(words, bits).div_ceil(2 * WIDTH));
-    if blocks >= blocks_of(factors, bits) {
+    if blocks >= blocks_for_product(factors, bits) {
         return None;
     }
     // The convolution is negacyclic, so it yields the product modulo `2^length + 1`.
     let length = 2 * WIDTH * blocks * bits as usize;
-    let data = convolved(registers, (a, b), bits, blocks);
-    let (number, over) = carried(registers, data.as_slice(), bits, length / 64)?;
-    Some((number - over, length))
+    let data = convolve(registers, (a, b), bits, blocks);
+    let (number, overflow) = propagate_carries(registers, data.as_slice(), bits, length / 64)?;
+    Some((number - overflow, length))
 }
 
 /// Returns the coefficients of the product, scaled by the number of blocks.
-fn convolved(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, blocks: usize) -> Buffer {
-    let tree = Tree::of(blocks);
+fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, blocks: usize) -> Buffer {
+    let tree = FftPlan::for_blocks(blocks);
     if let Some(parts) = tree.parts(blocks) {
         let mut data = Buffer::new(blocks);
         let length = blocks / parts.len();
         let mut other = b.map(|_| Buffer::new(length));
         for (part, (factors, tree)) in data.blocks().chunks_exact_mut(length).zip(parts) {
-            let transform = |words: &[u64], to: &mut [Block]| {
+            let transform = |words: &[u64], to: &mut [FftBlock]| {
                 spread_sum(registers, (words, bits), factors, to);
-                tree.split(registers, to);
+                tree.forward(registers, to);
             };
             transform(a, part);
             if let (Some(b), Some(other)) = (b, &mut other) {
                 transform(b, other.blocks());
             }
             tree.multiply(registers, part, other.as_ref().map(Buffer::as_slice));
-            tree.join(registers, part);
+            tree.inverse(registers, part);
         }
         drop(other);
         tree.join_parts(registers, data.blocks());
@@ -72,7 +72,7 @@ fn convolved(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, 
     let transformed = |words: &[u64]| {
         let mut buffer = Buffer::new(blocks);
         spread(registers, words, bits, buffer.blocks());
-        tree.split(registers, buffer.blocks());
+        tree.forward(registers, buffer.blocks());
         buffer
     };
     let (mut data, other) = match b {
@@ -85,7 +85,7 @@ fn convolved(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, 
     };
     tree.multiply(registers, data.blocks(), other.as_ref().map(Buffer::as_slice));
     drop(other);
-    tree.join(registers, data.blocks());
+    tree.inverse(registers, data.blocks());
     data
 }
 
@@ -95,26 +95,26 @@ fn convolved(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, 
 pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     let words = factors.map(|factor| common.len() + factor.len());
     let bits = bits(3 * words[0].max(words[1]));
-    let needed = factors.map(|factor| blocks_of([common, factor], bits));
+    let needed = factors.map(|factor| blocks_for_product([common, factor], bits));
     if needed[0] != needed[1] || needed[0] >= IN_PARTS_BLOCKS {
         return None;
     }
-    let (blocks, tree) = (needed[0], Tree::of(needed[0]));
+    let (blocks, tree) = (needed[0], FftPlan::for_blocks(needed[0]));
     let transformed = |words: &[u64]| {
         let mut buffer = Buffer::new(blocks);
         spread(registers, words, bits, buffer.blocks());
-        tree.split(registers, buffer.blocks());
+        tree.forward(registers, buffer.blocks());
         buffer
     };
     let common = transformed(common);
     let product = |factor: &[u64], words: usize| {
         let mut data = transformed(factor);
         tree.multiply(registers, data.blocks(), Some(common.as_slice()));
-        tree.join(registers, data.blocks());
-        carried(registers, data.as_slice(), bits, words)
+        tree.inverse(registers, data.blocks());
+        propagate_carries(registers, data.as_slice(), bits, words)
     };
     // Large products each use all threads, and would need too much memory together.
-    let (first, second) = if (PARALLEL_BLOCKS..ALONE_BLOCKS).contains(&blocks) {
+    let (first, second) = if (PARALLEL_BLOCKS..SEQUENTIAL_BLOCKS).contains(&blocks) {
         join(|| product(factors[0], words[0]), || product(factors[1], words[1]))
     } else {
         (product(factors[0], words[0]), product(factors[1], words[1]))
@@ -123,7 +123,7 @@ pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2
 }
 
 /// The transform size, in blocks, for the product of two integers.
-fn blocks_of(factors: [&[u64]; 2], bits: u32) -> usize {
+fn blocks_for_product(factors: [&[u64]; 2], bits: u32) -> usize {
     blocks(factors.map(|factor| digits(factor.len(), bits)).iter().sum::<usize>().div_ceil(2 * WIDTH))
 }
 

@@ -14,15 +14,15 @@ use rayon::join;
 use rug::Integer;
 
 use super::{
-    block::{Block, Factor, Part, WIDTH},
-    lanes::{Lanes, Registers, Task},
+    block::{ComplexVector, FftBlock, Twiddle, WIDTH},
+    lanes::{Lanes, Registers, SimdRoutine},
 };
 
 /// Adding and then subtracting this rounds a value below `2^51` to the nearest integer.
 const ROUNDING: f64 = 6_755_399_441_055_744.0;
 /// The number of segments in which carries propagate in parallel. The number of blocks is always a multiple
 /// of half this value.
-const STRETCHES: usize = 16;
+const SEGMENTS: usize = 16;
 /// Numbers with fewer blocks are processed on one thread.
 const PARALLEL_BLOCKS: usize = 4_096;
 
@@ -54,16 +54,16 @@ pub(super) fn digits(words: usize, bits: u32) -> usize {
 }
 
 /// Fills the blocks with the digits of an integer.
-pub(super) fn spread(registers: Registers, words: &[u64], bits: u32, blocks: &mut [Block]) {
+pub(super) fn spread(registers: Registers, words: &[u64], bits: u32, blocks: &mut [FftBlock]) {
     with_bits!(registers.short(), bits, Spread { words, blocks });
 }
 
 struct Spread<'d, const BITS: u32> {
     words: &'d [u64],
-    blocks: &'d mut [Block],
+    blocks: &'d mut [FftBlock],
 }
 
-impl<const BITS: u32> Task for Spread<'_, BITS> {
+impl<const BITS: u32> SimdRoutine for Spread<'_, BITS> {
     type Output = ();
 
     #[inline(always)]
@@ -72,10 +72,10 @@ impl<const BITS: u32> Task for Spread<'_, BITS> {
         let (_, bytes, _) = unsafe { self.words.align_to::<u8>() };
         let (count, step) = (self.blocks.len(), BITS as usize);
         // Use index loops here and below, because iterator chains are not always inlined.
-        for place in 0..count {
-            let re = group_of::<BITS>(bytes, place * step);
-            let im = group_of::<BITS>(bytes, (count + place) * step);
-            self.blocks[place] = Block { re, im };
+        for index in 0..count {
+            let re = group_of::<BITS>(bytes, index * step);
+            let im = group_of::<BITS>(bytes, (count + index) * step);
+            self.blocks[index] = FftBlock { re, im };
         }
     }
 }
@@ -85,8 +85,8 @@ impl<const BITS: u32> Task for Spread<'_, BITS> {
 pub(super) fn spread_sum(
     registers: Registers,
     (words, bits): (&[u64], u32),
-    factors: &[Factor],
-    blocks: &mut [Block],
+    factors: &[Twiddle],
+    blocks: &mut [FftBlock],
 ) {
     let length = blocks.len();
     fill(registers, (words, bits), (factors, length), 0, blocks);
@@ -96,9 +96,9 @@ pub(super) fn spread_sum(
 fn fill(
     registers: Registers,
     (words, bits): (&[u64], u32),
-    (factors, length): (&[Factor], usize),
+    (factors, length): (&[Twiddle], usize),
     first: usize,
-    blocks: &mut [Block],
+    blocks: &mut [FftBlock],
 ) {
     if blocks.len() < PARALLEL_BLOCKS {
         return with_bits!(registers, bits, SpreadSum { words, factors, length, first, blocks });
@@ -113,13 +113,13 @@ fn fill(
 
 struct SpreadSum<'d, const BITS: u32> {
     words: &'d [u64],
-    factors: &'d [Factor],
+    factors: &'d [Twiddle],
     length: usize,
     first: usize,
-    blocks: &'d mut [Block],
+    blocks: &'d mut [FftBlock],
 }
 
-impl<const BITS: u32> Task for SpreadSum<'_, BITS> {
+impl<const BITS: u32> SimdRoutine for SpreadSum<'_, BITS> {
     type Output = ();
 
     #[inline(always)]
@@ -128,24 +128,24 @@ impl<const BITS: u32> Task for SpreadSum<'_, BITS> {
         // SAFETY: any `u64` can be read as bytes.
         let (_, bytes, _) = unsafe { words.align_to::<u8>() };
         let (step, above) = (BITS as usize, factors.len() * length);
-        for (place, block) in blocks.iter_mut().enumerate() {
-            let mut sums = [Part::<L>::all([0.0, 0.0]); 2];
-            let mut stretch = 0;
-            while stretch < factors.len() {
-                let at = stretch * length + first + place;
+        for (index, block) in blocks.iter_mut().enumerate() {
+            let mut sums = [ComplexVector::<L>::all([0.0, 0.0]); 2];
+            let mut segment = 0;
+            while segment < factors.len() {
+                let at = segment * length + first + index;
                 let re = group_of::<BITS>(bytes, at * step);
                 let im = group_of::<BITS>(bytes, (above + at) * step);
-                let (digits, factor) = (Block { re, im }, Part::all(factors[stretch]));
+                let (digits, factor) = (FftBlock { re, im }, ComplexVector::all(factors[segment]));
                 let mut part = 0;
                 while part < WIDTH / L::COUNT {
-                    sums[part] = sums[part].plus_times(Part::of(&digits, part * L::COUNT), factor);
+                    sums[part] = sums[part].plus_times(ComplexVector::load(&digits, part * L::COUNT), factor);
                     part += 1;
                 }
-                stretch += 1;
+                segment += 1;
             }
             let mut part = 0;
             while part < WIDTH / L::COUNT {
-                sums[part].put(block, part * L::COUNT);
+                sums[part].store(block, part * L::COUNT);
                 part += 1;
             }
         }
@@ -175,19 +175,19 @@ fn group_of<const BITS: u32>(bytes: &[u8], from: usize) -> [f64; WIDTH] {
 #[inline(always)]
 fn digits_of<const BITS: u32>(window: &[u8; 32]) -> [f64; WIDTH] {
     let mut digits = [0; WIDTH];
-    let mut place = 0;
-    while place < WIDTH {
-        let first = place * BITS as usize + 7;
+    let mut index = 0;
+    while index < WIDTH {
+        let first = index * BITS as usize + 7;
         let at = first / 8;
         let bits = i32::from_le_bytes([window[at], window[at + 1], window[at + 2], window[at + 3]]);
-        digits[place] = ((bits << (31 - BITS as usize - first % 8) >> (31 - BITS)) + 1) >> 1;
-        place += 1;
+        digits[index] = ((bits << (31 - BITS as usize - first % 8) >> (31 - BITS)) + 1) >> 1;
+        index += 1;
     }
     let mut numbers = [0.0; WIDTH];
-    place = 0;
-    while place < WIDTH {
-        numbers[place] = f64::from(digits[place]);
-        place += 1;
+    index = 0;
+    while index < WIDTH {
+        numbers[index] = f64::from(digits[index]);
+        index += 1;
     }
     numbers
 }
@@ -195,45 +195,45 @@ fn digits_of<const BITS: u32>(window: &[u8; 32]) -> [f64; WIDTH] {
 /// Rounds the coefficients, which are scaled by the number of blocks, and propagates carries. Returns an
 /// integer of at most `words` limbs and the carry out of the last digit, or `None` if a coefficient may have
 /// rounded to the wrong integer.
-pub(super) fn carried(
+pub(super) fn propagate_carries(
     registers: Registers,
-    data: &[Block],
+    data: &[FftBlock],
     bits: u32,
     words: usize,
 ) -> Option<(Integer, i64)> {
-    let stretch_bytes = 2 * data.len() / STRETCHES * bits as usize;
-    written(words, (stretch_bytes * STRETCHES).div_ceil(8), |all| {
+    let segment_bytes = 2 * data.len() / SEGMENTS * bits as usize;
+    build_integer(words, (segment_bytes * SEGMENTS).div_ceil(8), |all| {
         // SAFETY: any `u64` can be accessed as bytes, and every bit pattern is a valid `u64`.
         let (_, bytes, _) = unsafe { all.align_to_mut::<u8>() };
-        let bytes = &mut bytes[..stretch_bytes * STRETCHES];
-        let carries = stretches(registers, (data, bits), 0, bytes)?;
+        let bytes = &mut bytes[..segment_bytes * SEGMENTS];
+        let carries = carry_segments(registers, (data, bits), 0, bytes)?;
         // Each segment started without a carry in, so add the carry out of the segment below.
         let over = (1..).zip(carries);
-        Some(over.map(|(stretch, carry)| add(&mut bytes[stretch * stretch_bytes..], carry)).sum())
+        Some(over.map(|(segment, carry)| add_carry(&mut bytes[segment * segment_bytes..], carry)).sum())
     })
 }
 
-/// Builds an integer in place, without a copy. `write` fills at least `room` zeroed limbs, of which the first
+/// Builds an integer in place, without a copy. `write` fills at least `capacity` zeroed limbs, of which the first
 /// `words` are retained.
-fn written<T>(
+fn build_integer<T>(
     words: usize,
-    room: usize,
+    capacity: usize,
     write: impl FnOnce(&mut [u64]) -> Option<T>,
 ) -> Option<(Integer, T)> {
-    let room = room.max(words);
-    let mut number = Integer::from(1) << (64 * room - 1);
-    // SAFETY: the integer has `room` initialized limbs, and `mpz_limbs_finish` normalizes it before any other
+    let capacity = capacity.max(words);
+    let mut number = Integer::from(1) << (64 * capacity - 1);
+    // SAFETY: the integer has `capacity` initialized limbs, and `mpz_limbs_finish` normalizes it before any other
     // access.
-    let told = unsafe {
-        let first = gmp::mpz_limbs_modify(number.as_raw_mut(), room.try_into().ok()?);
-        let all = slice::from_raw_parts_mut(first, room);
-        all[room - 1] = 0;
-        let told = write(all);
+    let output = unsafe {
+        let first = gmp::mpz_limbs_modify(number.as_raw_mut(), capacity.try_into().ok()?);
+        let all = slice::from_raw_parts_mut(first, capacity);
+        all[capacity - 1] = 0;
+        let output = write(all);
         gmp::mpz_limbs_finish(number.as_raw_mut(), words.try_into().ok()?);
-        told
+        output
     };
     number.shrink_to_fit();
-    Some((number, told?))
+    Some((number, output?))
 }
 
 /// Adds a signed carry to a little-endian number, and returns the carry out.
@@ -241,7 +241,7 @@ fn written<T>(
     clippy::cast_possible_truncation,
     reason = "carries are integers below 2^40, and each byte takes the low eight bits"
 )]
-fn add(bytes: &mut [u8], carry: f64) -> i64 {
+fn add_carry(bytes: &mut [u8], carry: f64) -> i64 {
     let mut carry = carry as i64;
     for byte in bytes {
         if carry == 0 {
@@ -255,19 +255,19 @@ fn add(bytes: &mut [u8], carry: f64) -> i64 {
 }
 
 /// Writes the bytes of the segments from `first` on, and returns the carry out of each segment.
-fn stretches(
+fn carry_segments(
     registers: Registers,
-    (data, bits): (&[Block], u32),
+    (data, bits): (&[FftBlock], u32),
     first: usize,
     bytes: &mut [u8],
-) -> Option<[f64; STRETCHES]> {
+) -> Option<[f64; SEGMENTS]> {
     let is_all = bytes.len() == 2 * data.len() * bits as usize;
     if is_all && data.len() >= PARALLEL_BLOCKS {
         let (low, high) = bytes.split_at_mut(bytes.len() / 2);
-        let half = STRETCHES / 2;
+        let half = SEGMENTS / 2;
         let (low, high) = join(
-            || stretches(registers, (data, bits), 0, low),
-            || stretches(registers, (data, bits), half, high),
+            || carry_segments(registers, (data, bits), 0, low),
+            || carry_segments(registers, (data, bits), half, high),
         );
         let (mut all, high) = (low?, high?);
         all[half..].copy_from_slice(&high[half..]);
@@ -277,13 +277,13 @@ fn stretches(
 }
 
 struct Carry<'d, const BITS: u32> {
-    data: &'d [Block],
+    data: &'d [FftBlock],
     first: usize,
     bytes: &'d mut [u8],
 }
 
-impl<const BITS: u32> Task for Carry<'_, BITS> {
-    type Output = Option<[f64; STRETCHES]>;
+impl<const BITS: u32> SimdRoutine for Carry<'_, BITS> {
+    type Output = Option<[f64; SEGMENTS]>;
 
     /// Each lane processes one segment. A digit is the running sum minus the base times the rounded quotient
     /// of the sum by the base. Half the base is subtracted before and added afterwards, so that digits are
@@ -291,26 +291,26 @@ impl<const BITS: u32> Task for Carry<'_, BITS> {
     #[inline(always)]
     fn call<L: Lanes>(self) -> Self::Output {
         let Self { data, first, bytes } = self;
-        let length = 2 * data.len() / STRETCHES;
-        let stretch_bytes = length * BITS as usize;
+        let length = 2 * data.len() / SEGMENTS;
+        let segment_bytes = length * BITS as usize;
         let base = f64::from(1_u32 << BITS);
         let (rounding, scale) = (L::all(ROUNDING), L::all(1.0 / f64::from(u32::try_from(data.len()).ok()?)));
         let (radix, part, down) = (L::all(base), L::all(1.0 / base), L::all(0.5 - base / 2.0));
         let mut error = L::all(0.0);
-        let mut carries = [0.0; STRETCHES];
-        let last = first + bytes.len() / stretch_bytes;
+        let mut carries = [0.0; SEGMENTS];
+        let last = first + bytes.len() / segment_bytes;
         for group in (first..last).step_by(L::COUNT) {
             let (mut carry, mut word, mut filled) = (L::all(0.0), L::all(0.0), 0);
-            let mut at = (group - first) * stretch_bytes;
-            for place in 0..length {
+            let mut at = (group - first) * segment_bytes;
+            for index in 0..length {
                 let mut from = 0;
                 while from < WIDTH {
                     let mut rows = [L::all(0.0); WIDTH];
                     let mut row = 0;
                     while row < L::COUNT {
-                        let stretch = group + row;
-                        let block = &data[stretch % (STRETCHES / 2) * length + place];
-                        let values = if stretch < STRETCHES / 2 { &block.re } else { &block.im };
+                        let segment = group + row;
+                        let block = &data[segment % (SEGMENTS / 2) * length + index];
+                        let values = if segment < SEGMENTS / 2 { &block.re } else { &block.im };
                         rows[row] = L::load(&values[from..]);
                         row += 1;
                     }
@@ -335,14 +335,14 @@ impl<const BITS: u32> Task for Carry<'_, BITS> {
                             (word, filled) = (sum, filled + 2 * BITS);
                             continue;
                         }
-                        put(sum, bytes, (at, stretch_bytes), 8);
+                        put(sum, bytes, (at, segment_bytes), 8);
                         (word, filled) = (two.bits(64 - filled), filled + 2 * BITS - 64);
                         at += 8;
                     }
                     from += L::COUNT;
                 }
             }
-            put(word, bytes, (at, stretch_bytes), filled as usize / 8);
+            put(word, bytes, (at, segment_bytes), filled as usize / 8);
             carry.store(&mut carries[group..]);
         }
         let mut errors = [0.0_f64; WIDTH];
@@ -354,12 +354,12 @@ impl<const BITS: u32> Task for Carry<'_, BITS> {
 
 /// Writes the first `count` bytes of each lane to that lane's segment.
 #[inline(always)]
-fn put<L: Lanes>(word: L, bytes: &mut [u8], (at, stretch_bytes): (usize, usize), count: usize) {
+fn put<L: Lanes>(word: L, bytes: &mut [u8], (at, segment_bytes): (usize, usize), count: usize) {
     let mut lanes = [0.0; WIDTH];
     word.store(&mut lanes);
     let mut lane = 0;
     while lane < L::COUNT {
-        let at = at + lane * stretch_bytes;
+        let at = at + lane * segment_bytes;
         let word = lanes[lane].to_bits().to_le_bytes();
         if count == 8 {
             bytes[at..at + 8].copy_from_slice(&word);

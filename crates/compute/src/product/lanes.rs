@@ -39,7 +39,7 @@ pub(super) trait Lanes: Copy {
 }
 
 /// A routine that is generic over the vector width.
-pub(super) trait Task {
+pub(super) trait SimdRoutine {
     type Output;
 
     fn call<L: Lanes>(self) -> Self::Output;
@@ -70,8 +70,8 @@ impl Registers {
     /// 64-bit ARM CPU has.
     #[cfg(not(target_arch = "x86_64"))]
     pub(super) fn found() -> impl Iterator<Item = Self> {
-        let is_there = cfg!(all(target_arch = "aarch64", target_endian = "little"));
-        is_there.then_some(Self::Plain).into_iter()
+        let is_supported = cfg!(all(target_arch = "aarch64", target_endian = "little"));
+        is_supported.then_some(Self::Plain).into_iter()
     }
 
     /// The instruction set for routines that gain nothing from wider vectors.
@@ -84,16 +84,16 @@ impl Registers {
     }
 
     /// Runs a routine with this instruction set.
-    pub(super) fn run<T: Task>(self, task: T) -> T::Output {
+    pub(super) fn run<T: SimdRoutine>(self, routine: T) -> T::Output {
         match self {
             #[cfg(any(test, not(target_arch = "x86_64")))]
-            Self::Plain => task.call::<[f64; 4]>(),
+            Self::Plain => routine.call::<[f64; 4]>(),
             // SAFETY: `found` yields only instruction sets that the CPU supports.
             #[cfg(target_arch = "x86_64")]
-            Self::Avx2 => unsafe { x86::by_fours(task) },
+            Self::Avx2 => unsafe { x86::run_avx2(routine) },
             // SAFETY: `found` yields only instruction sets that the CPU supports.
             #[cfg(target_arch = "x86_64")]
-            Self::Avx512 => unsafe { x86::by_eights(task) },
+            Self::Avx512 => unsafe { x86::run_avx512(routine) },
         }
     }
 }

@@ -9,14 +9,14 @@
 //!
 //! If the rounding error approaches 1/2, which takes specially chosen digits, GMP multiplies instead. The
 //! results need not be trusted: long computations check every product and quotient modulo a prime
-//! (`constants/long.rs`), and recompute a wrong one with GMP.
+//! (`constants/checked_int.rs`), and recompute a wrong one with GMP.
 
 mod block;
 mod buffer;
 mod convolution;
 mod digits;
-mod elsewhere;
 mod lanes;
+mod offload;
 mod quotient;
 mod tree;
 
@@ -24,29 +24,29 @@ use rug::{Integer, integer::Order};
 
 use crate::control::Control;
 
-pub(crate) use self::quotient::quotient_and_rest;
+pub(crate) use self::quotient::div_rem;
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is not measured; it
 /// is set where the FFT should be ahead.
 const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
 /// The same threshold for squaring.
-const ROOT_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 200 } else { 500 };
+const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 200 } else { 500 };
 
 /// Selects the multiplication backend.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Way<'c> {
+pub(crate) enum MulBackend<'c> {
     /// The fastest backend available to the computation.
     Fast(&'c Control),
     /// GMP only, for the retry after a wrong result.
-    Sure,
+    Gmp,
 }
 
 /// Generates a pseudorandom test operand of `words` limbs with `SplitMix` (Steele, Lea and Flood). Operands
 /// derived from each other may have correlated digits, which makes a product slower.
 #[must_use]
 pub fn sample(words: usize, seed: u64) -> Vec<u64> {
-    let mixed = |place: u64| {
-        let word = seed.wrapping_add(place).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let mixed = |index: u64| {
+        let word = seed.wrapping_add(index).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         word ^ (word >> 31)
@@ -55,16 +55,16 @@ pub fn sample(words: usize, seed: u64) -> Vec<u64> {
 }
 
 /// Multiplies with the fastest CPU backend.
-pub fn on_processor(a: &[u64], b: &[u64]) -> Integer {
+pub fn multiply_on_cpu(a: &[u64], b: &[u64]) -> Integer {
     let [a, b] = [a, b].map(|words| Integer::from_digits(words, Order::Lsf));
-    product(&a, &b, Way::Fast(&Control::default()))
+    product(&a, &b, MulBackend::Fast(&Control::default()))
 }
 
-pub(crate) fn product(a: &Integer, b: &Integer, way: Way<'_>) -> Integer {
+pub(crate) fn product(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> Integer {
     let (words, others) = (a.as_limbs(), b.as_limbs());
-    match way {
-        Way::Fast(control) if words.len().min(others.len()) >= FACTOR_WORDS_MIN => {
-            match multiplied(control, words, Some(others)) {
+    match backend {
+        MulBackend::Fast(control) if words.len().min(others.len()) >= FACTOR_WORDS_MIN => {
+            match try_fast_product(control, words, Some(others)) {
                 Some(magnitude) if (*a < 0) == (*b < 0) => magnitude,
                 Some(magnitude) => -magnitude,
                 None => Integer::from(a * b),
@@ -81,15 +81,17 @@ pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 
     if words.len().min(others[0].len()).min(others[1].len()) < FACTOR_WORDS_MIN {
         return None;
     }
-    let found = elsewhere::products(control, words, others).or_else(|| both_by_transforms(words, others))?;
+    let found = offload::products(control, words, others).or_else(|| fft_products(words, others))?;
     let mut signs = factors.iter().map(|factor| (**factor < 0) != (*common < 0));
     Some(found.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
 }
 
-pub(crate) fn square(a: &Integer, way: Way<'_>) -> Integer {
+pub(crate) fn square(a: &Integer, backend: MulBackend<'_>) -> Integer {
     let words = a.as_limbs();
-    let magnitude = match way {
-        Way::Fast(control) if words.len() >= ROOT_WORDS_MIN => multiplied(control, words, None),
+    let magnitude = match backend {
+        MulBackend::Fast(control) if words.len() >= SQUARE_WORDS_MIN => {
+            try_fast_product(control, words, None)
+        }
         _ => None,
     };
     magnitude.unwrap_or_else(|| Integer::from(a.square_ref()))
@@ -97,24 +99,24 @@ pub(crate) fn square(a: &Integer, way: Way<'_>) -> Integer {
 
 /// Computes `a b`, or `a^2` if `b` is `None`, on the offload device or by FFT. Returns `None` if GMP should
 /// be used.
-fn multiplied(control: &Control, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
-    elsewhere::product(control, a, b).or_else(|| by_transforms(a, b))
+fn try_fast_product(control: &Control, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
+    offload::product(control, a, b).or_else(|| fft_product(a, b))
 }
 
 /// Computes `a b - known`, or `a^2 - known` if `b` is `None`. The result must have at most `bits` bits, which
 /// permits a shorter, wraparound transform.
-pub(crate) fn product_less(
+pub(crate) fn product_minus(
     (a, b): (&Integer, Option<&Integer>),
     known: &Integer,
     bits: u64,
-    way: Way<'_>,
+    backend: MulBackend<'_>,
 ) -> Integer {
-    let found = match way {
-        Way::Fast(control) if control.multiplier().is_none() => modulo(a, b, bits + 2),
+    let found = match backend {
+        MulBackend::Fast(control) if control.multiplier().is_none() => wraparound_product(a, b, bits + 2),
         _ => None,
     };
     let Some((product, length)) = found else {
-        return b.map_or_else(|| square(a, way), |b| product(a, b, way)) - known;
+        return b.map_or_else(|| square(a, backend), |b| product(a, b, backend)) - known;
     };
     let is_negative = b.is_some_and(|b| (*a < 0) != (*b < 0));
     let mut difference = if is_negative { -product } else { product } - known;
@@ -122,18 +124,18 @@ pub(crate) fn product_less(
     // that length, so two reductions suffice. A difference longer than `bits` comes out wrong and fails its
     // residue check.
     for _ in 0..2 {
-        let turns = (Integer::from(&difference >> (length - 1)) + 1_u32) >> 1_u32;
-        difference -= Integer::from(&turns << length);
-        difference -= turns;
+        let multiples = (Integer::from(&difference >> (length - 1)) + 1_u32) >> 1_u32;
+        difference -= Integer::from(&multiples << length);
+        difference -= multiples;
     }
     difference
 }
 
 /// Multiplies the magnitudes modulo `2^N + 1` for some `N >= bits`, and returns the product and N. Squares
 /// `a` if `b` is `None`.
-fn modulo(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(Integer, usize)> {
+fn wraparound_product(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(Integer, usize)> {
     let (words, others) = (a.as_limbs(), b.map(Integer::as_limbs));
-    if words.len().min(others.unwrap_or(words).len()) < ROOT_WORDS_MIN {
+    if words.len().min(others.unwrap_or(words).len()) < SQUARE_WORDS_MIN {
         return None;
     }
     convolution::product_modulo(lanes::Registers::found().next()?, (words, others), bits.try_into().ok()?)
@@ -151,12 +153,12 @@ fn is_available() -> bool {
 }
 
 /// Computes `a b`, or `a^2` if `b` is `None`.
-fn by_transforms(a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
+fn fft_product(a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     convolution::product(lanes::Registers::found().next()?, a, b)
 }
 
 /// Computes the products of `common` with both `factors`.
-fn both_by_transforms(common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
+fn fft_products(common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     convolution::products(lanes::Registers::found().next()?, common, factors)
 }
 
@@ -180,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_coefficients_are_told_at_every_shape() {
+    fn all_ones_operands_are_correct_at_every_transform_size() {
         // Sizes around every supported block count, with both odd and even powers of two.
         for count in [
             800, 1_024, 1_280, 1_400, 2_048, 2_560, 3_072, 3_584, 4_096, 5_120, 6_144, 7_168, 8_192, 40_960,
@@ -190,12 +192,12 @@ mod tests {
                 let a = (Integer::from(1) << (64 * (count / 2 + off))) - 1_u32;
                 let b = (Integer::from(1) << (64 * (count - count / 2))) - 1_u32;
                 assert_eq!(
-                    product(&a, &b, Way::Fast(&Control::default())),
+                    product(&a, &b, MulBackend::Fast(&Control::default())),
                     Integer::from(&a * &b),
                     "{count} and {off}"
                 );
                 assert_eq!(
-                    square(&a, Way::Fast(&Control::default())),
+                    square(&a, MulBackend::Fast(&Control::default())),
                     Integer::from(a.square_ref()),
                     "{count} and {off}"
                 );
@@ -204,30 +206,35 @@ mod tests {
     }
 
     #[test]
-    fn factors_too_long_for_transforms_are_multiplied_all_the_same() {
+    fn very_long_factors_are_multiplied_correctly() {
         let a: Integer = (Integer::from(1) << (64 << 20)) - 1_u32;
         let b: Integer = (Integer::from(1) << (65 << 20)) + 1_u32;
         let expected = (a.clone() << (65 << 20)) + &a;
-        assert_eq!(product(&a, &b, Way::Fast(&Control::default())), expected);
+        assert_eq!(product(&a, &b, MulBackend::Fast(&Control::default())), expected);
     }
 
     #[test]
-    fn what_is_lacking_of_a_product_is_found_whatever_its_sign() {
-        let way = Way::Fast(&Control::default());
+    fn product_minus_is_correct_for_either_sign() {
+        let backend = MulBackend::Fast(&Control::default());
         for (words, others) in [(200, 200), (1_000, 700), (4_097, 8_000), (50_001, 50_001)] {
             let numbers = [sample(words, 1 << 40), sample(others, 1 << 41)];
             let [a, b] = numbers.map(|words| Integer::from_digits(&words, Order::Lsf));
             let bits = 64 * others as u64 + 5;
             let most = (Integer::from(1) << (64 * others + 5)) - 1_u32;
-            for lacking in [Integer::new(), Integer::from(1), Integer::from(-1), -most.clone(), most] {
+            for expected_difference in
+                [Integer::new(), Integer::from(1), Integer::from(-1), -most.clone(), most]
+            {
                 for a in [a.clone(), -a.clone()] {
-                    let known = Integer::from(&a * &b) - &lacking;
+                    let known = Integer::from(&a * &b) - &expected_difference;
                     assert!(
-                        product_less((&a, Some(&b)), &known, bits, way) == lacking,
+                        product_minus((&a, Some(&b)), &known, bits, backend) == expected_difference,
                         "{words} and {others} words"
                     );
-                    let known = Integer::from(a.square_ref()) - &lacking;
-                    assert!(product_less((&a, None), &known, bits, way) == lacking, "{words} words squared");
+                    let known = Integer::from(a.square_ref()) - &expected_difference;
+                    assert!(
+                        product_minus((&a, None), &known, bits, backend) == expected_difference,
+                        "{words} words squared"
+                    );
                 }
             }
         }
@@ -235,17 +242,17 @@ mod tests {
 
     /// The difference is half the modulus, where both representatives are about equally close to zero.
     #[test]
-    fn a_difference_that_is_longer_than_was_said_comes_to_an_end() {
+    fn product_minus_terminates_on_an_oversized_difference() {
         let [a, b] = [1 << 40, 1 << 41].map(|seed| Integer::from_digits(&sample(1_000, seed), Order::Lsf));
-        let Some((_, length)) = modulo(&a, Some(&b), 64_000) else { return };
+        let Some((_, length)) = wraparound_product(&a, Some(&b), 64_000) else { return };
         let half = Integer::from(1) << (length - 1);
         let known = Integer::from(&a * &b) - &half;
-        let found = product_less((&a, Some(&b)), &known, 63_998, Way::Fast(&Control::default()));
+        let found = product_minus((&a, Some(&b)), &known, 63_998, MulBackend::Fast(&Control::default()));
         assert!(found == half || found == -(half + 1_u32));
     }
 
     #[test]
-    fn short_registers_give_what_long_ones_give() {
+    fn all_vector_widths_match_gmp() {
         for registers in lanes::Registers::found().chain([lanes::Registers::Plain]) {
             for words in [150, 333, 1_000, 4_097, 20_000, 70_001] {
                 let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
@@ -265,8 +272,8 @@ mod tests {
         fn products_and_squares_are_those_of_gmp(
             (a, b) in (250_usize..6_000, 250_usize..9_000).prop_flat_map(|(a, b)| (number(a), number(b))),
         ) {
-            prop_assert_eq!(product(&a, &b, Way::Fast(&Control::default())), Integer::from(&a * &b));
-            prop_assert_eq!(square(&a, Way::Fast(&Control::default())), Integer::from(a.square_ref()));
+            prop_assert_eq!(product(&a, &b, MulBackend::Fast(&Control::default())), Integer::from(&a * &b));
+            prop_assert_eq!(square(&a, MulBackend::Fast(&Control::default())), Integer::from(a.square_ref()));
         }
     }
 }

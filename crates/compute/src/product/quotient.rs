@@ -6,7 +6,7 @@
 
 use rug::Integer;
 
-use super::{Way, is_available, product, product_less};
+use super::{MulBackend, is_available, product, product_minus};
 use crate::control::{Cancelled, Control};
 
 /// This method is faster than GMP once both the quotient and the divisor have this many bits.
@@ -14,19 +14,19 @@ const BITS_MIN: u64 = 300_000;
 /// GMP computes reciprocals of up to this many bits.
 const RECIPROCAL_BITS: u64 = 20_000;
 /// Guard bits of the divisor beyond the precision of its reciprocal.
-const MORE_BITS: u64 = 8;
+const GUARD_BITS: u64 = 8;
 /// The number of bits by which a partial remainder may exceed the divisor. No quotient estimate is inaccurate
 /// enough to reach this.
-const REST_BITS: u64 = 8;
+const REMAINDER_SLACK_BITS: u64 = 8;
 /// The limit on correction steps before falling back to GMP. Only a hardware fault can reach it.
-const UNITS_MAX: u32 = 8;
+const CORRECTIONS_MAX: u32 = 8;
 
 /// Returns `floor(a / b)` and the remainder, for positive b. The result is meaningless if the computation is
 /// cancelled.
-pub(crate) fn quotient_and_rest(a: &Integer, b: &Integer, way: Way<'_>) -> (Integer, Integer) {
-    let found = match way {
-        Way::Fast(control) => by_reciprocal(a, b, control),
-        Way::Sure => Ok(None),
+pub(crate) fn div_rem(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> (Integer, Integer) {
+    let found = match backend {
+        MulBackend::Fast(control) => by_reciprocal(a, b, control),
+        MulBackend::Gmp => Ok(None),
     };
     match found {
         Ok(Some(found)) => found,
@@ -56,23 +56,24 @@ fn by_reciprocal(
     let upper = quotient(a, &inverse, (divisor + low, width), control);
     control.check()?;
     let (above, below) = (Integer::from(a >> shift(low)), Integer::from(a.keep_bits_ref(narrow(low))));
-    let rest_bits = divisor + REST_BITS;
-    let above = product_less((&upper, Some(b)), &above, rest_bits, Way::Fast(control));
-    let rest = below - (above << shift(low));
+    let remainder_bits = divisor + REMAINDER_SLACK_BITS;
+    let above = product_minus((&upper, Some(b)), &above, remainder_bits, MulBackend::Fast(control));
+    let remainder = below - (above << shift(low));
     control.check()?;
-    let lower = quotient(&rest, &inverse, (divisor, width), control);
+    let lower = quotient(&remainder, &inverse, (divisor, width), control);
     control.check()?;
-    let mut rest = -product_less((&lower, Some(b)), &rest, rest_bits, Way::Fast(control));
+    let mut remainder =
+        -product_minus((&lower, Some(b)), &remainder, remainder_bits, MulBackend::Fast(control));
     let mut quotient = (upper << shift(low)) + lower;
-    for _ in 0..UNITS_MAX {
-        if rest < 0 {
-            rest += b;
+    for _ in 0..CORRECTIONS_MAX {
+        if remainder < 0 {
+            remainder += b;
             quotient -= 1_u32;
-        } else if rest >= *b {
-            rest -= b;
+        } else if remainder >= *b {
+            remainder -= b;
             quotient += 1_u32;
         } else {
-            return Ok(Some((quotient, rest)));
+            return Ok(Some((quotient, remainder)));
         }
     }
     Ok(None)
@@ -80,9 +81,9 @@ fn by_reciprocal(
 
 /// Approximates `a 2^-places` times a reciprocal with `width` fractional bits.
 fn quotient(a: &Integer, inverse: &Integer, (places, width): (u64, u64), control: &Control) -> Integer {
-    let cut = bits(a).saturating_sub(width + MORE_BITS);
+    let cut = bits(a).saturating_sub(width + GUARD_BITS);
     let top = Integer::from(a >> shift(cut));
-    product(&top, inverse, Way::Fast(control)) >> shift(width + places - cut)
+    product(&top, inverse, MulBackend::Fast(control)) >> shift(width + places - cut)
 }
 
 /// Computes `2^length / b` with `width` fractional bits, for b of `length` bits. The relative error is below
@@ -91,7 +92,7 @@ fn quotient(a: &Integer, inverse: &Integer, (places, width): (u64, u64), control
 /// A Newton step turns an error e into `e^2`, which is at most `2^(-28 - width)`. Truncation adds
 /// `2^(-7 - width)` from the divisor, `2^(-8 - width)` from the residual, and `2^-width` from the result.
 fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result<Integer, Cancelled> {
-    let top_bits = width + MORE_BITS;
+    let top_bits = width + GUARD_BITS;
     let top = if length > top_bits {
         Integer::from(b >> shift(length - top_bits))
     } else {
@@ -104,10 +105,15 @@ fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result
     let inverse = reciprocal(b, length, half, control)?;
     control.check()?;
     let one = Integer::from(1) << shift(half + top_bits);
-    let defect = -product_less((&top, Some(&inverse)), &one, top_bits + REST_BITS, Way::Fast(control));
-    let defect = defect >> shift(half);
+    let residual = -product_minus(
+        (&top, Some(&inverse)),
+        &one,
+        top_bits + REMAINDER_SLACK_BITS,
+        MulBackend::Fast(control),
+    );
+    let residual = residual >> shift(half);
     control.check()?;
-    let change = product(&defect, &inverse, Way::Fast(control)) >> shift(half + MORE_BITS);
+    let change = product(&residual, &inverse, MulBackend::Fast(control)) >> shift(half + GUARD_BITS);
     Ok((inverse << shift(width - half)) + change)
 }
 

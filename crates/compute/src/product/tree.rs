@@ -17,12 +17,12 @@ use std::{
 use rayon::join;
 
 use super::{
-    block::{Block, Factor, Part, WIDTH},
-    lanes::{Lanes, Registers, Task},
+    block::{ComplexVector, FftBlock, Twiddle, WIDTH},
+    lanes::{Lanes, Registers, SimdRoutine},
 };
 
 /// Nodes of up to this many blocks fit in the L1 cache.
-const NEAR_BLOCKS: usize = 64;
+const L1_BLOCKS: usize = 64;
 /// From this size on, the factors are transformed part by part, directly from their digits, so only the
 /// product is ever fully in memory.
 pub(super) const IN_PARTS_BLOCKS: usize = 1 << 20;
@@ -31,12 +31,12 @@ const PARALLEL_BLOCKS: usize = 2_048;
 
 /// An angle, as the fraction `part / of` of a full turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Turn {
+struct UnitAngle {
     part: u64,
     of: u64,
 }
 
-impl Turn {
+impl UnitAngle {
     /// Adds `turns` full turns and divides the angle by `by`.
     fn divided(self, turns: u64, by: u64) -> Self {
         Self { part: self.part + turns * self.of, of: self.of * by }
@@ -49,7 +49,7 @@ impl Turn {
     /// The point on the unit circle at this angle. For accuracy, it is computed from the offset to the
     /// nearest quarter turn.
     #[expect(clippy::cast_precision_loss, reason = "each integer is rounded only once")]
-    fn root(self) -> Factor {
+    fn root(self) -> Twiddle {
         let quarter = (8 * self.part + self.of) / (2 * self.of);
         let (ahead, behind) = (4 * self.part, quarter * self.of);
         let rest = ahead.abs_diff(behind) as f64 / self.of as f64;
@@ -65,101 +65,105 @@ impl Turn {
 
 /// The twiddle factors `w` (`own`) and `e` (`even`) of a node.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Roots {
-    own: Factor,
-    even: Factor,
+pub(super) struct NodeTwiddles {
+    own: Twiddle,
+    even: Twiddle,
 }
 
 /// The plan for transforms of one size.
-pub(super) enum Tree {
+pub(super) enum FftPlan {
     /// Radix-4 steps. The children of node i are `4i + 1` to `4i + 4`.
-    Fours(Arc<[Roots]>),
+    Radix4(Arc<[NodeTwiddles]>),
     /// One step of radix 2 to 5, given by its forward and inverse matrices, followed by the plans of the
     /// children.
-    Few { forward: Vec<Factor>, backward: Vec<Factor>, children: Vec<Tree> },
+    MixedRadix { forward: Vec<Twiddle>, backward: Vec<Twiddle>, children: Vec<FftPlan> },
 }
 
 /// Cached plans, by number of blocks.
-static TREES: RwLock<BTreeMap<usize, Arc<Tree>>> = RwLock::new(BTreeMap::new());
+static PLANS: RwLock<BTreeMap<usize, Arc<FftPlan>>> = RwLock::new(BTreeMap::new());
 /// Cached radix-4 twiddle tables, by the angle of the top node's v.
-static ROOTS: Mutex<BTreeMap<Turn, Arc<[Roots]>>> = Mutex::new(BTreeMap::new());
+static ROOTS: Mutex<BTreeMap<UnitAngle, Arc<[NodeTwiddles]>>> = Mutex::new(BTreeMap::new());
 
 /// Larger plans are evicted when a computation ends.
-const KEPT_BLOCKS: usize = 1 << 16;
+const CACHED_BLOCKS_MAX: usize = 1 << 16;
 
 /// Evicts large plans and twiddle tables from the caches.
 pub(super) fn release() {
-    TREES.write().unwrap_or_else(PoisonError::into_inner).retain(|blocks, _| *blocks <= KEPT_BLOCKS);
-    ROOTS.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, roots| roots.len() <= KEPT_BLOCKS / 3);
+    PLANS.write().unwrap_or_else(PoisonError::into_inner).retain(|blocks, _| *blocks <= CACHED_BLOCKS_MAX);
+    ROOTS
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .retain(|_, roots| roots.len() <= CACHED_BLOCKS_MAX / 3);
 }
 
-/// Returns the twiddle factors of at least the first `count` nodes of the subtree with angle `turn`.
-fn roots(turn: Turn, count: usize) -> Arc<[Roots]> {
+/// Returns the twiddle factors of at least the first `count` nodes of the subtree with angle `angle`.
+fn roots(angle: UnitAngle, count: usize) -> Arc<[NodeTwiddles]> {
     let mut known = ROOTS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(roots) = known.get(&turn).filter(|roots| roots.len() >= count) {
+    if let Some(roots) = known.get(&angle).filter(|roots| roots.len() >= count) {
         return Arc::clone(roots);
     }
     let mut turns = Vec::with_capacity(count + 4);
-    turns.push(turn);
+    turns.push(angle);
     for node in 0..count {
-        let turn: Turn = turns[node];
+        let angle: UnitAngle = turns[node];
         if turns.len() < count {
             // e, -e, ie and -ie.
-            turns.extend([0, 2, 1, 3].map(|turns| turn.divided(turns, 4)));
+            turns.extend([0, 2, 1, 3].map(|turns| angle.divided(turns, 4)));
         }
     }
     let roots = turns[..count].iter();
-    let roots = roots.map(|turn| Roots { own: turn.divided(0, 2).root(), even: turn.divided(0, 4).root() });
-    let roots: Arc<[Roots]> = roots.collect();
-    known.insert(turn, Arc::clone(&roots));
+    let roots =
+        roots.map(|angle| NodeTwiddles { own: angle.divided(0, 2).root(), even: angle.divided(0, 4).root() });
+    let roots: Arc<[NodeTwiddles]> = roots.collect();
+    known.insert(angle, Arc::clone(&roots));
     roots
 }
 
-impl Tree {
+impl FftPlan {
     /// Returns the plan for polynomials of `blocks` blocks modulo `x^length - i`.
-    pub(super) fn of(blocks: usize) -> Arc<Self> {
-        if let Some(tree) = TREES.read().unwrap_or_else(PoisonError::into_inner).get(&blocks) {
-            return Arc::clone(tree);
+    pub(super) fn for_blocks(blocks: usize) -> Arc<Self> {
+        if let Some(plan) = PLANS.read().unwrap_or_else(PoisonError::into_inner).get(&blocks) {
+            return Arc::clone(plan);
         }
-        let root = Turn { part: 1, of: 4 };
+        let root = UnitAngle { part: 1, of: 4 };
         let is_power = blocks.is_power_of_two();
-        let tree = if blocks >= IN_PARTS_BLOCKS && is_power {
-            Self::few(root, 4, blocks)
+        let plan = if blocks >= IN_PARTS_BLOCKS && is_power {
+            Self::mixed_radix(root, 4, blocks)
         } else {
             Self::new(root, blocks)
         };
-        let tree = Arc::new(tree);
-        TREES.write().unwrap_or_else(PoisonError::into_inner).insert(blocks, Arc::clone(&tree));
-        tree
+        let plan = Arc::new(plan);
+        PLANS.write().unwrap_or_else(PoisonError::into_inner).insert(blocks, Arc::clone(&plan));
+        plan
     }
 
-    /// Builds the plan for polynomials modulo `x^length - v`, where `turn` is the angle of v.
-    fn new(turn: Turn, blocks: usize) -> Self {
+    /// Builds the plan for polynomials modulo `x^length - v`, where `angle` is the angle of v.
+    fn new(angle: UnitAngle, blocks: usize) -> Self {
         match blocks {
-            _ if blocks.is_multiple_of(5) => Self::few(turn, 5, blocks),
-            _ if blocks.is_multiple_of(3) => Self::few(turn, 3, blocks),
-            _ if !blocks.ilog2().is_multiple_of(2) => Self::few(turn, 2, blocks),
-            _ => Self::Fours(roots(turn, (blocks - 1) / 3)),
+            _ if blocks.is_multiple_of(5) => Self::mixed_radix(angle, 5, blocks),
+            _ if blocks.is_multiple_of(3) => Self::mixed_radix(angle, 3, blocks),
+            _ if !blocks.ilog2().is_multiple_of(2) => Self::mixed_radix(angle, 2, blocks),
+            _ => Self::Radix4(roots(angle, (blocks - 1) / 3)),
         }
     }
 
-    fn few(turn: Turn, count: u64, blocks: usize) -> Self {
-        let values: Vec<Turn> = (0..count).map(|turns| turn.divided(turns, count)).collect();
+    fn mixed_radix(angle: UnitAngle, count: u64, blocks: usize) -> Self {
+        let values: Vec<UnitAngle> = (0..count).map(|turns| angle.divided(turns, count)).collect();
         let powers =
-            |value: &Turn| (0..count).map(|power| value.times(power).root()).collect::<Vec<Factor>>();
-        let rows: Vec<Vec<Factor>> = values.iter().map(powers).collect();
+            |value: &UnitAngle| (0..count).map(|power| value.times(power).root()).collect::<Vec<Twiddle>>();
+        let rows: Vec<Vec<Twiddle>> = values.iter().map(powers).collect();
         let column = |power: usize| rows.iter().map(move |row| [row[power][0], -row[power][1]]);
         let backward = (0..rows.len()).flat_map(column).collect();
         let length = blocks / rows.len();
         let children = values.iter().map(|value| Self::new(*value, length)).collect();
-        Self::Few { forward: rows.concat(), backward, children }
+        Self::MixedRadix { forward: rows.concat(), backward, children }
     }
 
     /// If the transform is large enough to run part by part, returns each part's plan and the weights of the
     /// input segments that sum to that part.
-    pub(super) fn parts(&self, blocks: usize) -> Option<impl ExactSizeIterator<Item = (&[Factor], &Self)>> {
+    pub(super) fn parts(&self, blocks: usize) -> Option<impl ExactSizeIterator<Item = (&[Twiddle], &Self)>> {
         match self {
-            Self::Few { forward, children, .. } if blocks >= IN_PARTS_BLOCKS => {
+            Self::MixedRadix { forward, children, .. } if blocks >= IN_PARTS_BLOCKS => {
                 Some(forward.chunks_exact(children.len()).zip(children))
             }
             _ => None,
@@ -168,45 +172,45 @@ impl Tree {
 
     /// Recombines the coefficients of the parts into those of the whole polynomial, scaled by the number of
     /// blocks.
-    pub(super) fn join_parts(&self, registers: Registers, data: &mut [Block]) {
-        if let Self::Few { backward, .. } = self {
+    pub(super) fn join_parts(&self, registers: Registers, data: &mut [FftBlock]) {
+        if let Self::MixedRadix { backward, .. } = self {
             mix(registers, data, backward);
         }
     }
 
     /// The forward transform, from coefficients to remainders.
-    pub(super) fn split(&self, registers: Registers, data: &mut [Block]) {
+    pub(super) fn forward(&self, registers: Registers, data: &mut [FftBlock]) {
         match self {
-            Self::Fours(roots) => split(registers, data, roots, 0),
-            Self::Few { forward, children, .. } => {
+            Self::Radix4(roots) => forward_radix4(registers, data, roots, 0),
+            Self::MixedRadix { forward, children, .. } => {
                 mix(registers, data, forward);
-                each(children, data, &|tree, data| tree.split(registers, data));
+                for_each_child(children, data, &|plan, data| plan.forward(registers, data));
             }
         }
     }
 
     /// The inverse transform, from remainders to coefficients scaled by the number of blocks.
-    pub(super) fn join(&self, registers: Registers, data: &mut [Block]) {
+    pub(super) fn inverse(&self, registers: Registers, data: &mut [FftBlock]) {
         match self {
-            Self::Fours(roots) => join_up(registers, data, roots, 0),
-            Self::Few { backward, children, .. } => {
-                each(children, data, &|tree, data| tree.join(registers, data));
+            Self::Radix4(roots) => inverse_radix4(registers, data, roots, 0),
+            Self::MixedRadix { backward, children, .. } => {
+                for_each_child(children, data, &|plan, data| plan.inverse(registers, data));
                 mix(registers, data, backward);
             }
         }
     }
 
     /// Multiplies transformed polynomials in place: `a <- a b`, or `a <- a^2` if `b` is `None`.
-    pub(super) fn multiply(&self, registers: Registers, a: &mut [Block], b: Option<&[Block]>) {
+    pub(super) fn multiply(&self, registers: Registers, a: &mut [FftBlock], b: Option<&[FftBlock]>) {
         match self {
-            Self::Fours(roots) => {
+            Self::Radix4(roots) => {
                 let fours = a.len() / 4;
                 multiply(registers, a, b, &roots[(fours - 1) / 3..][..fours]);
             }
-            Self::Few { children, .. } => {
+            Self::MixedRadix { children, .. } => {
                 let length = a.len() / children.len();
-                for (place, (tree, a)) in children.iter().zip(a.chunks_exact_mut(length)).enumerate() {
-                    tree.multiply(registers, a, b.map(|b| &b[place * length..][..length]));
+                for (index, (plan, a)) in children.iter().zip(a.chunks_exact_mut(length)).enumerate() {
+                    plan.multiply(registers, a, b.map(|b| &b[index * length..][..length]));
                 }
             }
         }
@@ -214,23 +218,27 @@ impl Tree {
 }
 
 /// Applies `act` to each child, in parallel if the data is large.
-fn each(trees: &[Tree], data: &mut [Block], act: &(impl Fn(&Tree, &mut [Block]) + Sync)) {
-    if let [tree] = trees {
-        return act(tree, data);
+fn for_each_child(
+    trees: &[FftPlan],
+    data: &mut [FftBlock],
+    act: &(impl Fn(&FftPlan, &mut [FftBlock]) + Sync),
+) {
+    if let [plan] = trees {
+        return act(plan, data);
     }
     let (left, right) = trees.split_at(trees.len() / 2);
     let is_long = data.len() >= PARALLEL_BLOCKS;
     let (low, high) = data.split_at_mut(data.len() / trees.len() * left.len());
     if is_long {
-        join(|| each(left, low, act), || each(right, high, act));
+        join(|| for_each_child(left, low, act), || for_each_child(right, high, act));
     } else {
-        each(left, low, act);
-        each(right, high, act);
+        for_each_child(left, low, act);
+        for_each_child(right, high, act);
     }
 }
 
 /// Applies `act` to the four children of a radix-4 node, in parallel if the data is large.
-fn each_quarter(data: &mut [Block], first: usize, act: &(impl Fn(&mut [Block], usize) + Sync)) {
+fn for_each_quarter(data: &mut [FftBlock], first: usize, act: &(impl Fn(&mut [FftBlock], usize) + Sync)) {
     let is_long = data.len() >= PARALLEL_BLOCKS;
     let [a, b, c, d] = quarters(data);
     if is_long {
@@ -239,14 +247,14 @@ fn each_quarter(data: &mut [Block], first: usize, act: &(impl Fn(&mut [Block], u
             || join(|| act(c, first + 2), || act(d, first + 3)),
         );
     } else {
-        for (place, quarter) in [a, b, c, d].into_iter().enumerate() {
-            act(quarter, first + place);
+        for (index, quarter) in [a, b, c, d].into_iter().enumerate() {
+            act(quarter, first + index);
         }
     }
 }
 
 #[inline(always)]
-fn quarters(data: &mut [Block]) -> [&mut [Block]; 4] {
+fn quarters(data: &mut [FftBlock]) -> [&mut [FftBlock]; 4] {
     let length = data.len() / 4;
     let (low, high) = data.split_at_mut(2 * length);
     let ((a, b), (c, d)) = (low.split_at_mut(length), high.split_at_mut(length));
@@ -254,68 +262,68 @@ fn quarters(data: &mut [Block]) -> [&mut [Block]; 4] {
 }
 
 /// Applies `act` to corresponding ranges of several slices, in parallel if the data is large.
-fn at_each_place<const COUNT: usize>(
-    parts: [&mut [Block]; COUNT],
-    act: &(impl Fn([&mut [Block]; COUNT]) + Sync),
+fn for_each_range<const COUNT: usize>(
+    parts: [&mut [FftBlock]; COUNT],
+    act: &(impl Fn([&mut [FftBlock]; COUNT]) + Sync),
 ) {
     let middle = parts.first().map_or(0, |part| part.len() / 2);
     if 2 * middle * COUNT < PARALLEL_BLOCKS {
         return act(parts);
     }
-    let (mut upper, mut place) = ([(); COUNT].map(|()| <&mut [Block]>::default()), 0);
+    let (mut upper, mut index) = ([(); COUNT].map(|()| <&mut [FftBlock]>::default()), 0);
     let lower = parts.map(|part| {
         let (low, high) = part.split_at_mut(middle);
-        upper[place] = high;
-        place += 1;
+        upper[index] = high;
+        index += 1;
         low
     });
-    join(|| at_each_place(lower, act), || at_each_place(upper, act));
+    join(|| for_each_range(lower, act), || for_each_range(upper, act));
 }
 
-fn split(registers: Registers, data: &mut [Block], roots: &[Roots], node: usize) {
-    if data.len() <= NEAR_BLOCKS {
-        return registers.run(SplitAll { data, roots, node });
+fn forward_radix4(registers: Registers, data: &mut [FftBlock], roots: &[NodeTwiddles], node: usize) {
+    if data.len() <= L1_BLOCKS {
+        return registers.run(ForwardSubtree { data, roots, node });
     }
-    at_each_place(quarters(data), &|parts| registers.run(Split { parts, roots: roots[node] }));
-    each_quarter(data, 4 * node + 1, &|data, node| split(registers, data, roots, node));
+    for_each_range(quarters(data), &|parts| registers.run(ForwardButterflies { parts, roots: roots[node] }));
+    for_each_quarter(data, 4 * node + 1, &|data, node| forward_radix4(registers, data, roots, node));
 }
 
-fn join_up(registers: Registers, data: &mut [Block], roots: &[Roots], node: usize) {
-    if data.len() <= NEAR_BLOCKS {
-        return registers.run(JoinAll { data, roots, node });
+fn inverse_radix4(registers: Registers, data: &mut [FftBlock], roots: &[NodeTwiddles], node: usize) {
+    if data.len() <= L1_BLOCKS {
+        return registers.run(InverseSubtree { data, roots, node });
     }
-    each_quarter(data, 4 * node + 1, &|data, node| join_up(registers, data, roots, node));
-    at_each_place(quarters(data), &|parts| registers.run(Join { parts, roots: roots[node] }));
+    for_each_quarter(data, 4 * node + 1, &|data, node| inverse_radix4(registers, data, roots, node));
+    for_each_range(quarters(data), &|parts| registers.run(InverseButterflies { parts, roots: roots[node] }));
 }
 
 /// The radix-4 butterflies that split a node into its children.
-struct Split<'d> {
-    parts: [&'d mut [Block]; 4],
-    roots: Roots,
+struct ForwardButterflies<'d> {
+    parts: [&'d mut [FftBlock]; 4],
+    roots: NodeTwiddles,
 }
 
-impl Task for Split<'_> {
+impl SimdRoutine for ForwardButterflies<'_> {
     type Output = ();
 
     #[inline(always)]
     fn call<L: Lanes>(self) {
-        let [own, even] = [Part::<L>::all(self.roots.own), Part::all(self.roots.even)];
-        let odd = Part::all([-self.roots.even[1], self.roots.even[0]]);
+        let [own, even] = [ComplexVector::<L>::all(self.roots.own), ComplexVector::all(self.roots.even)];
+        let odd = ComplexVector::all([-self.roots.even[1], self.roots.even[0]]);
         let [a, b, c, d] = self.parts;
         // Use an index loop, because iterator chains are not always inlined.
-        for place in 0..a.len().min(b.len()).min(c.len()).min(d.len()) {
-            let (a, b, c, d) = (&mut a[place], &mut b[place], &mut c[place], &mut d[place]);
+        for index in 0..a.len().min(b.len()).min(c.len()).min(d.len()) {
+            let (a, b, c, d) = (&mut a[index], &mut b[index], &mut c[index], &mut d[index]);
             let mut from = 0;
             while from < WIDTH {
-                let (low, lower) = (Part::of(a, from), Part::of(b, from));
-                let (high, higher) = (Part::of(c, from), Part::of(d, from));
+                let (low, lower) = (ComplexVector::load(a, from), ComplexVector::load(b, from));
+                let (high, higher) = (ComplexVector::load(c, from), ComplexVector::load(d, from));
                 let (sum, difference) = (low.plus_times(high, own), low.minus_times(high, own));
                 let (other_sum, other_difference) =
                     (lower.plus_times(higher, own), lower.minus_times(higher, own));
-                sum.plus_times(other_sum, even).put(a, from);
-                sum.minus_times(other_sum, even).put(b, from);
-                difference.plus_times(other_difference, odd).put(c, from);
-                difference.minus_times(other_difference, odd).put(d, from);
+                sum.plus_times(other_sum, even).store(a, from);
+                sum.minus_times(other_sum, even).store(b, from);
+                difference.plus_times(other_difference, odd).store(c, from);
+                difference.minus_times(other_difference, odd).store(d, from);
                 from += L::COUNT;
             }
         }
@@ -323,33 +331,34 @@ impl Task for Split<'_> {
 }
 
 /// The inverse radix-4 butterflies, which recombine four children and scale by four.
-struct Join<'d> {
-    parts: [&'d mut [Block]; 4],
-    roots: Roots,
+struct InverseButterflies<'d> {
+    parts: [&'d mut [FftBlock]; 4],
+    roots: NodeTwiddles,
 }
 
-impl Task for Join<'_> {
+impl SimdRoutine for InverseButterflies<'_> {
     type Output = ();
 
     #[inline(always)]
     fn call<L: Lanes>(self) {
-        let Roots { own, even } = self.roots;
-        let (odd, own) = (Part::<L>::all([-even[1], -even[0]]), Part::all([own[0], -own[1]]));
-        let even = Part::all([even[0], -even[1]]);
+        let NodeTwiddles { own, even } = self.roots;
+        let (odd, own) =
+            (ComplexVector::<L>::all([-even[1], -even[0]]), ComplexVector::all([own[0], -own[1]]));
+        let even = ComplexVector::all([even[0], -even[1]]);
         let [a, b, c, d] = self.parts;
         // Use an index loop, because iterator chains are not always inlined.
-        for place in 0..a.len().min(b.len()).min(c.len()).min(d.len()) {
-            let (a, b, c, d) = (&mut a[place], &mut b[place], &mut c[place], &mut d[place]);
+        for index in 0..a.len().min(b.len()).min(c.len()).min(d.len()) {
+            let (a, b, c, d) = (&mut a[index], &mut b[index], &mut c[index], &mut d[index]);
             let mut from = 0;
             while from < WIDTH {
-                let (first, second) = (Part::of(a, from), Part::of(b, from));
-                let (third, fourth) = (Part::of(c, from), Part::of(d, from));
+                let (first, second) = (ComplexVector::load(a, from), ComplexVector::load(b, from));
+                let (third, fourth) = (ComplexVector::load(c, from), ComplexVector::load(d, from));
                 let (low, lower) = (first.plus(second), first.minus(second).times(even));
                 let (high, higher) = (third.plus(fourth), third.minus(fourth).times(odd));
-                low.plus(high).put(a, from);
-                lower.plus(higher).put(b, from);
-                low.minus(high).times(own).put(c, from);
-                lower.minus(higher).times(own).put(d, from);
+                low.plus(high).store(a, from);
+                lower.plus(higher).store(b, from);
+                low.minus(high).times(own).store(c, from);
+                lower.minus(higher).times(own).store(d, from);
                 from += L::COUNT;
             }
         }
@@ -357,13 +366,13 @@ impl Task for Join<'_> {
 }
 
 /// The forward transform of a whole subtree.
-struct SplitAll<'d> {
-    data: &'d mut [Block],
-    roots: &'d [Roots],
+struct ForwardSubtree<'d> {
+    data: &'d mut [FftBlock],
+    roots: &'d [NodeTwiddles],
     node: usize,
 }
 
-impl Task for SplitAll<'_> {
+impl SimdRoutine for ForwardSubtree<'_> {
     type Output = ();
 
     #[inline(always)]
@@ -374,7 +383,7 @@ impl Task for SplitAll<'_> {
             let (mut node, mut from) = (first, 0);
             while from < self.data.len() {
                 let parts = quarters(&mut self.data[from..from + length]);
-                Split { parts, roots: self.roots[node] }.call::<L>();
+                ForwardButterflies { parts, roots: self.roots[node] }.call::<L>();
                 (node, from) = (node + 1, from + length);
             }
             (first, length) = (4 * first + 1, length / 4);
@@ -383,13 +392,13 @@ impl Task for SplitAll<'_> {
 }
 
 /// The inverse transform of a whole subtree.
-struct JoinAll<'d> {
-    data: &'d mut [Block],
-    roots: &'d [Roots],
+struct InverseSubtree<'d> {
+    data: &'d mut [FftBlock],
+    roots: &'d [NodeTwiddles],
     node: usize,
 }
 
-impl Task for JoinAll<'_> {
+impl SimdRoutine for InverseSubtree<'_> {
     type Output = ();
 
     #[inline(always)]
@@ -402,7 +411,7 @@ impl Task for JoinAll<'_> {
             let (mut node, mut from) = (first, 0);
             while from < self.data.len() {
                 let parts = quarters(&mut self.data[from..from + length]);
-                Join { parts, roots: self.roots[node] }.call::<L>();
+                InverseButterflies { parts, roots: self.roots[node] }.call::<L>();
                 (node, from) = (node + 1, from + length);
             }
             (first, length) = (first.saturating_sub(1) / 4, 4 * length);
@@ -411,12 +420,12 @@ impl Task for JoinAll<'_> {
 }
 
 /// Cuts `data` into 2 to 5 parts and multiplies the vector of parts by a square matrix.
-fn mix(registers: Registers, data: &mut [Block], matrix: &[Factor]) {
-    fn parts<const COUNT: usize>(registers: Registers, data: &mut [Block], matrix: &[Factor]) {
+fn mix(registers: Registers, data: &mut [FftBlock], matrix: &[Twiddle]) {
+    fn parts<const COUNT: usize>(registers: Registers, data: &mut [FftBlock], matrix: &[Twiddle]) {
         let (rows, _) = matrix.as_chunks::<COUNT>();
         let mut parts = data.chunks_exact_mut(data.len() / COUNT);
         let parts = [(); COUNT].map(|()| parts.next().unwrap_or_default());
-        at_each_place(parts, &|parts| registers.run(Mix { parts, rows }));
+        for_each_range(parts, &|parts| registers.run(Mix { parts, rows }));
     }
     match matrix.len() {
         4 => parts::<2>(registers, data, matrix),
@@ -427,36 +436,36 @@ fn mix(registers: Registers, data: &mut [Block], matrix: &[Factor]) {
 }
 
 struct Mix<'d, const COUNT: usize> {
-    parts: [&'d mut [Block]; COUNT],
-    rows: &'d [[Factor; COUNT]],
+    parts: [&'d mut [FftBlock]; COUNT],
+    rows: &'d [[Twiddle; COUNT]],
 }
 
-impl<const COUNT: usize> Task for Mix<'_, COUNT> {
+impl<const COUNT: usize> SimdRoutine for Mix<'_, COUNT> {
     type Output = ();
 
     #[inline(always)]
     fn call<L: Lanes>(self) {
         let Self { parts, rows } = self;
-        for place in 0..parts[0].len() {
+        for index in 0..parts[0].len() {
             let mut from = 0;
             while from < WIDTH {
-                let mut values = [Part::<L>::all([0.0, 0.0]); COUNT];
+                let mut values = [ComplexVector::<L>::all([0.0, 0.0]); COUNT];
                 // The compiler unrolls loops with constant bounds, but not iterator chains.
                 let mut other = 0;
                 while other < COUNT {
-                    values[other] = Part::of(&parts[other][place], from);
+                    values[other] = ComplexVector::load(&parts[other][index], from);
                     other += 1;
                 }
                 let mut row = 0;
                 while row < COUNT {
                     let factors = &rows[row];
-                    let mut sum = values[0].times(Part::all(factors[0]));
+                    let mut sum = values[0].times(ComplexVector::all(factors[0]));
                     other = 1;
                     while other < COUNT {
-                        sum = sum.plus_times(values[other], Part::all(factors[other]));
+                        sum = sum.plus_times(values[other], ComplexVector::all(factors[other]));
                         other += 1;
                     }
-                    sum.put(&mut parts[row][place], from);
+                    sum.store(&mut parts[row][index], from);
                     row += 1;
                 }
                 from += L::COUNT;
@@ -465,7 +474,7 @@ impl<const COUNT: usize> Task for Mix<'_, COUNT> {
     }
 }
 
-fn multiply(registers: Registers, a: &mut [Block], b: Option<&[Block]>, roots: &[Roots]) {
+fn multiply(registers: Registers, a: &mut [FftBlock], b: Option<&[FftBlock]>, roots: &[NodeTwiddles]) {
     if a.len() < PARALLEL_BLOCKS {
         return registers.run(Multiply { a, b, roots });
     }
@@ -480,24 +489,24 @@ fn multiply(registers: Registers, a: &mut [Block], b: Option<&[Block]>, roots: &
 
 /// Multiplies leaf blocks in groups of four, whose moduli come from their parent's twiddle factors.
 struct Multiply<'d> {
-    a: &'d mut [Block],
-    b: Option<&'d [Block]>,
-    roots: &'d [Roots],
+    a: &'d mut [FftBlock],
+    b: Option<&'d [FftBlock]>,
+    roots: &'d [NodeTwiddles],
 }
 
-impl Task for Multiply<'_> {
+impl SimdRoutine for Multiply<'_> {
     type Output = ();
 
     #[inline(always)]
     fn call<L: Lanes>(self) {
-        for (place, roots) in self.roots.iter().enumerate() {
+        for (index, roots) in self.roots.iter().enumerate() {
             let [re, im] = roots.even;
             let values = [[re, im], [-re, -im], [-im, re], [im, -re]];
             for (other, value) in values.iter().enumerate() {
-                let at = 4 * place + other;
+                let at = 4 * index + other;
                 let own = self.a[at];
                 let b = if let Some(b) = self.b { &b[at] } else { &own };
-                remainder::<L>(&own, b, *value, &mut self.a[at]);
+                multiply_blocks::<L>(&own, b, *value, &mut self.a[at]);
             }
         }
     }
@@ -505,27 +514,27 @@ impl Task for Multiply<'_> {
 
 /// Computes `to <- a b` modulo `x^8 - value`, as the sum of `a_j x^j b` over the coefficients of a.
 #[inline(always)]
-fn remainder<L: Lanes>(a: &Block, b: &Block, value: Factor, to: &mut Block) {
-    let zero = Part::<L>::all([0.0, 0.0]);
-    let value = Part::all(value);
+fn multiply_blocks<L: Lanes>(a: &FftBlock, b: &FftBlock, value: Twiddle, to: &mut FftBlock) {
+    let zero = ComplexVector::<L>::all([0.0, 0.0]);
+    let value = ComplexVector::all(value);
     let parts = WIDTH / L::COUNT;
     // The lower half of `wide` holds b times `value`, which are the coefficients that wrap around.
     let mut wide = [zero; 4];
     for part in 0..parts {
-        wide[parts + part] = Part::of(b, part * L::COUNT);
+        wide[parts + part] = ComplexVector::load(b, part * L::COUNT);
         wide[part] = wide[parts + part].times(value);
     }
     for part in 0..parts {
-        let mut sum = wide[parts + part].times(Part::all([a.re[0], a.im[0]]));
+        let mut sum = wide[parts + part].times(ComplexVector::all([a.re[0], a.im[0]]));
         // Unrolled, so that every index is a compile-time constant.
         macro_rules! add {
             ($($up:literal)*) => { $({
                 let (at, from) = ((WIDTH - $up) / L::COUNT + part, (WIDTH - $up) % L::COUNT);
                 let above = if from == 0 { wide[at] } else { wide[at + 1] };
-                sum = sum.plus_times(wide[at].across(above, from), Part::all([a.re[$up], a.im[$up]]));
+                sum = sum.plus_times(wide[at].across(above, from), ComplexVector::all([a.re[$up], a.im[$up]]));
             })* };
         }
         add!(1 2 3 4 5 6 7);
-        sum.put(to, part * L::COUNT);
+        sum.store(to, part * L::COUNT);
     }
 }

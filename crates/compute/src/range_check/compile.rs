@@ -1,15 +1,15 @@
 //! Compiles the body of a range to a kernel program, in one pass over its formulas.
 
-use expression::{BinaryOperator, Comparison, Expression, Function, Step};
+use expression::{BinaryOperator, Comparison, Expression, Function, PostfixStep};
 
-use super::program::{ConstantDivisor, Instruction, Operation, Program, STACK_MAX, Source};
-use crate::expression::circuit::{Circuit, Instruction as Gate, Question};
+use super::program::{ConstantDivisor, OperandSource, RangeInstruction, RangeOp, RangeProgram, STACK_MAX};
+use crate::expression::circuit::{Atom, Circuit, CircuitOp as Gate};
 
 /// The largest constant exponent for which `x^e % m` with a constant m is fused into a modular power. The
 /// general evaluator never refuses such a power of a 256-bit number for its size, so the answers match.
 const FUSED_EXPONENT_MAX: i128 = 64;
 
-impl Program {
+impl RangeProgram {
     /// Returns `None` if the kernel does not support the body ([`Expression::has_kernel`]).
     pub fn compile(expression: &Expression) -> Option<Self> {
         if !expression.has_kernel() {
@@ -21,31 +21,37 @@ impl Program {
         for gate in circuit.instructions() {
             starts.push(program.instructions.len());
             match *gate {
-                Gate::Ask { question: Question::Compare { operator, left, right }, .. } => {
+                Gate::Evaluate { atom: Atom::Compare { operator, left, right }, .. } => {
                     program.term(expression.term(left), false)?;
-                    program.instructions.push(Instruction::Side);
+                    program.instructions.push(RangeInstruction::Side);
                     program.term(expression.term(right), true)?;
                     let accepted = accepted(operator);
-                    program.instructions.extend([Instruction::Side, Instruction::Compare { accepted }]);
+                    program
+                        .instructions
+                        .extend([RangeInstruction::Side, RangeInstruction::Compare { accepted }]);
                 }
-                Gate::Ask { question: Question::IsPrime(term), .. } => {
+                Gate::Evaluate { atom: Atom::IsPrime(term), .. } => {
                     program.term(expression.term(term), false)?;
-                    program.instructions.extend([Instruction::Side, Instruction::IsPrime]);
+                    program.instructions.extend([RangeInstruction::Side, RangeInstruction::IsPrime]);
                 }
-                Gate::Not { .. } => program.instructions.push(Instruction::Not),
-                Gate::And => program.instructions.push(Instruction::And),
-                Gate::Or => program.instructions.push(Instruction::Or),
+                Gate::Not { .. } => program.instructions.push(RangeInstruction::Not),
+                Gate::And => program.instructions.push(RangeInstruction::And),
+                Gate::Or => program.instructions.push(RangeInstruction::Or),
                 // These targets index the circuit's instructions. They are translated to program indices
                 // below.
                 Gate::SkipIfFalse { target } => {
-                    program.instructions.push(Instruction::SkipIfFalse { target });
+                    program.instructions.push(RangeInstruction::SkipIfFalse { target });
                 }
-                Gate::SkipIfTrue { target } => program.instructions.push(Instruction::SkipIfTrue { target }),
+                Gate::SkipIfTrue { target } => {
+                    program.instructions.push(RangeInstruction::SkipIfTrue { target })
+                }
             }
         }
         starts.push(program.instructions.len());
         for instruction in &mut program.instructions {
-            if let Instruction::SkipIfFalse { target } | Instruction::SkipIfTrue { target } = instruction {
+            if let RangeInstruction::SkipIfFalse { target } | RangeInstruction::SkipIfTrue { target } =
+                instruction
+            {
                 *target = *starts.get(*target)?;
             }
         }
@@ -54,24 +60,24 @@ impl Program {
 
     /// Appends instructions that leave the term's value in the accumulator. `is_held` means that the
     /// accumulator's current value must be saved on the stack.
-    fn term(&mut self, steps: &[Step], mut is_held: bool) -> Option<()> {
+    fn term(&mut self, steps: &[PostfixStep], mut is_held: bool) -> Option<()> {
         for step in steps {
             match step {
-                Step::Integer(value) => self.load_constant(i128::from(*value), is_held),
-                Step::Number(number) => self.load_constant(number.to_integer()?, is_held),
-                Step::Variable => self.instructions.push(Instruction::Binary {
-                    operation: Operation::Load,
-                    source: Source::Variable,
+                PostfixStep::Integer(value) => self.load_constant(i128::from(*value), is_held),
+                PostfixStep::Number(number) => self.load_constant(number.to_integer()?, is_held),
+                PostfixStep::Variable => self.instructions.push(RangeInstruction::Binary {
+                    operation: RangeOp::Load,
+                    source: OperandSource::Variable,
                     keep: is_held,
                 }),
-                Step::Negate => self.instructions.push(Instruction::Negate),
-                Step::Binary(operator) => self.binary(operation(*operator)),
-                Step::Call(Function::Gcd) => self.binary(Operation::Gcd),
-                Step::Call(Function::Abs) => self.instructions.push(Instruction::Absolute),
+                PostfixStep::Negate => self.instructions.push(RangeInstruction::Negate),
+                PostfixStep::Binary(operator) => self.binary(operation(*operator)),
+                PostfixStep::Call(Function::Gcd) => self.binary(RangeOp::Gcd),
+                PostfixStep::Call(Function::Abs) => self.instructions.push(RangeInstruction::Absolute),
                 // No-ops, because every value is an integer.
-                Step::Call(Function::Floor | Function::Ceil) => {}
-                Step::Call(Function::PowMod) => self.instructions.push(Instruction::PowerModulo),
-                Step::Call(_) | Step::Constant(_) => return None,
+                PostfixStep::Call(Function::Floor | Function::Ceil) => {}
+                PostfixStep::Call(Function::PowMod) => self.instructions.push(RangeInstruction::PowerModulo),
+                PostfixStep::Call(_) | PostfixStep::Constant(_) => return None,
             }
             is_held = true;
         }
@@ -79,49 +85,49 @@ impl Program {
     }
 
     fn load_constant(&mut self, value: i128, keep: bool) {
-        let source = Source::Constant(self.constants.len());
+        let source = OperandSource::Constant(self.constants.len());
         self.constants.push(value);
-        self.instructions.push(Instruction::Binary { operation: Operation::Load, source, keep });
+        self.instructions.push(RangeInstruction::Binary { operation: RangeOp::Load, source, keep });
     }
 
     /// Appends a binary operation. If the previous instruction loaded the right operand, the two are fused.
-    fn binary(&mut self, operation: Operation) {
-        let Some(Instruction::Binary { operation: Operation::Load, source, keep: true }) =
+    fn binary(&mut self, operation: RangeOp) {
+        let Some(RangeInstruction::Binary { operation: RangeOp::Load, source, keep: true }) =
             self.instructions.last().copied()
         else {
-            let source = Source::Stack;
-            self.instructions.push(Instruction::Binary { operation, source, keep: false });
+            let source = OperandSource::Stack;
+            self.instructions.push(RangeInstruction::Binary { operation, source, keep: false });
             return;
         };
         self.instructions.pop();
         let constant = match source {
-            Source::Constant(index) => self.constants.get(index).copied(),
-            Source::Stack | Source::Variable => None,
+            OperandSource::Constant(index) => self.constants.get(index).copied(),
+            OperandSource::Stack | OperandSource::Variable => None,
         };
-        let divides = matches!(operation, Operation::Divide | Operation::FloorDivide | Operation::Modulo);
+        let divides = matches!(operation, RangeOp::Divide | RangeOp::FloorDivide | RangeOp::Modulo);
         let divisor = constant.and_then(|value| i64::try_from(value).ok()).filter(|value| *value > 0);
         let Some(value) = divisor.filter(|_| divides) else {
-            self.instructions.push(Instruction::Binary { operation, source, keep: false });
+            self.instructions.push(RangeInstruction::Binary { operation, source, keep: false });
             return;
         };
         // The divisor is the most recently added constant.
         self.constants.pop();
         let divisor = self.divisors.len();
-        let exponent = if operation == Operation::Modulo { self.take_fused_exponent() } else { None };
+        let exponent = if operation == RangeOp::Modulo { self.take_fused_exponent() } else { None };
         self.divisors
             .push(ConstantDivisor { value: value.unsigned_abs(), exponent: exponent.unwrap_or_default() });
         self.instructions.push(match exponent {
-            Some(_) => Instruction::PowerModuloBy { divisor },
-            None => Instruction::DivideBy { operation, divisor },
+            Some(_) => RangeInstruction::PowerModuloBy { divisor },
+            None => RangeInstruction::DivideBy { operation, divisor },
         });
     }
 
     /// Removes the last instruction if it is a power with a small constant exponent, and returns the
     /// exponent.
     fn take_fused_exponent(&mut self) -> Option<u32> {
-        let Some(Instruction::Binary {
-            operation: Operation::Power,
-            source: Source::Constant(index),
+        let Some(RangeInstruction::Binary {
+            operation: RangeOp::Power,
+            source: OperandSource::Constant(index),
             keep: false,
         }) = self.instructions.last()
         else {
@@ -138,30 +144,31 @@ impl Program {
 
     /// Returns the maximum stack depth, or `None` if the program would pop an empty stack.
     fn stack_used(&self) -> Option<usize> {
-        let (mut height, mut most) = (0_usize, 0);
+        let (mut height, mut max_height) = (0_usize, 0);
         for instruction in &self.instructions {
-            let (put, taken) = match instruction {
-                Instruction::Binary { source: Source::Stack, .. } | Instruction::Compare { .. } => (0, 1),
-                Instruction::Binary { keep, .. } => (usize::from(*keep), 0),
-                Instruction::PowerModulo => (0, 2),
+            let (pushed, popped) = match instruction {
+                RangeInstruction::Binary { source: OperandSource::Stack, .. }
+                | RangeInstruction::Compare { .. } => (0, 1),
+                RangeInstruction::Binary { keep, .. } => (usize::from(*keep), 0),
+                RangeInstruction::PowerModulo => (0, 2),
                 _ => (0, 0),
             };
-            height = (height + put).checked_sub(taken)?;
-            most = most.max(height);
+            height = (height + pushed).checked_sub(popped)?;
+            max_height = max_height.max(height);
         }
-        Some(most)
+        Some(max_height)
     }
 }
 
-fn operation(operator: BinaryOperator) -> Operation {
+fn operation(operator: BinaryOperator) -> RangeOp {
     match operator {
-        BinaryOperator::Add => Operation::Add,
-        BinaryOperator::Subtract => Operation::Subtract,
-        BinaryOperator::Multiply => Operation::Multiply,
-        BinaryOperator::Divide => Operation::Divide,
-        BinaryOperator::FloorDivide => Operation::FloorDivide,
-        BinaryOperator::Modulo => Operation::Modulo,
-        BinaryOperator::Power => Operation::Power,
+        BinaryOperator::Add => RangeOp::Add,
+        BinaryOperator::Subtract => RangeOp::Subtract,
+        BinaryOperator::Multiply => RangeOp::Multiply,
+        BinaryOperator::Divide => RangeOp::Divide,
+        BinaryOperator::FloorDivide => RangeOp::FloorDivide,
+        BinaryOperator::Modulo => RangeOp::Modulo,
+        BinaryOperator::Power => RangeOp::Power,
     }
 }
 

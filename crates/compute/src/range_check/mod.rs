@@ -1,7 +1,7 @@
 //! Compiles the body of a range to a small program on fixed-width integers for the GPU, and provides the CPU
 //! reference of the kernel that runs it.
 //!
-//! [`Program::compile`] turns the body of `for n in A..=B: BODY` into instructions for an accumulator and a
+//! [`RangeProgram::compile`] turns the body of `for n in A..=B: BODY` into instructions for an accumulator and a
 //! stack. Whether the kernel supports a body is a pure function of the expression
 //! ([`Expression::has_kernel`](expression::Expression::has_kernel)), so the planner, the dispatcher and the
 //! worker agree.
@@ -29,6 +29,6 @@ mod program;
 mod twin;
 mod wide;
 
-pub use program::{LISTED_MAX, Program, halves, reciprocal};
+pub use program::{LISTED_MAX, RangeProgram, halves, reciprocal};
 pub use twin::range_check;
-pub use wide::{Wide, Width, shift_left, shift_right};
+pub use wide::{Int256, Width, shift_left, shift_right};

@@ -4,7 +4,7 @@
 //! the right operand is in the accumulator and the left one is popped from the stack. A body such as
 //! `n^5 % 30 == n % 30` therefore uses the stack only to hold the left side of its comparison.
 
-use super::wide::{Wide, Width};
+use super::wide::{Int256, Width};
 
 /// The capacity of the kernel's stack.
 pub(super) const STACK_MAX: usize = 8;
@@ -17,7 +17,7 @@ fn magnitude_bits(value: i128) -> u64 {
 
 /// A binary operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Operation {
+pub(super) enum RangeOp {
     /// Yields the right operand.
     Load,
     Add,
@@ -32,7 +32,7 @@ pub(super) enum Operation {
 
 /// The location of the right operand.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum OperandSource {
     /// The right operand is in the accumulator, and the left one is popped from the stack.
     Stack,
     /// An index into the program's constants.
@@ -41,16 +41,16 @@ pub(super) enum Source {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Instruction {
+pub(super) enum RangeInstruction {
     /// If `keep` is set, the accumulator is first pushed onto the stack.
     Binary {
-        operation: Operation,
-        source: Source,
+        operation: RangeOp,
+        source: OperandSource,
         keep: bool,
     },
     /// Divides by a constant divisor. `operation` is `Divide`, `FloorDivide` or `Modulo`.
     DivideBy {
-        operation: Operation,
+        operation: RangeOp,
         divisor: usize,
     },
     /// Raises the accumulator to the divisor's `exponent`, modulo its `value`.
@@ -85,14 +85,14 @@ pub(super) enum Instruction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ConstantDivisor {
     pub(super) value: u64,
-    /// Used only by [`Instruction::PowerModuloBy`].
+    /// Used only by [`RangeInstruction::PowerModuloBy`].
     pub(super) exponent: u32,
 }
 
 /// The compiled body of a range.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Program {
-    pub(super) instructions: Vec<Instruction>,
+pub struct RangeProgram {
+    pub(super) instructions: Vec<RangeInstruction>,
     pub(super) constants: Vec<i128>,
     pub(super) divisors: Vec<ConstantDivisor>,
 }
@@ -100,20 +100,17 @@ pub struct Program {
 /// The bit length assumed for a value that has no known bound.
 const UNBOUNDED_BITS: u64 = 1 << 32;
 
-impl Program {
+impl RangeProgram {
     /// Returns whether the program needs more than sums, products, powers and division by constants. The
     /// kernel is smaller without the other operations.
     pub fn uses_number_theory(&self) -> bool {
         self.instructions.iter().any(|instruction| {
             matches!(
                 instruction,
-                Instruction::PowerModulo
-                    | Instruction::IsPrime
-                    | Instruction::Binary {
-                        operation: Operation::Divide
-                            | Operation::FloorDivide
-                            | Operation::Modulo
-                            | Operation::Gcd,
+                RangeInstruction::PowerModulo
+                    | RangeInstruction::IsPrime
+                    | RangeInstruction::Binary {
+                        operation: RangeOp::Divide | RangeOp::FloorDivide | RangeOp::Modulo | RangeOp::Gcd,
                         ..
                     }
             )
@@ -137,50 +134,50 @@ impl Program {
     /// Returns an upper bound on the bit length of every value's magnitude, for a variable of at most
     /// `variable_bits` bits.
     fn magnitude_bits(&self, variable_bits: u64) -> u64 {
-        let mut most = variable_bits;
+        let mut max_bits = variable_bits;
         let (mut accumulator, mut stack) = (0, Vec::new());
         for instruction in &self.instructions {
             accumulator = match *instruction {
-                Instruction::Binary { operation, source, keep } => {
+                RangeInstruction::Binary { operation, source, keep } => {
                     if keep {
                         stack.push(accumulator);
                     }
                     let (left, right) = match source {
-                        Source::Stack => (stack.pop().unwrap_or(UNBOUNDED_BITS), accumulator),
-                        Source::Constant(index) => (accumulator, self.constant_bits(index)),
-                        Source::Variable => (accumulator, variable_bits),
+                        OperandSource::Stack => (stack.pop().unwrap_or(UNBOUNDED_BITS), accumulator),
+                        OperandSource::Constant(index) => (accumulator, self.constant_bits(index)),
+                        OperandSource::Variable => (accumulator, variable_bits),
                     };
                     match operation {
-                        Operation::Load | Operation::Modulo => right,
-                        Operation::Add | Operation::Subtract => left.max(right) + 1,
-                        Operation::Multiply => left + right,
+                        RangeOp::Load | RangeOp::Modulo => right,
+                        RangeOp::Add | RangeOp::Subtract => left.max(right) + 1,
+                        RangeOp::Multiply => left + right,
                         // Rounding down can increase the magnitude by one.
-                        Operation::Divide | Operation::FloorDivide => left + 1,
-                        Operation::Gcd => left.max(right),
+                        RangeOp::Divide | RangeOp::FloorDivide => left + 1,
+                        RangeOp::Gcd => left.max(right),
                         // A zero exponent gives 1, which takes one bit.
-                        Operation::Power => left.saturating_mul(self.largest(source)).max(1),
+                        RangeOp::Power => left.saturating_mul(self.exponent_bound(source)).max(1),
                     }
                 }
-                Instruction::DivideBy { operation: Operation::Modulo, divisor }
-                | Instruction::PowerModuloBy { divisor } => {
+                RangeInstruction::DivideBy { operation: RangeOp::Modulo, divisor }
+                | RangeInstruction::PowerModuloBy { divisor } => {
                     let value = self.divisors.get(divisor).map_or(u64::MAX, |divisor| divisor.value);
                     u64::from(u64::BITS - value.leading_zeros())
                 }
-                Instruction::DivideBy { .. } => accumulator + 1,
-                Instruction::PowerModulo => {
+                RangeInstruction::DivideBy { .. } => accumulator + 1,
+                RangeInstruction::PowerModulo => {
                     stack.truncate(stack.len().saturating_sub(2));
                     accumulator
                 }
-                Instruction::Compare { .. } => {
+                RangeInstruction::Compare { .. } => {
                     stack.pop();
                     accumulator
                 }
                 _ => accumulator,
             }
             .min(UNBOUNDED_BITS);
-            most = most.max(accumulator);
+            max_bits = max_bits.max(accumulator);
         }
-        most
+        max_bits
     }
 
     fn constant_bits(&self, index: usize) -> u64 {
@@ -188,13 +185,13 @@ impl Program {
     }
 
     /// Returns an upper bound on an exponent.
-    fn largest(&self, source: Source) -> u64 {
+    fn exponent_bound(&self, source: OperandSource) -> u64 {
         match source {
-            Source::Constant(index) => {
+            OperandSource::Constant(index) => {
                 let value = self.constants.get(index).copied().unwrap_or(i128::MAX);
                 u64::try_from(value).unwrap_or(UNBOUNDED_BITS)
             }
-            Source::Stack | Source::Variable => UNBOUNDED_BITS,
+            OperandSource::Stack | OperandSource::Variable => UNBOUNDED_BITS,
         }
     }
 
@@ -209,7 +206,7 @@ impl Program {
             words.extend(self.encoded(instruction));
         }
         for constant in &self.constants {
-            words.extend(Wide::from(*constant).0.into_iter().flat_map(halves));
+            words.extend(Int256::from(*constant).0.into_iter().flat_map(halves));
         }
         for divisor in &self.divisors {
             let shift = divisor.value.leading_zeros();
@@ -222,37 +219,39 @@ impl Program {
     }
 
     /// The opcodes must match the constants in `range_check.wgsl`.
-    fn encoded(&self, instruction: &Instruction) -> [u32; 2] {
-        let place = |index: usize| u32::try_from(index).unwrap_or(u32::MAX);
-        let divisor = |index: usize| place(self.constants.len() + index);
+    fn encoded(&self, instruction: &RangeInstruction) -> [u32; 2] {
+        let to_u32 = |index: usize| u32::try_from(index).unwrap_or(u32::MAX);
+        let divisor = |index: usize| to_u32(self.constants.len() + index);
         match *instruction {
-            Instruction::Binary { operation, source, keep } => {
+            RangeInstruction::Binary { operation, source, keep } => {
                 let (source, argument) = match source {
-                    Source::Stack => (0, 0),
-                    Source::Constant(index) => (1, place(index)),
-                    Source::Variable => (2, 0),
+                    OperandSource::Stack => (0, 0),
+                    OperandSource::Constant(index) => (1, to_u32(index)),
+                    OperandSource::Variable => (2, 0),
                 };
-                [operation.number() | source << 8 | u32::from(keep) << 16, argument]
+                [operation.opcode() | source << 8 | u32::from(keep) << 16, argument]
             }
-            Instruction::DivideBy { operation, divisor: index } => [operation.number() + 5, divisor(index)],
-            Instruction::PowerModuloBy { divisor: index } => [12, divisor(index)],
-            Instruction::PowerModulo => [13, 0],
-            Instruction::Negate => [14, 0],
-            Instruction::Absolute => [15, 0],
-            Instruction::Side => [16, 0],
-            Instruction::Compare { accepted } => [17, accepted],
-            Instruction::IsPrime => [18, 0],
-            Instruction::Not => [19, 0],
-            Instruction::And => [20, 0],
-            Instruction::Or => [21, 0],
-            Instruction::SkipIfFalse { target } => [22, place(target)],
-            Instruction::SkipIfTrue { target } => [23, place(target)],
+            RangeInstruction::DivideBy { operation, divisor: index } => {
+                [operation.opcode() + 5, divisor(index)]
+            }
+            RangeInstruction::PowerModuloBy { divisor: index } => [12, divisor(index)],
+            RangeInstruction::PowerModulo => [13, 0],
+            RangeInstruction::Negate => [14, 0],
+            RangeInstruction::Absolute => [15, 0],
+            RangeInstruction::Side => [16, 0],
+            RangeInstruction::Compare { accepted } => [17, accepted],
+            RangeInstruction::IsPrime => [18, 0],
+            RangeInstruction::Not => [19, 0],
+            RangeInstruction::And => [20, 0],
+            RangeInstruction::Or => [21, 0],
+            RangeInstruction::SkipIfFalse { target } => [22, to_u32(target)],
+            RangeInstruction::SkipIfTrue { target } => [23, to_u32(target)],
         }
     }
 }
 
-impl Operation {
-    fn number(self) -> u32 {
+impl RangeOp {
+    fn opcode(self) -> u32 {
         match self {
             Self::Load => 0,
             Self::Add => 1,

@@ -2,18 +2,18 @@
 //! ("twin") of the `range_check` kernel.
 
 use super::{
-    program::{Instruction, Operation, Program, STACK_MAX, Source},
-    wide::{Wide, Width},
+    program::{OperandSource, RangeInstruction, RangeOp, RangeProgram, STACK_MAX},
+    wide::{Int256, Width},
 };
 use crate::{expression::MixedEvidence, residues::is_prime as is_prime_u64};
 
 /// The largest modulus of `powmod`.
 const MODULUS_MAX: u64 = u64::MAX >> 1;
 
-struct Machine {
+struct RangeInterpreter {
     width: Width,
-    accumulator: Wide,
-    stack: [Wide; STACK_MAX],
+    accumulator: Int256,
+    stack: [Int256; STACK_MAX],
     top: usize,
     /// A stack of booleans, with the top in bit 0.
     truths: u32,
@@ -22,81 +22,88 @@ struct Machine {
 
 /// Returns whether the body holds at `variable`, and the value's contribution to the range's sum. Returns
 /// `None` if the value is deferred to the general evaluator. `width` must be at least
-/// [`Program::least_width`] for the value.
-pub fn range_check(program: &Program, width: Width, variable: i128) -> Option<(bool, u128)> {
-    let mut machine = Machine {
+/// [`RangeProgram::least_width`] for the value.
+pub fn range_check(program: &RangeProgram, width: Width, variable: i128) -> Option<(bool, u128)> {
+    let mut interpreter = RangeInterpreter {
         width,
-        accumulator: Wide::ZERO,
-        stack: [Wide::ZERO; STACK_MAX],
+        accumulator: Int256::ZERO,
+        stack: [Int256::ZERO; STACK_MAX],
         top: 0,
         truths: 0,
         evidence: MixedEvidence::new(variable),
     };
-    let wide_variable = Wide::from(variable);
+    let wide_variable = Int256::from(variable);
     let mut next = 0;
     while let Some(instruction) = program.instructions.get(next) {
         next += 1;
         match *instruction {
-            Instruction::SkipIfFalse { target } if machine.truths & 1 == 0 => next = target,
-            Instruction::SkipIfTrue { target } if machine.truths & 1 == 1 => next = target,
-            Instruction::SkipIfFalse { .. } | Instruction::SkipIfTrue { .. } => {}
-            other => machine.step(program, other, wide_variable)?,
+            RangeInstruction::SkipIfFalse { target } if interpreter.truths & 1 == 0 => next = target,
+            RangeInstruction::SkipIfTrue { target } if interpreter.truths & 1 == 1 => next = target,
+            RangeInstruction::SkipIfFalse { .. } | RangeInstruction::SkipIfTrue { .. } => {}
+            other => interpreter.step(program, other, wide_variable)?,
         }
     }
-    Some((machine.truths & 1 == 1, machine.evidence.term()))
+    Some((interpreter.truths & 1 == 1, interpreter.evidence.term()))
 }
 
-impl Machine {
-    fn step(&mut self, program: &Program, instruction: Instruction, variable: Wide) -> Option<()> {
+impl RangeInterpreter {
+    fn step(
+        &mut self,
+        program: &RangeProgram,
+        instruction: RangeInstruction,
+        variable: Int256,
+    ) -> Option<()> {
         match instruction {
-            Instruction::Binary { operation, source, keep } => {
+            RangeInstruction::Binary { operation, source, keep } => {
                 if keep {
                     self.push()?;
                 }
                 let (left, right) = match source {
-                    Source::Stack => (self.pop()?, self.accumulator),
-                    Source::Constant(index) => (self.accumulator, Wide::from(*program.constants.get(index)?)),
-                    Source::Variable => (self.accumulator, variable),
+                    OperandSource::Stack => (self.pop()?, self.accumulator),
+                    OperandSource::Constant(index) => {
+                        (self.accumulator, Int256::from(*program.constants.get(index)?))
+                    }
+                    OperandSource::Variable => (self.accumulator, variable),
                 };
                 self.set(binary(operation, left, right)?)?;
             }
-            Instruction::DivideBy { operation, divisor } => {
+            RangeInstruction::DivideBy { operation, divisor } => {
                 let divisor = program.divisors.get(divisor)?.value;
                 self.set(divided(operation, self.accumulator, divisor, false)?)?;
             }
-            Instruction::PowerModuloBy { divisor } => {
+            RangeInstruction::PowerModuloBy { divisor } => {
                 let divisor = program.divisors.get(divisor)?;
                 let exponent = u64::from(divisor.exponent);
                 self.set(power_modulo(self.accumulator, exponent, divisor.value)?)?;
             }
-            Instruction::PowerModulo => {
+            RangeInstruction::PowerModulo => {
                 let exponent = self.pop()?.to_word()?;
                 let base = self.pop()?;
                 let modulus = self.accumulator.to_word().filter(|modulus| *modulus <= MODULUS_MAX)?;
                 self.set(power_modulo(base, exponent, modulus)?)?;
             }
-            Instruction::Negate => self.set(Wide::ZERO.subtract(self.accumulator)?)?,
-            Instruction::Absolute => self.set(Wide::signed(self.accumulator.magnitude(), false)?)?,
-            Instruction::Side => self.evidence.integer(self.accumulator.low_bits().cast_signed()),
-            Instruction::Compare { accepted } => {
+            RangeInstruction::Negate => self.set(Int256::ZERO.subtract(self.accumulator)?)?,
+            RangeInstruction::Absolute => self.set(Int256::signed(self.accumulator.magnitude(), false)?)?,
+            RangeInstruction::Side => self.evidence.integer(self.accumulator.low_bits().cast_signed()),
+            RangeInstruction::Compare { accepted } => {
                 let order = self.pop()?.order(self.accumulator);
                 self.push_truth(accepted >> (order as i8 + 1) & 1 == 1);
             }
-            Instruction::IsPrime => {
+            RangeInstruction::IsPrime => {
                 let is_below = self.accumulator.is_negative();
                 let is_prime = !is_below && is_prime_u64(self.accumulator.to_word()?);
                 self.evidence.prime(is_prime);
                 self.push_truth(is_prime);
             }
-            Instruction::Not => self.truths ^= 1,
-            Instruction::And => self.truths = self.truths >> 1 & (self.truths | !1),
-            Instruction::Or => self.truths = self.truths >> 1 | self.truths & 1,
-            Instruction::SkipIfFalse { .. } | Instruction::SkipIfTrue { .. } => {}
+            RangeInstruction::Not => self.truths ^= 1,
+            RangeInstruction::And => self.truths = self.truths >> 1 & (self.truths | !1),
+            RangeInstruction::Or => self.truths = self.truths >> 1 | self.truths & 1,
+            RangeInstruction::SkipIfFalse { .. } | RangeInstruction::SkipIfTrue { .. } => {}
         }
         Some(())
     }
 
-    fn set(&mut self, value: Wide) -> Option<()> {
+    fn set(&mut self, value: Int256) -> Option<()> {
         self.accumulator = value;
         value.fits(self.width).then_some(())
     }
@@ -107,7 +114,7 @@ impl Machine {
         Some(())
     }
 
-    fn pop(&mut self) -> Option<Wide> {
+    fn pop(&mut self) -> Option<Int256> {
         self.top = self.top.checked_sub(1)?;
         self.stack.get(self.top).copied()
     }
@@ -117,32 +124,32 @@ impl Machine {
     }
 }
 
-fn binary(operation: Operation, left: Wide, right: Wide) -> Option<Wide> {
+fn binary(operation: RangeOp, left: Int256, right: Int256) -> Option<Int256> {
     match operation {
-        Operation::Load => Some(right),
-        Operation::Add => left.plus(right),
-        Operation::Subtract => left.subtract(right),
-        Operation::Multiply => left.multiply(right),
-        Operation::Power => left.power(u32::try_from(right.to_word()?).ok()?),
-        Operation::Gcd => Wide::signed(left.gcd(right), false),
-        Operation::Divide | Operation::FloorDivide | Operation::Modulo => {
-            let divisor = Wide(right.magnitude()).to_word()?;
+        RangeOp::Load => Some(right),
+        RangeOp::Add => left.plus(right),
+        RangeOp::Subtract => left.subtract(right),
+        RangeOp::Multiply => left.multiply(right),
+        RangeOp::Power => left.power(u32::try_from(right.to_word()?).ok()?),
+        RangeOp::Gcd => Int256::signed(left.gcd(right), false),
+        RangeOp::Divide | RangeOp::FloorDivide | RangeOp::Modulo => {
+            let divisor = Int256(right.magnitude()).to_word()?;
             divided(operation, left, divisor, right.is_negative())
         }
     }
 }
 
 /// Computes an exact quotient, a quotient rounded down, or a remainder with the sign of the divisor.
-fn divided(operation: Operation, left: Wide, divisor: u64, is_negative: bool) -> Option<Wide> {
+fn divided(operation: RangeOp, left: Int256, divisor: u64, is_negative: bool) -> Option<Int256> {
     let (quotient, remainder) = left.floor_divide(divisor, is_negative)?;
     match operation {
-        Operation::Modulo => Wide::signed(Wide::from(remainder).0, is_negative),
-        Operation::FloorDivide => quotient,
+        RangeOp::Modulo => Int256::signed(Int256::from(remainder).0, is_negative),
+        RangeOp::FloorDivide => quotient,
         _ => quotient.filter(|_| remainder == 0),
     }
 }
 
-fn power_modulo(base: Wide, mut exponent: u64, modulus: u64) -> Option<Wide> {
+fn power_modulo(base: Int256, mut exponent: u64, modulus: u64) -> Option<Int256> {
     let wide_modulus = u128::from(modulus);
     let mut square = u128::from(base.floor_divide(modulus, false)?.1);
     let mut power = 1 % wide_modulus;
@@ -153,5 +160,5 @@ fn power_modulo(base: Wide, mut exponent: u64, modulus: u64) -> Option<Wide> {
         square = square * square % wide_modulus;
         exponent >>= 1;
     }
-    u64::try_from(power).ok().map(Wide::from)
+    u64::try_from(power).ok().map(Int256::from)
 }

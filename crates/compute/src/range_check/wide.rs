@@ -50,14 +50,14 @@ impl Width {
     }
 }
 
-/// The number of 64-bit words in a [`Wide`].
+/// The number of 64-bit words in a [`Int256`].
 const WORDS: usize = 4;
 
 /// A 256-bit signed integer in two's complement, least significant word first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Wide(pub [u64; WORDS]);
+pub struct Int256(pub [u64; WORDS]);
 
-impl From<i128> for Wide {
+impl From<i128> for Int256 {
     fn from(value: i128) -> Self {
         let bits = value.cast_unsigned();
         let fill = if value < 0 { u64::MAX } else { 0 };
@@ -65,13 +65,13 @@ impl From<i128> for Wide {
     }
 }
 
-impl From<u64> for Wide {
+impl From<u64> for Int256 {
     fn from(value: u64) -> Self {
         Self([value, 0, 0, 0])
     }
 }
 
-impl Wide {
+impl Int256 {
     pub const ZERO: Self = Self([0; WORDS]);
 
     pub fn is_negative(self) -> bool {
@@ -112,14 +112,14 @@ impl Wide {
 
     pub fn plus(self, other: Self) -> Option<Self> {
         let sum = Self(add(self.0, other.0));
-        let one_sign = self.is_negative() == other.is_negative();
-        (!one_sign || sum.is_negative() == self.is_negative()).then_some(sum)
+        let same_sign = self.is_negative() == other.is_negative();
+        (!same_sign || sum.is_negative() == self.is_negative()).then_some(sum)
     }
 
     pub fn subtract(self, other: Self) -> Option<Self> {
         let difference = Self(subtract(self.0, other.0).0);
-        let one_sign = self.is_negative() == other.is_negative();
-        (one_sign || difference.is_negative() == self.is_negative()).then_some(difference)
+        let same_sign = self.is_negative() == other.is_negative();
+        (same_sign || difference.is_negative() == self.is_negative()).then_some(difference)
     }
 
     pub fn multiply(self, other: Self) -> Option<Self> {
@@ -131,9 +131,9 @@ impl Wide {
     pub fn power(self, exponent: u32) -> Option<Self> {
         let base = self.magnitude();
         let mut power = Self::from(1_u64).0;
-        for place in (0..u32::BITS - exponent.leading_zeros()).rev() {
+        for index in (0..u32::BITS - exponent.leading_zeros()).rev() {
             power = multiply(power, power)?;
-            if exponent >> place & 1 == 1 {
+            if exponent >> index & 1 == 1 {
                 power = multiply(power, base)?;
             }
         }
@@ -145,16 +145,16 @@ impl Wide {
     /// if the divisor is 0.
     pub fn floor_divide(self, divisor: u64, divisor_is_negative: bool) -> Option<(Option<Self>, u64)> {
         let signs_differ = self.is_negative() != divisor_is_negative;
-        let (mut quotient, mut rest) = ([0; WORDS], 0);
-        for (place, word) in self.magnitude().into_iter().enumerate().rev() {
-            let pair = u128::from(rest) << 64 | u128::from(word);
-            quotient[place] = low(pair.checked_div(u128::from(divisor))?);
-            rest = low(pair % u128::from(divisor));
+        let (mut quotient, mut remainder) = ([0; WORDS], 0);
+        for (index, word) in self.magnitude().into_iter().enumerate().rev() {
+            let pair = u128::from(remainder) << 64 | u128::from(word);
+            quotient[index] = low(pair.checked_div(u128::from(divisor))?);
+            remainder = low(pair % u128::from(divisor));
         }
-        if signs_differ && rest != 0 {
-            return Some((Self::signed(add(quotient, Self::from(1_u64).0), true), divisor - rest));
+        if signs_differ && remainder != 0 {
+            return Some((Self::signed(add(quotient, Self::from(1_u64).0), true), divisor - remainder));
         }
-        Some((Self::signed(quotient, signs_differ), rest))
+        Some((Self::signed(quotient, signs_differ), remainder))
     }
 
     /// Returns the unsigned greatest common divisor. `gcd(0, 0)` is 0.
@@ -182,8 +182,8 @@ impl Wide {
 /// Wraps on overflow.
 fn add(a: [u64; WORDS], b: [u64; WORDS]) -> [u64; WORDS] {
     let mut carry = false;
-    std::array::from_fn(|place| {
-        let (sum, over) = a[place].overflowing_add(b[place]);
+    std::array::from_fn(|index| {
+        let (sum, over) = a[index].overflowing_add(b[index]);
         let (sum, over_again) = sum.overflowing_add(u64::from(carry));
         carry = over || over_again;
         sum
@@ -193,8 +193,8 @@ fn add(a: [u64; WORDS], b: [u64; WORDS]) -> [u64; WORDS] {
 /// Wraps on underflow, and also returns the borrow.
 fn subtract(a: [u64; WORDS], b: [u64; WORDS]) -> ([u64; WORDS], bool) {
     let mut borrow = false;
-    let difference = std::array::from_fn(|place| {
-        let (difference, under) = a[place].overflowing_sub(b[place]);
+    let difference = std::array::from_fn(|index| {
+        let (difference, under) = a[index].overflowing_sub(b[index]);
         let (difference, under_again) = difference.overflowing_sub(u64::from(borrow));
         borrow = under || under_again;
         difference
@@ -207,15 +207,15 @@ fn multiply(a: [u64; WORDS], b: [u64; WORDS]) -> Option<[u64; WORDS]> {
     for (row, factor) in b.into_iter().enumerate().filter(|(_, factor)| *factor != 0) {
         let mut carry = 0;
         for (column, word) in a.into_iter().enumerate() {
-            let place = row + column;
-            if place >= WORDS {
+            let index = row + column;
+            if index >= WORDS {
                 if word != 0 {
                     return None;
                 }
                 continue;
             }
-            let sum = u128::from(word) * u128::from(factor) + u128::from(product[place]) + u128::from(carry);
-            (product[place], carry) = (low(sum), low(sum >> 64));
+            let sum = u128::from(word) * u128::from(factor) + u128::from(product[index]) + u128::from(carry);
+            (product[index], carry) = (low(sum), low(sum >> 64));
         }
         if carry != 0 {
             return None;
@@ -238,9 +238,9 @@ fn trailing_zeros(a: [u64; WORDS]) -> u32 {
 /// Logical shift. `count` must be below 256.
 pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
     let (skipped, part) = ((count / 64) as usize, count % 64);
-    let word = |place: usize| a.get(place).copied().unwrap_or(0);
-    std::array::from_fn(|place| {
-        let pair = u128::from(word(place + skipped)) | u128::from(word(place + skipped + 1)) << 64;
+    let word = |index: usize| a.get(index).copied().unwrap_or(0);
+    std::array::from_fn(|index| {
+        let pair = u128::from(word(index + skipped)) | u128::from(word(index + skipped + 1)) << 64;
         low(pair >> part)
     })
 }
@@ -248,11 +248,11 @@ pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
 /// Discards the bits shifted out. `count` must be below 256.
 pub fn shift_left(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
     let (skipped, part) = ((count / 64) as usize, count % 64);
-    let word = |place: Option<usize>| place.map_or(0, |place| a[place]);
-    std::array::from_fn(|place| {
-        let upper = place.checked_sub(skipped);
+    let word = |index: Option<usize>| index.map_or(0, |index| a[index]);
+    std::array::from_fn(|index| {
+        let upper = index.checked_sub(skipped);
         let pair =
-            u128::from(word(upper)) << 64 | u128::from(word(upper.and_then(|place| place.checked_sub(1))));
+            u128::from(word(upper)) << 64 | u128::from(word(upper.and_then(|index| index.checked_sub(1))));
         low((pair << part) >> 64)
     })
 }

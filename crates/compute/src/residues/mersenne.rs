@@ -17,18 +17,18 @@ const COLUMNS: usize = 61;
 const ROWS: usize = 4;
 /// The number of columns combined before a reduction. A sum below 2^63, shifted by `3 * 20` bits, stays below
 /// 2^124.
-const JOINED: usize = 20;
+const COLUMNS_PER_GROUP: usize = 20;
 
 /// For each column, the sum of its limbs modulo 2^64 and the sum of their upper halves. With fewer than 2^32
 /// rows, these determine the exact sum.
-struct Columns {
+struct ColumnSums {
     words: [u64; COLUMNS],
     halves: [u64; COLUMNS],
 }
 
 /// Returns the residue of the number with these little-endian limbs.
 pub(super) fn residue<W: Word>(words: &[W]) -> u64 {
-    let columns = added(words);
+    let columns = sum_columns(words);
     let mut sums = [0; COLUMNS];
     for ((sum, words), halves) in sums.iter_mut().zip(columns.words).zip(columns.halves) {
         let low = words.wrapping_sub(halves << 32);
@@ -36,7 +36,7 @@ pub(super) fn residue<W: Word>(words: &[W]) -> u64 {
         let high = ((halves << 32) & MERSENNE_PRIME) + (halves >> (BITS - 32));
         *sum = (low & MERSENNE_PRIME) + (low >> BITS) + high;
     }
-    let joined = sums.rchunks(JOINED).map(|sums| {
+    let joined = sums.rchunks(COLUMNS_PER_GROUP).map(|sums| {
         let sum = sums.iter().rev().fold(0, |sum, column| (sum << 3) + u128::from(*column));
         (sums.len(), folded(sum))
     });
@@ -54,25 +54,25 @@ fn folded(number: u128) -> u64 {
     u64::try_from((once & prime) + (once >> BITS)).unwrap_or(0)
 }
 
-fn added<W: Word>(words: &[W]) -> Columns {
+fn sum_columns<W: Word>(words: &[W]) -> ColumnSums {
     #[cfg(target_arch = "x86_64")]
     {
         #[target_feature(enable = "avx2")]
-        fn on_vectors<W: Word>(words: &[W]) -> Columns {
-            added_up(words)
+        fn on_vectors<W: Word>(words: &[W]) -> ColumnSums {
+            sum_columns_generic(words)
         }
         if is_x86_feature_detected!("avx2") {
             // SAFETY: AVX2 support was just detected.
             return unsafe { on_vectors(words) };
         }
     }
-    added_up(words)
+    sum_columns_generic(words)
 }
 
 #[expect(clippy::inline_always, reason = "must be inlined to use the caller's target features")]
 #[inline(always)]
-fn added_up<W: Word>(words: &[W]) -> Columns {
-    let mut columns = Columns { words: [0; COLUMNS], halves: [0; COLUMNS] };
+fn sum_columns_generic<W: Word>(words: &[W]) -> ColumnSums {
+    let mut columns = ColumnSums { words: [0; COLUMNS], halves: [0; COLUMNS] };
     let (blocks, rest) = words.as_chunks::<{ ROWS * COLUMNS }>();
     for block in blocks {
         for column in 0..COLUMNS {
@@ -109,7 +109,7 @@ mod tests {
             prop_assert_eq!(residue(&words), expected);
             let bytes: Vec<[u8; 8]> = words.iter().map(|word| word.to_le_bytes()).collect();
             prop_assert_eq!(residue(&bytes), residue(&words));
-            prop_assert_eq!(added_up(&words).words, added(&words).words);
+            prop_assert_eq!(sum_columns_generic(&words).words, sum_columns(&words).words);
         }
     }
 }

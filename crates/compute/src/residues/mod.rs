@@ -24,18 +24,18 @@
 //! For ten million digits of pi by the Chudnovsky series, T is below `2^(2^27)`, so one prime misses a wrong
 //! T with a probability below 2^-32.
 
-mod ladder;
+mod differences;
 mod mersenne;
 mod modulus;
 mod prime;
 mod program;
 mod program_residues;
+mod range_residues;
 mod reference;
 mod series;
 mod series_residues;
 #[cfg(target_arch = "x86_64")]
 mod series_vectors;
-mod stretch;
 #[cfg(target_arch = "x86_64")]
 mod vectors;
 mod word;
@@ -43,15 +43,15 @@ mod words;
 
 pub use modulus::{MODULUS_MAX, Modulus, ModulusError};
 pub use prime::{RANDOM_PRIME_BITS, RANDOM_PRIMES_MAX, is_prime, random_primes};
-pub use program::{PROGRAM_BITS_MAX, Program, ProgramError, STEPS_MAX, Step};
+pub use program::{PROGRAM_BITS_MAX, ResidueOp, ResidueProgram, ResidueProgramError, STEPS_MAX};
+pub(crate) use program_residues::interleaved_residues;
 pub use program_residues::residues;
-pub(crate) use program_residues::residues_side_by_side;
+pub use range_residues::RangeResidues;
 pub use reference::{reference_residue, reference_series_residues};
-pub use series::check_stretch;
+pub use series::check_term_range;
 pub use series::{
-    COEFFICIENT_BITS_MAX, COEFFICIENTS_MAX, HypergeometricSeries, INDEX_END_MAX, Polynomial, SeriesError,
+    COEFFICIENT_BITS_MAX, COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, INDEX_END_MAX, SeriesError,
 };
 pub(crate) use series_residues::ReducedSeries;
 pub use series_residues::{SeriesResiduesError, series_residues};
-pub use stretch::StretchResidues;
 pub(crate) use words::{WordReducer, forms, forms_of_decimals};

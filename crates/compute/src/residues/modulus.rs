@@ -34,7 +34,7 @@ pub struct Modulus {
     value: u64,
     inverse: u64,
     one: u64,
-    square: u64,
+    r_squared: u64,
 }
 
 impl Modulus {
@@ -62,8 +62,8 @@ impl Modulus {
         }
         // 2^64 mod m is (2^64 - 1) mod m plus one, which is below m because m is odd.
         let one = (u64::MAX % value) + 1;
-        let square = low(u128::from(one) * u128::from(one) % u128::from(value));
-        Self { value, inverse, one, square }
+        let r_squared = low(u128::from(one) * u128::from(one) % u128::from(value));
+        Self { value, inverse, one, r_squared }
     }
 
     pub fn value(&self) -> u64 {
@@ -81,13 +81,13 @@ impl Modulus {
     }
 
     /// R^2 mod m, the factor that converts a number to Montgomery form.
-    pub fn square(&self) -> u64 {
-        self.square
+    pub fn r_squared(&self) -> u64 {
+        self.r_squared
     }
 
     /// a b mod m, for residues a and b that are not in Montgomery form.
     pub fn multiply(&self, a: u64, b: u64) -> u64 {
-        self.product(self.product(a, b), self.square)
+        self.product(self.product(a, b), self.r_squared)
     }
 
     /// a + b mod m, for residues a and b.
@@ -102,14 +102,14 @@ impl Modulus {
 
     /// Reduces any integer, in time linear in its length.
     pub fn residue(&self, integer: &Integer) -> u64 {
-        self.leave(self.form_of(integer))
+        self.plain_residue(self.form_of(integer))
     }
 
     /// Reduces any integer and returns the residue in Montgomery form.
     pub fn form_of(&self, integer: &Integer) -> u64 {
         let mut form = 0;
         for limb in integer.to_digits::<u64>(Order::Msf) {
-            form = self.add(self.product(form, self.square), self.enter(limb));
+            form = self.add(self.product(form, self.r_squared), self.montgomery_form(limb));
         }
         if *integer < 0 { self.subtract(0, form) } else { form }
     }
@@ -121,12 +121,12 @@ impl Modulus {
     }
 
     /// Converts any word to Montgomery form.
-    pub(crate) fn enter(&self, a: u64) -> u64 {
-        self.product(a, self.square)
+    pub(crate) fn montgomery_form(&self, a: u64) -> u64 {
+        self.product(a, self.r_squared)
     }
 
     /// Converts from Montgomery form to a plain residue.
-    pub(crate) fn leave(&self, form: u64) -> u64 {
+    pub(crate) fn plain_residue(&self, form: u64) -> u64 {
         self.product(form, 1)
     }
 
@@ -148,8 +148,8 @@ impl Modulus {
 pub(super) fn product(a: u64, b: u64, modulus: u64, inverse: u64) -> u64 {
     let wide = u128::from(a) * u128::from(b);
     let factor = low(wide).wrapping_mul(inverse);
-    let gone = low((u128::from(factor) * u128::from(modulus)) >> 64);
-    let (difference, is_below) = low(wide >> 64).overflowing_sub(gone);
+    let subtrahend = low((u128::from(factor) * u128::from(modulus)) >> 64);
+    let (difference, is_below) = low(wide >> 64).overflowing_sub(subtrahend);
     if is_below { difference.wrapping_add(modulus) } else { difference }
 }
 

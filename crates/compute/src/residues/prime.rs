@@ -38,7 +38,7 @@ fn is_strong_probable_prime(modulus: &Modulus, base: u64) -> bool {
     let even = modulus.value() - 1;
     let twos = even.trailing_zeros();
     let minus_one = modulus.value() - modulus.one();
-    let mut power = modulus.power(modulus.enter(base), even >> twos);
+    let mut power = modulus.power(modulus.montgomery_form(base), even >> twos);
     if power == modulus.one() || power == minus_one {
         return true;
     }

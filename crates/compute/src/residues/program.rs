@@ -9,7 +9,7 @@ pub const PROGRAM_BITS_MAX: u64 = 1 << 26;
 
 /// An instruction. It pops its operands from the stack and pushes its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum ResidueOp {
     Constant(Integer),
     /// a + b
     Add,
@@ -24,7 +24,7 @@ pub enum Step {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ProgramError {
+pub enum ResidueProgramError {
     #[error("step {0} of the program has too few operands; push them in earlier steps")]
     Operands(usize),
     /// The program does not leave exactly one value on the stack.
@@ -42,48 +42,50 @@ pub enum ProgramError {
 
 /// A validated program: every step has its operands, and exactly one value remains.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Program {
-    steps: Vec<Step>,
+pub struct ResidueProgram {
+    steps: Vec<ResidueOp>,
     depth: usize,
     products: u64,
 }
 
-impl Program {
+impl ResidueProgram {
     /// Validates the steps.
     ///
     /// # Errors
-    /// [`ProgramError`] for the first violation.
-    pub fn new(steps: Vec<Step>) -> Result<Self, ProgramError> {
+    /// [`ResidueProgramError`] for the first violation.
+    pub fn new(steps: Vec<ResidueOp>) -> Result<Self, ResidueProgramError> {
         if steps.len() > STEPS_MAX {
-            return Err(ProgramError::Steps(steps.len()));
+            return Err(ResidueProgramError::Steps(steps.len()));
         }
-        let (mut held, mut depth, mut products, mut bits) = (0_usize, 0, 0_u64, 0_u64);
+        let (mut stack_len, mut depth, mut products, mut bits) = (0_usize, 0, 0_u64, 0_u64);
         for (number, step) in steps.iter().enumerate() {
             let operands = match step {
-                Step::Constant(_) => 0,
-                Step::Negate | Step::Power(_) => 1,
-                Step::Add | Step::Subtract | Step::Multiply => 2,
+                ResidueOp::Constant(_) => 0,
+                ResidueOp::Negate | ResidueOp::Power(_) => 1,
+                ResidueOp::Add | ResidueOp::Subtract | ResidueOp::Multiply => 2,
             };
-            held = held.checked_sub(operands).ok_or(ProgramError::Operands(number))? + 1;
-            depth = depth.max(held);
+            stack_len = stack_len.checked_sub(operands).ok_or(ResidueProgramError::Operands(number))? + 1;
+            depth = depth.max(stack_len);
             match step {
-                Step::Constant(value) => bits += u64::from(value.significant_bits()),
-                Step::Power(exponent) if *exponent < 0 => return Err(ProgramError::Exponent(number)),
-                Step::Power(exponent) => bits += u64::from(exponent.significant_bits()),
+                ResidueOp::Constant(value) => bits += u64::from(value.significant_bits()),
+                ResidueOp::Power(exponent) if *exponent < 0 => {
+                    return Err(ResidueProgramError::Exponent(number));
+                }
+                ResidueOp::Power(exponent) => bits += u64::from(exponent.significant_bits()),
                 _ => {}
             }
             if bits > PROGRAM_BITS_MAX {
-                return Err(ProgramError::Bits(bits));
+                return Err(ResidueProgramError::Bits(bits));
             }
             products += step_products(step);
         }
-        if held != 1 {
-            return Err(ProgramError::Results(held));
+        if stack_len != 1 {
+            return Err(ResidueProgramError::Results(stack_len));
         }
         Ok(Self { steps, depth, products })
     }
 
-    pub fn steps(&self) -> &[Step] {
+    pub fn steps(&self) -> &[ResidueOp] {
         &self.steps
     }
 
@@ -98,10 +100,10 @@ impl Program {
     }
 }
 
-fn step_products(step: &Step) -> u64 {
+fn step_products(step: &ResidueOp) -> u64 {
     match step {
-        Step::Constant(value) => 1 + 2 * u64::from(value.significant_bits()).div_ceil(64),
-        Step::Power(exponent) => 1 + 2 * u64::from(exponent.significant_bits()),
-        Step::Add | Step::Subtract | Step::Multiply | Step::Negate => 1,
+        ResidueOp::Constant(value) => 1 + 2 * u64::from(value.significant_bits()).div_ceil(64),
+        ResidueOp::Power(exponent) => 1 + 2 * u64::from(exponent.significant_bits()),
+        ResidueOp::Add | ResidueOp::Subtract | ResidueOp::Multiply | ResidueOp::Negate => 1,
     }
 }

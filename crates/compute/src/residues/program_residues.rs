@@ -10,14 +10,14 @@ use rug::{Integer, integer::Order};
 
 use super::{
     modulus::{Modulus, product, sum},
-    program::{Program, Step},
+    program::{ResidueOp, ResidueProgram},
 };
 use crate::control::{Cancelled, Control};
 
 /// The number of interleaved moduli.
 const LANES: usize = 8;
 /// The maximum number of products between cancellation checks, which takes a few milliseconds.
-const PRODUCTS_AT_ONCE_MAX: u64 = 1 << 18;
+const PRODUCTS_PER_CHECK: u64 = 1 << 18;
 
 /// Evaluates each program modulo each of `moduli`, on the caller's rayon pool. Returns one row per program,
 /// in the order of `moduli`.
@@ -25,7 +25,7 @@ const PRODUCTS_AT_ONCE_MAX: u64 = 1 << 18;
 /// # Errors
 /// [`Cancelled`] if `control` is cancelled.
 pub fn residues(
-    programs: &[Program],
+    programs: &[ResidueProgram],
     moduli: &[Modulus],
     control: &Control,
 ) -> Result<Vec<Vec<u64>>, Cancelled> {
@@ -34,7 +34,7 @@ pub fn residues(
     programs
         .par_iter()
         .map(|program| {
-            let limbs = Limbs::of(program);
+            let limbs = LimbProgram::of(program);
             let rows: Result<Vec<Vec<u64>>, Cancelled> = moduli
                 .par_chunks(LANES)
                 .map(|moduli| {
@@ -58,16 +58,16 @@ pub fn residues(
 ///
 /// # Errors
 /// [`Cancelled`] if `control` is cancelled.
-pub(crate) fn residues_side_by_side<const N: usize>(
-    program: &Program,
+pub(crate) fn interleaved_residues<const N: usize>(
+    program: &ResidueProgram,
     moduli: &[Modulus; N],
     control: &Control,
 ) -> Result<[u64; N], Cancelled> {
-    Limbs::of(program).run(moduli, control)
+    LimbProgram::of(program).run(moduli, control)
 }
 
 /// A program whose constants and exponents are split into limbs.
-struct Limbs<'p>(Vec<WordStep<'p>>);
+struct LimbProgram<'p>(Vec<WordStep<'p>>);
 
 enum WordStep<'p> {
     /// The limbs of the magnitude, most significant first.
@@ -77,25 +77,25 @@ enum WordStep<'p> {
     },
     /// The limbs of the exponent, most significant first.
     Power(Vec<u64>),
-    Other(&'p Step),
+    Other(&'p ResidueOp),
 }
 
 fn words(value: &Integer) -> Vec<u64> {
     value.to_digits(Order::Msf)
 }
 
-impl<'p> Limbs<'p> {
-    fn of(program: &'p Program) -> Self {
+impl<'p> LimbProgram<'p> {
+    fn of(program: &'p ResidueProgram) -> Self {
         let steps = program.steps().iter().map(|step| match step {
-            Step::Constant(value) => WordStep::Constant { words: words(value), is_negative: *value < 0 },
-            Step::Power(exponent) => WordStep::Power(words(exponent)),
+            ResidueOp::Constant(value) => WordStep::Constant { words: words(value), is_negative: *value < 0 },
+            ResidueOp::Power(exponent) => WordStep::Power(words(exponent)),
             other => WordStep::Other(other),
         });
         Self(steps.collect())
     }
 
     fn run<const N: usize>(&self, moduli: &[Modulus; N], control: &Control) -> Result<[u64; N], Cancelled> {
-        let mut lanes = Lanes::new(moduli, control);
+        let mut lanes = ModulusLanes::new(moduli, control);
         let mut stack: Vec<[u64; N]> = Vec::new();
         for step in &self.0 {
             match step {
@@ -107,7 +107,7 @@ impl<'p> Limbs<'p> {
                     let base = stack.pop().unwrap_or([0; N]);
                     stack.push(lanes.power(&base, exponent)?);
                 }
-                WordStep::Other(Step::Negate) => {
+                WordStep::Other(ResidueOp::Negate) => {
                     let value = stack.pop().unwrap_or([0; N]);
                     stack.push(lanes.difference(&[0; N], &value));
                 }
@@ -116,20 +116,20 @@ impl<'p> Limbs<'p> {
                     let right = stack.pop().unwrap_or([0; N]);
                     let left = stack.pop().unwrap_or([0; N]);
                     stack.push(match step {
-                        Step::Add => lanes.sum(&left, &right),
-                        Step::Subtract => lanes.difference(&left, &right),
+                        ResidueOp::Add => lanes.sum(&left, &right),
+                        ResidueOp::Subtract => lanes.difference(&left, &right),
                         _ => lanes.product(&left, &right),
                     });
                 }
             }
         }
         let result = stack.pop().unwrap_or([0; N]);
-        Ok(std::array::from_fn(|lane| moduli[lane].leave(result[lane])))
+        Ok(std::array::from_fn(|lane| moduli[lane].plain_residue(result[lane])))
     }
 }
 
 /// Interleaved arithmetic modulo `N` moduli. Counts the products since the last cancellation check.
-struct Lanes<'m, const N: usize> {
+struct ModulusLanes<'m, const N: usize> {
     moduli: &'m [Modulus; N],
     values: [u64; N],
     inverses: [u64; N],
@@ -138,13 +138,13 @@ struct Lanes<'m, const N: usize> {
     products: u64,
 }
 
-impl<'m, const N: usize> Lanes<'m, N> {
+impl<'m, const N: usize> ModulusLanes<'m, N> {
     fn new(moduli: &'m [Modulus; N], control: &'m Control) -> Self {
         Self {
             moduli,
             values: std::array::from_fn(|lane| moduli[lane].value()),
             inverses: std::array::from_fn(|lane| moduli[lane].inverse()),
-            squares: std::array::from_fn(|lane| moduli[lane].square()),
+            squares: std::array::from_fn(|lane| moduli[lane].r_squared()),
             control,
             products: 0,
         }
@@ -165,7 +165,7 @@ impl<'m, const N: usize> Lanes<'m, N> {
 
     fn spend(&mut self, products: u64) -> Result<(), Cancelled> {
         self.products += products;
-        if self.products >= PRODUCTS_AT_ONCE_MAX {
+        if self.products >= PRODUCTS_PER_CHECK {
             self.products = 0;
             self.control.check()?;
         }

@@ -7,25 +7,25 @@ use rug::Integer;
 
 use super::{
     modulus::Modulus,
-    program::{Program, Step},
+    program::{ResidueOp, ResidueProgram},
+    range_residues::RangeResidues,
     series::HypergeometricSeries,
-    stretch::StretchResidues,
 };
 
 /// Evaluates a program, reducing by division after each step.
-pub fn reference_residue(program: &Program, modulus: &Modulus) -> u64 {
+pub fn reference_residue(program: &ResidueProgram, modulus: &Modulus) -> u64 {
     let m = Integer::from(modulus.value());
     let mut stack: Vec<Integer> = Vec::new();
     for step in program.steps() {
         // A validated program always has its operands.
         let mut operand = || stack.pop().unwrap_or_default();
         let value = match step {
-            Step::Constant(value) => value.clone(),
-            Step::Negate => -operand(),
-            Step::Power(exponent) => operand().pow_mod(exponent, &m).unwrap_or_default(),
-            Step::Add => operand() + operand(),
-            Step::Subtract => -(operand() - operand()),
-            Step::Multiply => operand() * operand(),
+            ResidueOp::Constant(value) => value.clone(),
+            ResidueOp::Negate => -operand(),
+            ResidueOp::Power(exponent) => operand().pow_mod(exponent, &m).unwrap_or_default(),
+            ResidueOp::Add => operand() + operand(),
+            ResidueOp::Subtract => -(operand() - operand()),
+            ResidueOp::Multiply => operand() * operand(),
         };
         stack.push(value.modulo(&m));
     }
@@ -35,11 +35,11 @@ pub fn reference_residue(program: &Program, modulus: &Modulus) -> u64 {
 /// Computes P, Q, B and T term by term as integers, and reduces them only at the end.
 pub fn reference_series_residues(
     series: &HypergeometricSeries,
-    stretch: Range<u64>,
+    range: Range<u64>,
     moduli: &[Modulus],
-) -> Vec<StretchResidues> {
+) -> Vec<RangeResidues> {
     let (mut p, mut q, mut b, mut t) = (Integer::from(1), Integer::from(1), Integer::from(1), Integer::new());
-    for k in stretch {
+    for k in range {
         let (q_at, b_at) = (series.q.at(k), series.b.at(k));
         p *= series.p.at(k);
         t *= &q_at;
@@ -51,7 +51,7 @@ pub fn reference_series_residues(
     let residue = |value: &Integer, modulus: &Modulus| {
         value.clone().modulo(&Integer::from(modulus.value())).to_u64().unwrap_or(0)
     };
-    let all = moduli.iter().map(|modulus| StretchResidues {
+    let all = moduli.iter().map(|modulus| RangeResidues {
         p: residue(&p, modulus),
         q: residue(&q, modulus),
         b: residue(&b, modulus),

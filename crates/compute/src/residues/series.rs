@@ -25,7 +25,7 @@ pub enum SeriesError {
     CoefficientBits(u32),
     /// The range of indices is reversed or out of bounds.
     #[error("the terms from {first} to before {end} are out of bounds; stay within 0 to {INDEX_END_MAX}")]
-    Stretch {
+    TermRange {
         first: u64,
         /// Exclusive.
         end: u64,
@@ -34,15 +34,15 @@ pub enum SeriesError {
 
 /// A polynomial with integer coefficients, constant term first. The zero polynomial has no coefficients.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Polynomial(Vec<Integer>);
+pub struct DensePolynomial(Vec<Integer>);
 
-impl Polynomial {
+impl DensePolynomial {
     /// Creates a polynomial from its coefficients, constant term first.
     ///
     /// # Errors
     /// [`SeriesError::Coefficients`] or [`SeriesError::CoefficientBits`] if a limit is exceeded.
     pub fn new<T: Into<Integer>>(coefficients: impl IntoIterator<Item = T>) -> Result<Self, SeriesError> {
-        let mut kept: Vec<Integer> = Vec::new();
+        let mut accepted: Vec<Integer> = Vec::new();
         for (number, coefficient) in coefficients.into_iter().enumerate() {
             let coefficient = coefficient.into();
             if number >= COEFFICIENTS_MAX && !coefficient.is_zero() {
@@ -53,28 +53,28 @@ impl Polynomial {
                 return Err(SeriesError::CoefficientBits(bits));
             }
             if number < COEFFICIENTS_MAX {
-                kept.push(coefficient);
+                accepted.push(coefficient);
             }
         }
-        while kept.pop_if(|last| last.is_zero()).is_some() {}
-        Ok(Self(kept))
+        while accepted.pop_if(|last| last.is_zero()).is_some() {}
+        Ok(Self(accepted))
     }
 
     /// Creates a built-in polynomial without validation.
-    fn known<const N: usize>(coefficients: [i64; N]) -> Self {
+    fn built_in<const N: usize>(coefficients: [i64; N]) -> Self {
         const { assert!(N <= COEFFICIENTS_MAX) }
         Self(coefficients.map(Integer::from).to_vec())
     }
 
     /// Expands a factored polynomial. For a validated series, the result is within the limits.
-    fn of_product(product: &series::Polynomial) -> Self {
+    fn expand(product: &series::Polynomial) -> Self {
         let mut coefficients = vec![Integer::from(product.constant)];
         for factor in &product.factors {
             for _ in 0..factor.power {
                 let mut next = vec![Integer::new(); coefficients.len() + factor.coefficients.len() - 1];
-                for (place, left) in coefficients.iter().enumerate() {
+                for (degree, left) in coefficients.iter().enumerate() {
                     for (other, right) in factor.coefficients.iter().enumerate() {
-                        next[place + other] += Integer::from(left * *right);
+                        next[degree + other] += Integer::from(left * *right);
                     }
                 }
                 coefficients = next;
@@ -107,11 +107,11 @@ impl Polynomial {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HypergeometricSeries {
     /// The ratio of the running product is p(k) / q(k).
-    pub p: Polynomial,
-    pub q: Polynomial,
+    pub p: DensePolynomial,
+    pub q: DensePolynomial,
     /// Term k has the additional factor a(k) / b(k).
-    pub a: Polynomial,
-    pub b: Polynomial,
+    pub a: DensePolynomial,
+    pub b: DensePolynomial,
 }
 
 impl HypergeometricSeries {
@@ -120,28 +120,28 @@ impl HypergeometricSeries {
     /// p = -(6k-5)(2k-1)(6k-1), q = 10939058860032000 k^3, a = 13591409 + 545140134 k, b = 1.
     pub fn chudnovsky() -> Self {
         Self {
-            p: Polynomial::known([5, -46, 108, -72]),
-            q: Polynomial::known([0, 0, 0, 10_939_058_860_032_000]),
-            a: Polynomial::known([13_591_409, 545_140_134]),
-            b: Polynomial::known([1]),
+            p: DensePolynomial::built_in([5, -46, 108, -72]),
+            q: DensePolynomial::built_in([0, 0, 0, 10_939_058_860_032_000]),
+            a: DensePolynomial::built_in([13_591_409, 545_140_134]),
+            b: DensePolynomial::built_in([1]),
         }
     }
 
     /// e - 1 over k = 1, 2, …: the sum of 1 / k!.
     pub fn factorials() -> Self {
-        let one = Polynomial::known([1]);
-        Self { p: one.clone(), q: Polynomial::known([0, 1]), a: one.clone(), b: one }
+        let one = DensePolynomial::built_in([1]);
+        Self { p: one.clone(), q: DensePolynomial::built_in([0, 1]), a: one.clone(), b: one }
     }
 
     /// artanh(1 / x) / x over k = 0, 1, …: the sum of 1 / ((2k + 1) x^(2k + 2)). Formulas for ln 2 combine
     /// such series.
     pub fn artanh(x: u32) -> Self {
-        let one = Polynomial::known([1]);
-        let square = Polynomial(vec![Integer::from(x) * x]);
-        Self { p: one.clone(), q: square, a: one, b: Polynomial::known([1, 2]) }
+        let one = DensePolynomial::built_in([1]);
+        let square = DensePolynomial(vec![Integer::from(x) * x]);
+        Self { p: one.clone(), q: square, a: one, b: DensePolynomial::built_in([1, 2]) }
     }
 
-    pub fn polynomials(&self) -> [&Polynomial; 4] {
+    pub fn polynomials(&self) -> [&DensePolynomial; 4] {
         [&self.p, &self.q, &self.a, &self.b]
     }
 }
@@ -149,7 +149,7 @@ impl HypergeometricSeries {
 impl From<&Hypergeometric> for HypergeometricSeries {
     /// Expands the four polynomials. Drops the first index and the constant added to the sum.
     fn from(series: &Hypergeometric) -> Self {
-        let [p, q, a, b] = [&series.p, &series.q, &series.a, &series.b].map(Polynomial::of_product);
+        let [p, q, a, b] = [&series.p, &series.q, &series.a, &series.b].map(DensePolynomial::expand);
         Self { p, q, a, b }
     }
 }
@@ -159,7 +159,7 @@ const _: () = assert!(SERIES_DEGREE_MAX as usize + 1 == COEFFICIENTS_MAX);
 /// Checks that `first..end` is a valid range of terms.
 ///
 /// # Errors
-/// [`SeriesError::Stretch`] if the range is reversed or out of bounds.
-pub fn check_stretch(first: u64, end: u64) -> Result<(), SeriesError> {
-    if first <= end && end <= INDEX_END_MAX { Ok(()) } else { Err(SeriesError::Stretch { first, end }) }
+/// [`SeriesError::TermRange`] if the range is reversed or out of bounds.
+pub fn check_term_range(first: u64, end: u64) -> Result<(), SeriesError> {
+    if first <= end && end <= INDEX_END_MAX { Ok(()) } else { Err(SeriesError::TermRange { first, end }) }
 }

@@ -13,7 +13,7 @@
 //! and products, so it holds modulo any number. If binary splitting removes common factors, `P / Q` and
 //! `T / Q` are unchanged, so such results are compared by `T Q' = T' Q`.
 //!
-//! The polynomials advance from one index to the next by finite differences (`ladder.rs`). A term of the
+//! The polynomials advance from one index to the next by finite differences (`differences.rs`). A term of the
 //! Chudnovsky series then costs 4 products and 7 sums instead of 11 products.
 //!
 //! For each modulus, the range is split into chunks for the threads. Each chunk is split into interleaved
@@ -27,12 +27,12 @@ use std::{
 use rayon::prelude::*;
 
 #[cfg(target_arch = "x86_64")]
-use super::series_vectors::Steps;
+use super::series_vectors::FusedSeries;
 use super::{
-    ladder::{Coefficients, Ladder},
+    differences::{Coefficients, DifferenceTable},
     modulus::{Modulus, product, sum},
-    series::{HypergeometricSeries, SeriesError, check_stretch},
-    stretch::StretchResidues,
+    range_residues::RangeResidues,
+    series::{HypergeometricSeries, SeriesError, check_term_range},
 };
 use crate::control::{Cancelled, Control};
 
@@ -62,15 +62,15 @@ pub enum SeriesResiduesError {
 /// [`SeriesResiduesError`] if the computation is cancelled or the range is out of bounds.
 pub fn series_residues(
     series: &HypergeometricSeries,
-    stretch: Range<u64>,
+    range: Range<u64>,
     moduli: &[Modulus],
     control: &Control,
-) -> Result<Vec<StretchResidues>, SeriesResiduesError> {
-    check_stretch(stretch.start, stretch.end)?;
-    let chunks = (stretch.end - stretch.start).div_ceil(CHUNK_TERMS);
+) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
+    check_term_range(range.start, range.end)?;
+    let chunks = (range.end - range.start).div_ceil(CHUNK_TERMS);
     let all = u128::from(chunks) * moduli.len() as u128;
     let done = AtomicU64::new(0);
-    let residues: Result<Vec<StretchResidues>, Cancelled> = moduli
+    let residues: Result<Vec<RangeResidues>, Cancelled> = moduli
         .par_iter()
         .map(|modulus| {
             let reduced = ReducedSeries::new(series, modulus);
@@ -79,13 +79,13 @@ pub fn series_residues(
                 .into_par_iter()
                 .map(|number| {
                     control.check()?;
-                    let first = stretch.start + number * CHUNK_TERMS;
-                    let sum = reduced.stretch(first, stretch.end.min(first + CHUNK_TERMS));
+                    let first = range.start + number * CHUNK_TERMS;
+                    let sum = reduced.sum_range(first, range.end.min(first + CHUNK_TERMS));
                     let so_far = u128::from(done.fetch_add(1, Ordering::Relaxed)) + 1;
                     control.set_permille(u16::try_from(so_far * 1000 / all).unwrap_or(1000));
                     Ok(sum)
                 })
-                .try_reduce(|| StretchResidues::EMPTY, |left, right| Ok(left.joined(right, modulus)))
+                .try_reduce(|| RangeResidues::EMPTY, |left, right| Ok(left.merge(right, modulus)))
         })
         .collect();
     Ok(residues?)
@@ -100,7 +100,7 @@ pub(crate) struct ReducedSeries<'m> {
     b: Option<Coefficients>,
     /// The SIMD path, if the CPU and the series support it.
     #[cfg(target_arch = "x86_64")]
-    steps: Option<Steps>,
+    steps: Option<FusedSeries>,
 }
 
 impl<'m> ReducedSeries<'m> {
@@ -113,53 +113,53 @@ impl<'m> ReducedSeries<'m> {
             a,
             b,
             #[cfg(target_arch = "x86_64")]
-            steps: Steps::new(series.polynomials(), modulus),
+            steps: FusedSeries::new(series.polynomials(), modulus),
         }
     }
 
     /// Sums the terms `first..end` on the calling thread.
-    pub(crate) fn stretch(&self, first: u64, end: u64) -> StretchResidues {
+    pub(crate) fn sum_range(&self, first: u64, end: u64) -> RangeResidues {
         let (mut total, mut next) = self.by_vectors(first, end);
         if end - next >= LANES_TERMS_MIN {
             let terms = (end - next) / LANES as u64;
             for lane in self.lanes::<LANES>(next, terms) {
-                total = total.joined(lane, self.modulus);
+                total = total.merge(lane, self.modulus);
             }
             next += terms * LANES as u64;
         }
         let [rest] = self.lanes::<1>(next, end - next);
-        total.joined(rest, self.modulus)
+        total.merge(rest, self.modulus)
     }
 
     /// Sums a prefix of the range with SIMD. Also returns the first index that was not summed.
     #[cfg(target_arch = "x86_64")]
-    fn by_vectors(&self, first: u64, end: u64) -> (StretchResidues, u64) {
+    fn by_vectors(&self, first: u64, end: u64) -> (RangeResidues, u64) {
         match &self.steps {
             Some(steps) if end - first >= VECTOR_TERMS_MIN => {
                 let count = (end - first) / steps.terms_min();
-                let stretches = steps.stretches(first, count).into_iter();
-                let total = stretches
-                    .fold(StretchResidues::EMPTY, |total, stretch| total.joined(stretch, self.modulus));
+                let ranges = steps.sum_ranges(first, count).into_iter();
+                let total =
+                    ranges.fold(RangeResidues::EMPTY, |total, range| total.merge(range, self.modulus));
                 (total, first + count * steps.terms_min())
             }
-            _ => (StretchResidues::EMPTY, first),
+            _ => (RangeResidues::EMPTY, first),
         }
     }
 
     #[cfg(not(target_arch = "x86_64"))]
-    fn by_vectors(&self, first: u64, _: u64) -> (StretchResidues, u64) {
-        (StretchResidues::EMPTY, first)
+    fn by_vectors(&self, first: u64, _: u64) -> (RangeResidues, u64) {
+        (RangeResidues::EMPTY, first)
     }
 
     /// Sums `N` consecutive ranges of `terms` terms each, interleaved.
-    fn lanes<const N: usize>(&self, first: u64, terms: u64) -> [StretchResidues; N] {
-        let ladder = |coefficients: &Option<Coefficients>| {
+    fn lanes<const N: usize>(&self, first: u64, terms: u64) -> [RangeResidues; N] {
+        let table = |coefficients: &Option<Coefficients>| {
             coefficients
                 .as_ref()
-                .map(|coefficients| Ladder::<N>::new(coefficients, first, terms, self.modulus))
+                .map(|coefficients| DifferenceTable::<N>::new(coefficients, first, terms, self.modulus))
         };
-        let [p, q, a, b] = [&self.p, &self.q, &self.a, &self.b].map(ladder);
-        let mut sums = Sums {
+        let [p, q, a, b] = [&self.p, &self.q, &self.a, &self.b].map(table);
+        let mut sums = LaneSums {
             p: [self.modulus.one(); N],
             q: [self.modulus.one(); N],
             b: [self.modulus.one(); N],
@@ -177,29 +177,29 @@ impl<'m> ReducedSeries<'m> {
                 sums.add::<false, true, false, true>(self.modulus, terms, [q, q, q, b]);
             }
             (p, q, a, b) => {
-                let one = Ladder::<N>::of_ones(self.modulus);
-                let ladders = [p, q, a, b].map(|ladder| ladder.unwrap_or(one));
-                sums.add::<true, true, true, true>(self.modulus, terms, ladders);
+                let one = DifferenceTable::<N>::constant_one(self.modulus);
+                let tables = [p, q, a, b].map(|table| table.unwrap_or(one));
+                sums.add::<true, true, true, true>(self.modulus, terms, tables);
             }
         }
-        std::array::from_fn(|lane| StretchResidues {
-            p: self.modulus.leave(sums.p[lane]),
-            q: self.modulus.leave(sums.q[lane]),
-            b: self.modulus.leave(sums.b[lane]),
-            t: self.modulus.leave(sums.t[lane]),
+        std::array::from_fn(|lane| RangeResidues {
+            p: self.modulus.plain_residue(sums.p[lane]),
+            q: self.modulus.plain_residue(sums.q[lane]),
+            b: self.modulus.plain_residue(sums.b[lane]),
+            t: self.modulus.plain_residue(sums.t[lane]),
         })
     }
 }
 
 /// P, Q, B and T of each lane, in Montgomery form.
-struct Sums<const N: usize> {
+struct LaneSums<const N: usize> {
     p: [u64; N],
     q: [u64; N],
     b: [u64; N],
     t: [u64; N],
 }
 
-impl<const N: usize> Sums<N> {
+impl<const N: usize> LaneSums<N> {
     /// Applies `P <- P p, T <- T q b + a B P, Q <- Q q, B <- B b` for each term. Polynomials that are 1 are
     /// skipped.
     #[inline]
@@ -207,7 +207,7 @@ impl<const N: usize> Sums<N> {
         &mut self,
         modulus: &Modulus,
         terms: u64,
-        [mut p, mut q, mut a, mut b]: [Ladder<N>; 4],
+        [mut p, mut q, mut a, mut b]: [DifferenceTable<N>; 4],
     ) {
         let (value, inverse) = (modulus.value(), modulus.inverse());
         let times = |left: u64, right: u64| product(left, right, value, inverse);
@@ -233,16 +233,16 @@ impl<const N: usize> Sums<N> {
                 self.t[lane] = sum(numerator, addend, value);
             }
             if HAS_P {
-                p.climb(value);
+                p.advance(value);
             }
             if HAS_Q {
-                q.climb(value);
+                q.advance(value);
             }
             if HAS_A {
-                a.climb(value);
+                a.advance(value);
             }
             if HAS_B {
-                b.climb(value);
+                b.advance(value);
             }
         }
     }
@@ -254,10 +254,10 @@ mod tests {
     use rug::Integer;
 
     use super::*;
-    use crate::residues::{Polynomial, random_primes};
+    use crate::residues::{DensePolynomial, random_primes};
 
     /// Generates polynomials of degrees that the SIMD path supports, and some that it may not.
-    fn polynomial() -> impl Strategy<Value = Polynomial> {
+    fn polynomial() -> impl Strategy<Value = DensePolynomial> {
         let coefficient =
             prop_oneof![any::<i64>().prop_map(Integer::from), Just(Integer::from(1) << 200_u32)];
         prop_oneof![
@@ -265,7 +265,7 @@ mod tests {
             2 => Just(vec![Integer::from(1)]),
             6 => prop::collection::vec(coefficient, 1..=9),
         ]
-        .prop_map(|coefficients| Polynomial::new(coefficients).unwrap())
+        .prop_map(|coefficients| DensePolynomial::new(coefficients).unwrap())
     }
 
     /// Generates audit primes, random odd moduli, and edge cases of the SIMD path.
@@ -286,7 +286,7 @@ mod tests {
             first in prop_oneof![0_u64..10_000, Just((1 << 47) - 7)],
             terms in prop_oneof![VECTOR_TERMS_MIN..VECTOR_TERMS_MIN + 200, 0_u64..20_000],
         ) {
-            let b = Polynomial::new([1]).unwrap();
+            let b = DensePolynomial::new([1]).unwrap();
             let reduced = ReducedSeries::new(&HypergeometricSeries { p, q, a, b }, &modulus);
             let (sum, next) = reduced.by_vectors(first, first + terms);
             let is_summed = reduced.steps.is_some() && terms >= VECTOR_TERMS_MIN;
@@ -294,12 +294,12 @@ mod tests {
             let [plain] = reduced.lanes::<1>(first, next - first);
             prop_assert_eq!(sum, plain);
             let [whole] = reduced.lanes::<1>(first, terms);
-            prop_assert_eq!(reduced.stretch(first, first + terms), whole);
+            prop_assert_eq!(reduced.sum_range(first, first + terms), whole);
         }
     }
 
     #[test]
-    fn the_series_of_pi_is_summed_by_vectors_where_the_processor_has_them() {
+    fn chudnovsky_series_uses_simd_if_available() {
         let modulus = random_primes(b"pi", 1)[0];
         let reduced = ReducedSeries::new(&HypergeometricSeries::chudnovsky(), &modulus);
         let (_, next) = reduced.by_vectors(1, 1 + VECTOR_TERMS_MIN);

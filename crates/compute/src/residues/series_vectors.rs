@@ -15,7 +15,8 @@ use std::arch::x86_64::{
 };
 
 use super::{
-    modulus::Modulus, prime::RANDOM_PRIME_BITS, series::Polynomial, stretch::StretchResidues, vectors,
+    modulus::Modulus, prime::RANDOM_PRIME_BITS, range_residues::RangeResidues, series::DensePolynomial,
+    vectors,
 };
 
 /// Lanes per register.
@@ -23,20 +24,20 @@ const LANES: usize = 8;
 /// The number of interleaved registers, which hides the latency of a product.
 const REGISTERS: usize = 2;
 /// The number of ranges processed at once.
-pub(super) const STRETCHES: usize = LANES * REGISTERS;
+pub(super) const RANGES: usize = LANES * REGISTERS;
 /// The maximum number of terms per step. With more, the extra sums would outweigh the saved products.
 const STEP_TERMS_MAX: u64 = 4;
 /// The maximum number of coefficients in a step's polynomial.
-const RUNGS_MAX: usize = 16;
+const ROWS_MAX: usize = 16;
 const LIMB_BITS: u32 = 52;
 
 /// One value per range, spread over the registers.
-type Lanes = [__m512i; REGISTERS];
+type RegisterGroup = [__m512i; REGISTERS];
 
 /// A series with several terms fused into one step, modulo a modulus of at most 61 bits. It is constructed
 /// only if the CPU has the required features.
 #[derive(Debug, Clone)]
-pub(super) struct Steps {
+pub(super) struct FusedSeries {
     modulus: Modulus,
     /// Terms per step.
     terms: u64,
@@ -47,74 +48,74 @@ pub(super) struct Steps {
     widening: u64,
 }
 
-impl Steps {
+impl FusedSeries {
     /// Returns `None` if the CPU lacks the features, the modulus has more than 61 bits, b is not 1, or a
     /// degree is too high.
-    pub(super) fn new([p, q, a, b]: [&Polynomial; 4], modulus: &Modulus) -> Option<Self> {
+    pub(super) fn new([p, q, a, b]: [&DensePolynomial; 4], modulus: &Modulus) -> Option<Self> {
         if !b.is_one() || modulus.value() >> RANDOM_PRIME_BITS != 0 || !vectors::is_available() {
             return None;
         }
-        let polynomials = Forms(modulus);
+        let polynomials = PolynomialRing(modulus);
         let [p, q, a] = [p, q, a].map(|polynomial| polynomials.of(polynomial));
         let single = [p.clone(), q, polynomials.product(&a, &p)];
         let (mut step, mut next, mut terms) = (single.clone(), single.clone(), 1);
-        let is_short = |step: &[Vec<u64>; 3]| step.iter().all(|forms| forms.len() <= RUNGS_MAX);
+        let is_short = |step: &[Vec<u64>; 3]| step.iter().all(|forms| forms.len() <= ROWS_MAX);
         while terms < STEP_TERMS_MAX {
             next = next.map(|forms| polynomials.at_next(&forms));
-            let longer = polynomials.joined(&step, &next);
+            let longer = polynomials.fuse(&step, &next);
             if !is_short(&longer) {
                 break;
             }
             (step, terms) = (longer, terms + 1);
         }
-        let two = modulus.enter(2);
-        let widening = modulus.leave(modulus.power(two, 2 * u64::from(LIMB_BITS)));
+        let two = modulus.montgomery_form(2);
+        let widening = modulus.plain_residue(modulus.power(two, 2 * u64::from(LIMB_BITS)));
         is_short(&step).then_some(Self { modulus: *modulus, terms, polynomials: step, widening })
     }
 
     /// The number of terms that one step covers across all ranges.
     pub(super) fn terms_min(&self) -> u64 {
-        self.terms * STRETCHES as u64
+        self.terms * RANGES as u64
     }
 
-    /// Sums [`STRETCHES`] consecutive ranges of `steps` steps each, starting at term `first`.
-    pub(super) fn stretches(&self, first: u64, steps: u64) -> [StretchResidues; STRETCHES] {
-        let ladders = self.polynomials.each_ref().map(|forms| self.ladder(forms, first, steps));
+    /// Sums [`RANGES`] consecutive ranges of `steps` steps each, starting at term `first`.
+    pub(super) fn sum_ranges(&self, first: u64, steps: u64) -> [RangeResidues; RANGES] {
+        let tables = self.polynomials.each_ref().map(|forms| self.differences(forms, first, steps));
         // SAFETY: `self` is constructed only after `vectors::is_available` has confirmed the CPU features.
-        let [p, q, t] = unsafe { summed((&self.modulus, self.widening), steps, &ladders) };
-        std::array::from_fn(|place| StretchResidues { p: p[place], q: q[place], b: 1, t: t[place] })
+        let [p, q, t] = unsafe { run_recurrence((&self.modulus, self.widening), steps, &tables) };
+        std::array::from_fn(|index| RangeResidues { p: p[index], q: q[index], b: 1, t: t[index] })
     }
 
     /// Builds a polynomial's table of step-to-step differences for each range, in Montgomery form with
     /// `R = 2^104`.
-    fn ladder(&self, forms: &[u64], first: u64, steps: u64) -> Ladder {
-        let (modulus, polynomials) = (&self.modulus, Forms(&self.modulus));
-        let mut rungs = [[0; STRETCHES]; RUNGS_MAX];
-        for (stretch, start) in (0..STRETCHES).zip((0..).map(|place| first + place * steps * self.terms)) {
-            let mut values = [0; RUNGS_MAX];
+    fn differences(&self, forms: &[u64], first: u64, steps: u64) -> StepDifferences {
+        let (modulus, polynomials) = (&self.modulus, PolynomialRing(&self.modulus));
+        let mut rows = [[0; RANGES]; ROWS_MAX];
+        for (range, start) in (0..RANGES).zip((0..).map(|index| first + index * steps * self.terms)) {
+            let mut values = [0; ROWS_MAX];
             for (value, step) in values.iter_mut().zip(0..).take(forms.len()) {
                 let form = polynomials.value(forms, start + step * self.terms);
                 *value = modulus.product(form, self.widening);
             }
             for level in 1..forms.len() {
-                for place in (level..forms.len()).rev() {
-                    values[place] = modulus.subtract(values[place], values[place - 1]);
+                for index in (level..forms.len()).rev() {
+                    values[index] = modulus.subtract(values[index], values[index - 1]);
                 }
             }
-            for (rung, value) in rungs.iter_mut().zip(values) {
-                rung[stretch] = value;
+            for (row, value) in rows.iter_mut().zip(values) {
+                row[range] = value;
             }
         }
-        Ladder { rungs, count: forms.len() }
+        StepDifferences { rows, count: forms.len() }
     }
 }
 
 /// Arithmetic on polynomials, each given as a non-empty list of coefficients in Montgomery form, constant
 /// term first.
-struct Forms<'m>(&'m Modulus);
+struct PolynomialRing<'m>(&'m Modulus);
 
-impl Forms<'_> {
-    fn of(&self, polynomial: &Polynomial) -> Vec<u64> {
+impl PolynomialRing<'_> {
+    fn of(&self, polynomial: &DensePolynomial) -> Vec<u64> {
         let forms: Vec<u64> =
             polynomial.coefficients().iter().map(|coefficient| self.0.form_of(coefficient)).collect();
         if forms.is_empty() { vec![0] } else { forms }
@@ -122,8 +123,8 @@ impl Forms<'_> {
 
     fn product(&self, left: &[u64], right: &[u64]) -> Vec<u64> {
         let mut product = vec![0; left.len() + right.len() - 1];
-        for (place, left) in left.iter().enumerate() {
-            for (sum, right) in product[place..].iter_mut().zip(right) {
+        for (index, left) in left.iter().enumerate() {
+            for (sum, right) in product[index..].iter_mut().zip(right) {
                 *sum = self.0.add(*sum, self.0.product(*left, *right));
             }
         }
@@ -131,69 +132,69 @@ impl Forms<'_> {
     }
 
     fn sum(&self, left: &[u64], right: &[u64]) -> Vec<u64> {
-        let at = |forms: &[u64], place: usize| forms.get(place).copied().unwrap_or(0);
+        let at = |forms: &[u64], index: usize| forms.get(index).copied().unwrap_or(0);
         let places = 0..left.len().max(right.len());
-        places.map(|place| self.0.add(at(left, place), at(right, place))).collect()
+        places.map(|index| self.0.add(at(left, index), at(right, index))).collect()
     }
 
     /// Returns the polynomial f(k + 1), given f(k).
     fn at_next(&self, forms: &[u64]) -> Vec<u64> {
         let mut shifted = forms.to_vec();
         for end in 0..forms.len() {
-            for place in (end..forms.len() - 1).rev() {
-                shifted[place] = self.0.add(shifted[place], shifted[place + 1]);
+            for index in (end..forms.len() - 1).rev() {
+                shifted[index] = self.0.add(shifted[index], shifted[index + 1]);
             }
         }
         shifted
     }
 
     fn value(&self, forms: &[u64], k: u64) -> u64 {
-        let k = self.0.enter(k);
+        let k = self.0.montgomery_form(k);
         forms.iter().rev().fold(0, |value, form| self.0.add(self.0.product(value, k), *form))
     }
 
     /// Fuses two consecutive steps into one.
-    fn joined(&self, [p, q, a]: &[Vec<u64>; 3], [next_p, next_q, next_a]: &[Vec<u64>; 3]) -> [Vec<u64>; 3] {
+    fn fuse(&self, [p, q, a]: &[Vec<u64>; 3], [next_p, next_q, next_a]: &[Vec<u64>; 3]) -> [Vec<u64>; 3] {
         let sum = self.sum(&self.product(a, next_q), &self.product(p, next_a));
         [self.product(p, next_p), self.product(q, next_q), sum]
     }
 }
 
 /// The difference table of one polynomial at the current step of each range.
-struct Ladder {
-    rungs: [[u64; STRETCHES]; RUNGS_MAX],
+struct StepDifferences {
+    rows: [[u64; RANGES]; ROWS_MAX],
     count: usize,
 }
 
-/// A [`Ladder`] loaded into registers.
-struct Climb {
-    rungs: [Lanes; RUNGS_MAX],
+/// A [`StepDifferences`] loaded into registers.
+struct VectorDifferences {
+    rows: [RegisterGroup; ROWS_MAX],
     count: usize,
 }
 
-impl Climb {
+impl VectorDifferences {
     #[target_feature(enable = "avx512f")]
-    fn new(ladder: &Ladder) -> Self {
-        let mut rungs = [[_mm512_setzero_si512(); REGISTERS]; RUNGS_MAX];
-        for (rung, values) in rungs.iter_mut().zip(&ladder.rungs) {
+    fn new(table: &StepDifferences) -> Self {
+        let mut rows = [[_mm512_setzero_si512(); REGISTERS]; ROWS_MAX];
+        for (row, values) in rows.iter_mut().zip(&table.rows) {
             let (registers, _) = values.as_chunks::<LANES>();
-            for (register, values) in rung.iter_mut().zip(registers) {
+            for (register, values) in row.iter_mut().zip(registers) {
                 // SAFETY: the array holds the 64 bytes that are read, and the load needs no alignment.
                 *register = unsafe { _mm512_loadu_si512(values.as_ptr().cast()) };
             }
         }
-        Self { rungs, count: ladder.count.min(RUNGS_MAX) }
+        Self { rows, count: table.count.min(ROWS_MAX) }
     }
 
     /// Advances every range by one step.
     #[inline]
     #[target_feature(enable = "avx512f")]
-    fn on(&mut self, modulus: __m512i) {
-        let mut upper = self.rungs[0];
+    fn advance(&mut self, modulus: __m512i) {
+        let mut upper = self.rows[0];
         for level in 1..self.count {
-            let lower = self.rungs[level];
-            for place in 0..REGISTERS {
-                self.rungs[level - 1][place] = sum(upper[place], lower[place], modulus);
+            let lower = self.rows[level];
+            for index in 0..REGISTERS {
+                self.rows[level - 1][index] = sum(upper[index], lower[index], modulus);
             }
             upper = lower;
         }
@@ -237,18 +238,19 @@ impl Reduction {
         let high = _mm512_madd52hi_epu64(high, a_upper, b);
         let high = _mm512_madd52lo_epu64(high, a_upper, b_upper);
         let first = _mm512_madd52lo_epu64(zero, low, self.inverse);
-        let gone = _mm512_madd52hi_epu64(zero, first, self.modulus);
-        let gone = _mm512_madd52lo_epu64(gone, first, self.upper);
-        let gone_high = _mm512_madd52hi_epu64(zero, first, self.upper);
-        let middle = _mm512_sub_epi64(middle, gone);
+        let subtrahend = _mm512_madd52hi_epu64(zero, first, self.modulus);
+        let subtrahend = _mm512_madd52lo_epu64(subtrahend, first, self.upper);
+        let subtrahend_high = _mm512_madd52hi_epu64(zero, first, self.upper);
+        let middle = _mm512_sub_epi64(middle, subtrahend);
         // Even for a negative value, the low 52 bits are its residue modulo 2^52.
         let second = _mm512_madd52lo_epu64(zero, middle, self.inverse);
-        let gone_high = _mm512_madd52hi_epu64(gone_high, second, self.modulus);
-        let gone_high = _mm512_madd52lo_epu64(gone_high, second, self.upper);
-        let gone_top = _mm512_madd52hi_epu64(zero, second, self.upper);
-        let gone_high = _mm512_add_epi64(gone_high, _mm512_slli_epi64::<LIMB_BITS>(gone_top));
+        let subtrahend_high = _mm512_madd52hi_epu64(subtrahend_high, second, self.modulus);
+        let subtrahend_high = _mm512_madd52lo_epu64(subtrahend_high, second, self.upper);
+        let subtrahend_top = _mm512_madd52hi_epu64(zero, second, self.upper);
+        let subtrahend_high =
+            _mm512_add_epi64(subtrahend_high, _mm512_slli_epi64::<LIMB_BITS>(subtrahend_top));
         let high = _mm512_add_epi64(high, _mm512_srai_epi64::<LIMB_BITS>(middle));
-        let difference = _mm512_sub_epi64(high, gone_high);
+        let difference = _mm512_sub_epi64(high, subtrahend_high);
         // A negative difference is huge as an unsigned number, so the minimum is the corrected value.
         _mm512_min_epu64(difference, _mm512_add_epi64(difference, self.modulus))
     }
@@ -265,27 +267,35 @@ fn sum(a: __m512i, b: __m512i, modulus: __m512i) -> __m512i {
 
 /// Returns the residues of P, Q and T for each range. `one` is the Montgomery form of 1.
 #[target_feature(enable = "avx512f,avx512ifma")]
-fn summed((modulus, one): (&Modulus, u64), steps: u64, ladders: &[Ladder; 3]) -> [[u64; STRETCHES]; 3] {
+fn run_recurrence(
+    (modulus, one): (&Modulus, u64),
+    steps: u64,
+    tables: &[StepDifferences; 3],
+) -> [[u64; RANGES]; 3] {
     let reduction = Reduction::new(modulus);
-    let [mut p, mut q, mut a] = [Climb::new(&ladders[0]), Climb::new(&ladders[1]), Climb::new(&ladders[2])];
+    let [mut p, mut q, mut a] = [
+        VectorDifferences::new(&tables[0]),
+        VectorDifferences::new(&tables[1]),
+        VectorDifferences::new(&tables[2]),
+    ];
     let one = _mm512_set1_epi64(one.cast_signed());
     let mut products = [[one; REGISTERS]; 2];
     let mut total = [_mm512_setzero_si512(); REGISTERS];
     for _ in 0..steps {
-        for place in 0..REGISTERS {
-            let addend = reduction.product(products[0][place], a.rungs[0][place]);
-            let above = reduction.product(total[place], q.rungs[0][place]);
-            total[place] = sum(above, addend, reduction.modulus);
-            products[0][place] = reduction.product(products[0][place], p.rungs[0][place]);
-            products[1][place] = reduction.product(products[1][place], q.rungs[0][place]);
+        for index in 0..REGISTERS {
+            let addend = reduction.product(products[0][index], a.rows[0][index]);
+            let above = reduction.product(total[index], q.rows[0][index]);
+            total[index] = sum(above, addend, reduction.modulus);
+            products[0][index] = reduction.product(products[0][index], p.rows[0][index]);
+            products[1][index] = reduction.product(products[1][index], q.rows[0][index]);
         }
-        p.on(reduction.modulus);
-        q.on(reduction.modulus);
-        a.on(reduction.modulus);
+        p.advance(reduction.modulus);
+        q.advance(reduction.modulus);
+        a.advance(reduction.modulus);
     }
     let [p, q] = products;
     let unit = _mm512_set1_epi64(1);
-    let mut residues = [[0; STRETCHES]; 3];
+    let mut residues = [[0; RANGES]; 3];
     for (residues, lanes) in residues.iter_mut().zip([p, q, total]) {
         let (registers, _) = residues.as_chunks_mut::<LANES>();
         for (values, lanes) in registers.iter_mut().zip(lanes) {

@@ -62,7 +62,7 @@ impl Powers {
 /// A modulus of at most 61 bits with its tables of powers. It is constructed only if the CPU has the required
 /// features.
 #[derive(Debug, Clone)]
-pub(super) struct Vectors {
+pub(super) struct VectorReducer {
     modulus: Modulus,
     /// `2^(52 i)`.
     limbs: Powers,
@@ -76,7 +76,7 @@ pub(super) struct Vectors {
     above: [u64; 2],
 }
 
-impl Vectors {
+impl VectorReducer {
     /// Returns `None` if the CPU lacks the required features.
     pub(super) fn new(modulus: &Modulus) -> Option<Box<Self>> {
         if !is_available() {
@@ -84,11 +84,11 @@ impl Vectors {
         }
         let power =
             |form: u64| std::iter::successors(Some(1), move |last| Some(modulus.product(*last, form)));
-        let limb = modulus.enter(1 << LIMB_BITS);
-        let piece = modulus.enter(100_000_000);
+        let limb = modulus.montgomery_form(1 << LIMB_BITS);
+        let piece = modulus.montgomery_form(100_000_000);
         let mut decimals: Vec<u64> = power(piece).take(PIECES).collect();
         decimals.reverse();
-        let above = [1, 2].map(|count| modulus.enter(modulus.power(limb, count)));
+        let above = [1, 2].map(|count| modulus.montgomery_form(modulus.power(limb, count)));
         Some(Box::new(Self {
             modulus: *modulus,
             limbs: Powers::of(power(limb)),
@@ -104,21 +104,21 @@ impl Vectors {
     fn form(&self, [low, middle, high]: [u64; 3]) -> u64 {
         let modulus = &self.modulus;
         let upper = modulus.add(modulus.product(middle, self.above[0]), modulus.product(high, self.above[1]));
-        modulus.add(modulus.enter(low), upper)
+        modulus.add(modulus.montgomery_form(low), upper)
     }
 }
 
 /// Reduces the number with these little-endian words by each modulus, to Montgomery form.
-pub(super) fn forms<const N: usize, W: Word>(vectors: [&Vectors; N], words: &[W]) -> [u64; N] {
+pub(super) fn forms<const N: usize, W: Word>(vectors: [&VectorReducer; N], words: &[W]) -> [u64; N] {
     let limbs = vectors.map(|vectors| &vectors.limbs);
     let mut forms = [0; N];
     let mut powers = vectors.map(|vectors| vectors.modulus.one());
     // Go in ascending address order, which suits the prefetcher.
     for block in words.chunks(BLOCK_WORDS) {
-        // SAFETY: a `Vectors` is constructed only after `is_available` has confirmed the CPU features.
+        // SAFETY: a `VectorReducer` is constructed only after `is_available` has confirmed the CPU features.
         let sums = unsafe { limb_sums(limbs, block) };
         for place in 0..N {
-            let Vectors { modulus, block, .. } = vectors[place];
+            let VectorReducer { modulus, block, .. } = vectors[place];
             let part = modulus.product(vectors[place].form(sums[place]), powers[place]);
             forms[place] = modulus.add(forms[place], part);
             powers[place] = modulus.product(powers[place], *block);
@@ -130,16 +130,16 @@ pub(super) fn forms<const N: usize, W: Word>(vectors: [&Vectors; N], words: &[W]
 /// Continues the reduction of a decimal string. `forms` holds the residues of its leading digits in
 /// Montgomery form, and `blocks` holds the remaining digits.
 pub(super) fn forms_of_decimals<const N: usize>(
-    vectors: [&Vectors; N],
+    vectors: [&VectorReducer; N],
     mut forms: [u64; N],
     blocks: &[[u8; BLOCK_DIGITS]],
 ) -> [u64; N] {
     let powers = vectors.map(|vectors| &vectors.decimals);
     for block in blocks {
-        // SAFETY: a `Vectors` is constructed only after `is_available` has confirmed the CPU features.
+        // SAFETY: a `VectorReducer` is constructed only after `is_available` has confirmed the CPU features.
         let sums = unsafe { decimal_sums(powers, block) };
         for place in 0..N {
-            let Vectors { modulus, decimal_block, .. } = vectors[place];
+            let VectorReducer { modulus, decimal_block, .. } = vectors[place];
             let above = modulus.product(forms[place], *decimal_block);
             forms[place] = modulus.add(above, vectors[place].form(sums[place]));
         }
@@ -185,7 +185,7 @@ fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u6
         }
     }
     sums.map(|[units, upper, middle, top]| {
-        [total_of(units), total_of(_mm512_add_epi64(upper, middle)), total_of(top)]
+        [horizontal_sum(units), horizontal_sum(_mm512_add_epi64(upper, middle)), horizontal_sum(top)]
     })
 }
 
@@ -212,7 +212,9 @@ fn decimal_sums<const N: usize>(powers: [&Powers; N], digits: &[u8; BLOCK_DIGITS
             *middle = _mm512_madd52lo_epu64(*middle, pieces, high);
         }
     }
-    sums.map(|[units, upper, middle]| [total_of(units), total_of(_mm512_add_epi64(upper, middle)), 0])
+    sums.map(|[units, upper, middle]| {
+        [horizontal_sum(units), horizontal_sum(_mm512_add_epi64(upper, middle)), 0]
+    })
 }
 
 /// The powers for one register.
@@ -225,7 +227,7 @@ fn lanes(powers: &[u64; PIECES], register: usize) -> &[u64; LANES] {
 /// The horizontal sum of all lanes.
 #[inline]
 #[target_feature(enable = "avx512f")]
-fn total_of(sum: __m512i) -> u64 {
+fn horizontal_sum(sum: __m512i) -> u64 {
     _mm512_reduce_add_epi64(sum).cast_unsigned()
 }
 

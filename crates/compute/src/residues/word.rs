@@ -1,15 +1,15 @@
 //! Abstracts over the two in-memory representations of a limb: a `u64`, or its eight little-endian bytes.
 
 /// A 64-bit limb that occupies eight plain bytes in memory.
-pub(crate) trait Word: Copy + sealed::Plain {
+pub(crate) trait Word: Copy + sealed::PlainEightBytes {
     fn word(self) -> u64;
 }
 
 mod sealed {
     /// Implemented only for eight-byte types for which every bit pattern is valid.
-    pub(crate) trait Plain {}
-    impl Plain for u64 {}
-    impl Plain for [u8; 8] {}
+    pub(crate) trait PlainEightBytes {}
+    impl PlainEightBytes for u64 {}
+    impl PlainEightBytes for [u8; 8] {}
 }
 
 impl Word for u64 {

@@ -9,7 +9,7 @@
 use std::sync::OnceLock;
 
 #[cfg(target_arch = "x86_64")]
-use super::vectors::{self, Vectors};
+use super::vectors::{self, VectorReducer};
 use super::{
     mersenne::{self, MERSENNE_PRIME},
     modulus::Modulus,
@@ -26,7 +26,7 @@ const SHORT_WORDS: usize = 3;
 /// Decimal digits per word.
 const WORD_DIGITS: usize = 16;
 /// The number of limbs that fit in the L1 cache.
-const NEAR_WORDS: usize = 16 * BLOCK_WORDS;
+const L1_WORDS: usize = 16 * BLOCK_WORDS;
 /// Shorter numbers do not benefit from the SIMD path.
 #[cfg(target_arch = "x86_64")]
 const VECTOR_WORDS_MIN: usize = 32;
@@ -45,27 +45,27 @@ pub(crate) struct WordReducer {
     decimals: u64,
     /// The SIMD tables, built on the first long input. `None` if the CPU lacks the features.
     #[cfg(target_arch = "x86_64")]
-    vectors: OnceLock<Option<Box<Vectors>>>,
+    vectors: OnceLock<Option<Box<VectorReducer>>>,
 }
 
 impl WordReducer {
     /// The modulus must have at most [`RANDOM_PRIME_BITS`] bits.
     pub(crate) fn new(modulus: Modulus) -> Self {
         assert!(modulus.value() >> RANDOM_PRIME_BITS == 0, "a larger modulus would overflow the sums");
-        let word = modulus.enter(modulus.one());
+        let word = modulus.montgomery_form(modulus.one());
         let mut powers = [1; BLOCK_WORDS];
         for place in 1..BLOCK_WORDS {
             // `word` is 2^64 in Montgomery form, and its Montgomery product with a plain residue is a plain
             // residue.
             powers[place] = modulus.product(powers[place - 1], word);
         }
-        let block = modulus.product(modulus.enter(powers[BLOCK_WORDS - 1]), word);
-        let decimals = modulus.enter(10_000_000_000_000_000);
+        let block = modulus.product(modulus.montgomery_form(powers[BLOCK_WORDS - 1]), word);
+        let decimals = modulus.montgomery_form(10_000_000_000_000_000);
         Self {
             modulus,
             powers,
             block,
-            two: modulus.enter(2),
+            two: modulus.montgomery_form(2),
             decimals,
             #[cfg(target_arch = "x86_64")]
             vectors: OnceLock::new(),
@@ -73,7 +73,7 @@ impl WordReducer {
     }
 
     /// The reducer for `2^61 - 1`, the prime with the cheapest reduction.
-    pub(crate) fn cheapest() -> Self {
+    pub(crate) fn mersenne() -> Self {
         Self::new(Modulus::of_odd(MERSENNE_PRIME))
     }
 
@@ -92,14 +92,14 @@ impl WordReducer {
     }
 
     #[cfg(target_arch = "x86_64")]
-    fn vectors(&self) -> Option<&Vectors> {
-        self.vectors.get_or_init(|| Vectors::new(&self.modulus)).as_deref()
+    fn vectors(&self) -> Option<&VectorReducer> {
+        self.vectors.get_or_init(|| VectorReducer::new(&self.modulus)).as_deref()
     }
 
     /// Reduces the number with these little-endian limbs.
     pub(crate) fn form<W: Word>(&self, words: &[W]) -> u64 {
         if self.is_mersenne() && words.len() >= mersenne::WORDS_MIN {
-            return self.modulus.enter(mersenne::residue(words));
+            return self.modulus.montgomery_form(mersenne::residue(words));
         }
         let [form] = forms([self], words);
         form
@@ -107,7 +107,7 @@ impl WordReducer {
 
     /// Continues a reduction: `above` is the residue of the higher limbs, and `words` are the next lower
     /// limbs. Unless `above` is 0, `words` must consist of whole blocks of [`BLOCK_WORDS`].
-    fn continued<W: Word>(&self, above: u64, words: &[W]) -> u64 {
+    fn continue_reduction<W: Word>(&self, above: u64, words: &[W]) -> u64 {
         let (blocks, top) = words.as_chunks::<BLOCK_WORDS>();
         assert!(above == 0 || top.is_empty(), "only the highest block may be partial");
         let mut form = if top.is_empty() { above } else { self.block_form(top) };
@@ -149,7 +149,7 @@ impl WordReducer {
     /// Reduces a few little-endian limbs by Horner's rule.
     #[inline]
     fn short_form<W: Word>(&self, words: &[W]) -> u64 {
-        let square = self.modulus.square();
+        let square = self.modulus.r_squared();
         words.iter().rev().fold(0, |form, word| {
             self.modulus.add(self.modulus.product(form, square), self.modulus.product(word.word(), square))
         })
@@ -164,7 +164,7 @@ impl WordReducer {
     /// Appends 16 decimal digits: returns the residue of `form * 10^16 + word`.
     #[inline]
     fn with_decimals(&self, form: u64, word: u64) -> u64 {
-        self.modulus.add(self.modulus.product(form, self.decimals), self.modulus.enter(word))
+        self.modulus.add(self.modulus.product(form, self.decimals), self.modulus.montgomery_form(word))
     }
 }
 
@@ -184,11 +184,11 @@ pub(crate) fn forms<const N: usize, W: Word>(reducers: [&WordReducer; N], words:
 
 /// The portable implementation of [`forms`]. All reducers process a chunk while it is still in the cache.
 fn forms_by_words<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &[W]) -> [u64; N] {
-    let (near, top) = words.as_chunks::<NEAR_WORDS>();
-    let mut forms = reducers.map(|reducer| reducer.continued(0, top));
+    let (near, top) = words.as_chunks::<L1_WORDS>();
+    let mut forms = reducers.map(|reducer| reducer.continue_reduction(0, top));
     for near in near.iter().rev() {
         for (form, reducer) in forms.iter_mut().zip(reducers) {
-            *form = reducer.continued(*form, near);
+            *form = reducer.continue_reduction(*form, near);
         }
     }
     forms
@@ -217,7 +217,7 @@ fn forms_by_decimal_words<const N: usize>(reducers: [&WordReducer; N], digits: &
 }
 
 #[cfg(target_arch = "x86_64")]
-fn all_vectors<const N: usize>(reducers: [&WordReducer; N]) -> Option<[&Vectors; N]> {
+fn all_vectors<const N: usize>(reducers: [&WordReducer; N]) -> Option<[&VectorReducer; N]> {
     let mut all = [reducers.first()?.vectors()?; N];
     for (vectors, reducer) in all.iter_mut().zip(reducers) {
         *vectors = reducer.vectors()?;
@@ -273,9 +273,9 @@ mod tests {
             let both = reducers.each_ref();
             let plain = both.map(|reducer| {
                 let modulus = reducer.modulus();
-                let step = modulus.enter(modulus.one());
+                let step = modulus.montgomery_form(modulus.one());
                 words.iter().rev().fold(0, |form, word| {
-                    modulus.add(modulus.product(form, step), modulus.enter(*word))
+                    modulus.add(modulus.product(form, step), modulus.montgomery_form(*word))
                 })
             });
             let bytes: Vec<[u8; 8]> = words.iter().map(|word| word.to_le_bytes()).collect();
@@ -295,9 +295,9 @@ mod tests {
             let reducers = reducers(seed);
             let both = reducers.each_ref();
             let plain = both.map(|reducer| {
-                let (modulus, ten) = (reducer.modulus(), reducer.modulus().enter(10));
+                let (modulus, ten) = (reducer.modulus(), reducer.modulus().montgomery_form(10));
                 digits.iter().fold(0, |form, digit| {
-                    modulus.add(modulus.product(form, ten), modulus.enter(u64::from(digit - b'0')))
+                    modulus.add(modulus.product(form, ten), modulus.montgomery_form(u64::from(digit - b'0')))
                 })
             });
             prop_assert_eq!(forms_of_decimals(both, &digits), plain);

@@ -2,7 +2,7 @@
 //! maximum size of a witness, and the probability that a wrong outcome passes.
 
 use compute::{
-    audit::{Finding, Strength, audit, is_auditable, witness_bytes_max},
+    audit::{AuditFinding, Strength, audit, is_auditable, witness_bytes_max},
     control::Control,
     engine::run_on_cpu_with_witness,
 };
@@ -22,13 +22,13 @@ fn constants() -> impl Iterator<Item = Constant> {
 fn covered(decimals: u64) -> impl Iterator<Item = (Task, Formula)> {
     constants().flat_map(move |constant| {
         let task = Task::Digits(Digits { constant, decimals });
-        let covered = task.formulas().iter().filter(|formula| task.audits().cover(**formula));
+        let covered = task.formulas().iter().filter(|formula| task.audits().covers(**formula));
         covered.map(|formula| (task.clone(), *formula)).collect::<Vec<_>>()
     })
 }
 
 #[test]
-fn whatever_the_house_says_can_be_audited_can_be() {
+fn every_formula_declared_auditable_is_auditable() {
     assert!(covered(10).count() >= 12);
     for (task, formula) in covered(10) {
         assert!(is_auditable(&task, formula), "{task:?} by {formula}");
@@ -36,28 +36,34 @@ fn whatever_the_house_says_can_be_audited_can_be() {
 }
 
 #[test]
-fn no_witness_may_be_longer_than_whoever_fetches_it_allows() {
+fn witness_limit_does_not_exceed_the_fetch_limit() {
     for decimals in [1, 1_000, 1_000_000, 1_000_000_000] {
         for (task, formula) in covered(decimals) {
-            let (here, there) = (witness_bytes_max(&task, formula), task.witness_bytes_max());
-            assert!(here <= there, "{task:?} by {formula}: {here} bytes, but the fetch limit is {there}");
+            let (audit_limit, fetch_limit) = (witness_bytes_max(&task, formula), task.witness_bytes_max());
+            assert!(
+                audit_limit <= fetch_limit,
+                "{task:?} by {formula}: {audit_limit} bytes, but the fetch limit is {fetch_limit}"
+            );
         }
     }
 }
 
 #[test]
-fn wrong_digits_pass_with_no_more_than_the_probability_that_certificates_tell() {
+fn error_probability_is_within_the_bound_stated_in_certificates() {
     for decimals in [1, 100, 3_000] {
         for (task, formula) in covered(decimals) {
             let computed = run_on_cpu_with_witness(&task, formula, &Control::default());
             let (outcome, witness) = computed.expect("digits");
             let (outcome, witness) = (outcome.to_bytes(), witness.map(|witness| witness.to_bytes()));
             let found = audit(&task, formula, &outcome, witness.as_deref(), &[7; 32], &Control::default());
-            let Ok(Finding::Passed { strength: Strength::ErrorBelow { log2 } }) = found else {
+            let Ok(AuditFinding::Passed { strength: Strength::ErrorBelow { log2 } }) = found else {
                 panic!("{task:?} by {formula}: {found:?}");
             };
-            let told = error_log2(decimals);
-            assert!(log2 <= i64::from(told), "{task:?} by {formula}: 2^{log2}, but 2^{told} is declared");
+            let declared = error_log2(decimals);
+            assert!(
+                log2 <= i64::from(declared),
+                "{task:?} by {formula}: 2^{log2}, but 2^{declared} is declared"
+            );
         }
     }
 }

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use compute::{
-    audit::{Finding, Processor, Witness, audit_by, is_auditable},
+    audit::{AuditFinding, CpuSeriesSums, Witness, audit_with, is_auditable},
     control::{Control, FaultDrill, Site},
     engine::{EngineError, run_on_cpu_with_witness},
 };
 use job::{
     digits::{Constant, Digits},
     outcome::Outcome,
-    series::{Hypergeometric, Polynomial, Ratio, SeriesDigits, SeriesFormula, Summand},
+    series::{Hypergeometric, Polynomial, SeriesDigits, SeriesFormula, SeriesRatio, Summand},
     task::Task,
 };
 use rayon::prelude::*;
@@ -33,7 +33,7 @@ const CONSTANTS: [Constant; 9] = [
 ];
 
 /// A deterministic pseudorandom number, derived from the trial and a purpose.
-fn drawn(trial: u64, what: u64) -> u64 {
+fn pseudorandom(trial: u64, what: u64) -> u64 {
     let mut state = trial.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ what.wrapping_mul(0xbf58_476d_1ce4_e5b9);
     for _ in 0..3 {
         state = (state ^ (state >> 29)).wrapping_mul(0x94d0_49bb_1331_11eb) ^ (state >> 32);
@@ -42,7 +42,7 @@ fn drawn(trial: u64, what: u64) -> u64 {
 }
 
 /// A user-defined formula with every feature: a root, a reciprocal and several series.
-fn everything() -> SeriesFormula {
+fn full_formula() -> SeriesFormula {
     let polynomial = |text| Polynomial::parse(text).unwrap();
     let series = |plus, p, q, a, b| Hypergeometric {
         first: 1,
@@ -52,7 +52,7 @@ fn everything() -> SeriesFormula {
         a: polynomial(a),
         b: polynomial(b),
     };
-    let ratio = |numerator, denominator| Ratio { numerator, denominator };
+    let ratio = |numerator, denominator| SeriesRatio { numerator, denominator };
     SeriesFormula {
         times: ratio(7, 3),
         root: 11,
@@ -73,7 +73,7 @@ fn computations() -> Vec<(Task, Formula)> {
             let task = Task::Digits(Digits { constant, decimals });
             all.extend(constant.formulas().iter().map(|formula| (task.clone(), *formula)));
         }
-        let formulas = Box::new([everything(), everything()]);
+        let formulas = Box::new([full_formula(), full_formula()]);
         let task = Task::Series(SeriesDigits { formulas, decimals });
         all.extend([(task.clone(), Formula::FirstSeries), (task, Formula::SecondSeries)]);
     }
@@ -82,20 +82,20 @@ fn computations() -> Vec<(Task, Formula)> {
 }
 
 /// The results of a computation without faults.
-struct Sound {
+struct FaultFreeRun {
     outcome: Outcome,
     /// The number of results at each site.
     results: BTreeMap<&'static str, u64>,
 }
 
-fn blind(site: Site, number: u64, bit: u64) -> Control {
-    Control::with_drill(FaultDrill { site, number, bit, repeats: true, noticed: false })
+fn unchecked_drill(site: Site, result_index: u64, bit: u64) -> Control {
+    Control::with_drill(FaultDrill { site, result_index, bit, repeats: true, checks_enabled: false })
 }
 
-fn sound(task: &Task, formula: Formula) -> Sound {
+fn fault_free_run(task: &Task, formula: Formula) -> FaultFreeRun {
     let mut results = BTreeMap::new();
     let mut outcomes = Site::ALL.map(|site| {
-        let control = blind(site, u64::MAX, 0);
+        let control = unchecked_drill(site, u64::MAX, 0);
         let (outcome, _) = run_on_cpu_with_witness(task, formula, &control).unwrap();
         results.insert(site.name(), control.drilled_results());
         outcome
@@ -103,11 +103,11 @@ fn sound(task: &Task, formula: Formula) -> Sound {
     outcomes.rotate_left(1);
     let [outcome, others @ ..] = outcomes;
     assert!(others.iter().all(|other| *other == outcome));
-    Sound { outcome, results }
+    FaultFreeRun { outcome, results }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum End {
+enum TrialResult {
     /// The computation itself failed.
     NoOutcome,
     WrongAndFailed,
@@ -117,35 +117,39 @@ enum End {
     WrongAndPassed,
 }
 
-fn trial(number: u64, computations: &[((Task, Formula), Sound)]) -> (&'static str, End) {
-    let place = usize::try_from(drawn(number, 1) % computations.len() as u64).unwrap();
-    let ((task, formula), sound) = &computations[place];
-    let sites: Vec<Site> = Site::ALL.into_iter().filter(|site| sound.results[site.name()] > 0).collect();
-    let which = usize::try_from(drawn(number, 2) % (sites.len() as u64 + 1)).unwrap();
-    let seed: [u8; 32] = std::array::from_fn(|byte| drawn(number, 100 + byte as u64).to_le_bytes()[0]);
+fn trial(number: u64, computations: &[((Task, Formula), FaultFreeRun)]) -> (&'static str, TrialResult) {
+    let index = usize::try_from(pseudorandom(number, 1) % computations.len() as u64).unwrap();
+    let ((task, formula), baseline) = &computations[index];
+    let sites: Vec<Site> = Site::ALL.into_iter().filter(|site| baseline.results[site.name()] > 0).collect();
+    let which = usize::try_from(pseudorandom(number, 2) % (sites.len() as u64 + 1)).unwrap();
+    let seed: [u8; 32] = std::array::from_fn(|byte| pseudorandom(number, 100 + byte as u64).to_le_bytes()[0]);
     let run = |control: &Control| run_on_cpu_with_witness(task, *formula, control);
     let (name, outcome, witness) = if let Some(site) = sites.get(which) {
-        let control = blind(*site, drawn(number, 3) % sound.results[site.name()], drawn(number, 4));
+        let control = unchecked_drill(
+            *site,
+            pseudorandom(number, 3) % baseline.results[site.name()],
+            pseudorandom(number, 4),
+        );
         match run(&control) {
             Ok((outcome, witness)) => (site.name(), outcome.to_bytes(), witness),
             Err(EngineError::Cancelled(_)) => panic!("unexpected cancellation"),
-            Err(_) => return (site.name(), End::NoOutcome),
+            Err(_) => return (site.name(), TrialResult::NoOutcome),
         }
     } else {
         let (outcome, witness) = run(&Control::default()).unwrap();
         let mut outcome = outcome.to_bytes();
-        let bit = usize::try_from(drawn(number, 4) % (8 * outcome.len() as u64)).unwrap();
+        let bit = usize::try_from(pseudorandom(number, 4) % (8 * outcome.len() as u64)).unwrap();
         outcome[bit / 8] ^= 1 << (bit % 8);
         ("stored outcome", outcome, witness)
     };
-    let pieces = witness.as_ref().map(Witness::pieces);
-    let evidence = (&outcome[..], pieces.as_deref());
-    let finding = audit_by(&Processor, task, *formula, evidence, &seed, &Control::default()).unwrap();
-    let end = match (outcome == sound.outcome.to_bytes(), finding) {
-        (true, Finding::Passed { .. }) => End::RightAndPassed,
-        (true, Finding::Failed(_)) => End::RightAndFailed,
-        (false, Finding::Failed(_)) => End::WrongAndFailed,
-        (false, Finding::Passed { .. }) => End::WrongAndPassed,
+    let slices = witness.as_ref().map(Witness::slices);
+    let evidence = (&outcome[..], slices.as_deref());
+    let finding = audit_with(&CpuSeriesSums, task, *formula, evidence, &seed, &Control::default()).unwrap();
+    let end = match (outcome == baseline.outcome.to_bytes(), finding) {
+        (true, AuditFinding::Passed { .. }) => TrialResult::RightAndPassed,
+        (true, AuditFinding::Failed(_)) => TrialResult::RightAndFailed,
+        (false, AuditFinding::Failed(_)) => TrialResult::WrongAndFailed,
+        (false, AuditFinding::Passed { .. }) => TrialResult::WrongAndPassed,
     };
     (name, end)
 }
@@ -155,24 +159,24 @@ fn a_single_wrong_bit_anywhere_is_caught_if_it_reaches_the_digits() {
     let computations: Vec<_> = computations()
         .into_par_iter()
         .map(|(task, formula)| {
-            let sound = sound(&task, formula);
-            ((task, formula), sound)
+            let baseline = fault_free_run(&task, formula);
+            ((task, formula), baseline)
         })
         .collect();
     let ends: Vec<_> = (0..TRIALS).into_par_iter().map(|number| trial(number, &computations)).collect();
-    let mut counts: BTreeMap<(&str, End), u64> = BTreeMap::new();
+    let mut counts: BTreeMap<(&str, TrialResult), u64> = BTreeMap::new();
     for end in ends {
         *counts.entry(end).or_default() += 1;
     }
     println!("{counts:#?}");
-    let count = |wanted: End| -> u64 {
+    let count = |wanted: TrialResult| -> u64 {
         counts.iter().filter(|((_, end), _)| *end == wanted).map(|(_, count)| count).sum()
     };
-    assert_eq!(count(End::WrongAndPassed), 0, "{counts:?}");
+    assert_eq!(count(TrialResult::WrongAndPassed), 0, "{counts:?}");
     // Make sure that the trials have coverage: faults at every site must have produced wrong digits.
     for site in Site::ALL.map(Site::name).into_iter().chain(["stored outcome"]) {
-        let caught = counts.get(&(site, End::WrongAndFailed)).copied().unwrap_or(0);
+        let caught = counts.get(&(site, TrialResult::WrongAndFailed)).copied().unwrap_or(0);
         assert!(caught >= 100, "only {caught} wrong outcomes by a fault at {site}: {counts:?}");
     }
-    assert!(count(End::RightAndPassed) >= 10, "{counts:?}");
+    assert!(count(TrialResult::RightAndPassed) >= 10, "{counts:?}");
 }

@@ -2,23 +2,23 @@
 //! they are sampled.
 
 use compute::{
-    audit::{AuditFault, Finding, Strength, audit, is_auditable},
+    audit::{AuditFault, AuditFinding, Strength, audit, is_auditable},
     control::Control,
     engine::run_on_cpu,
 };
 use job::{
     answers::Version,
-    expressions::{Answer, Batch, Checksum, RangeAnswer, RangeBody, RangePiece, Refusal, RefusalKind},
+    expressions::{Answer, Batch, Checksum, RangeAnswer, RangeBody, RangeTask, Refusal, RefusalKind},
     outcome::Outcome,
     task::Task,
 };
 use wire::formula::Formula;
 
-fn audited(task: &Task, outcome: &Outcome, seed: [u8; 32]) -> Finding {
+fn audited(task: &Task, outcome: &Outcome, seed: [u8; 32]) -> AuditFinding {
     audit(task, Formula::Direct, &outcome.to_bytes(), None, &seed, &Control::default()).unwrap()
 }
 
-fn right(task: &Task) -> Outcome {
+fn correct_outcome(task: &Task) -> Outcome {
     assert!(is_auditable(task, Formula::Direct));
     run_on_cpu(task, Formula::Direct, &Control::default()).unwrap()
 }
@@ -33,7 +33,7 @@ fn expressions(texts: impl IntoIterator<Item = String>) -> Task {
 }
 
 fn range(body: &str, first: i128, last: i128) -> Task {
-    Task::Range(RangePiece {
+    Task::Range(RangeTask {
         agree_digits: 20,
         body: RangeBody::new("n", body),
         first,
@@ -42,19 +42,23 @@ fn range(body: &str, first: i128, last: i128) -> Task {
     })
 }
 
-fn strength(finding: Finding) -> Strength {
+fn strength(finding: AuditFinding) -> Strength {
     match finding {
-        Finding::Passed { strength } => strength,
-        Finding::Failed(fault) => panic!("{fault}"),
+        AuditFinding::Passed { strength } => strength,
+        AuditFinding::Failed(fault) => panic!("{fault}"),
     }
 }
 
 #[test]
 fn right_answers_pass_and_the_strength_counts_members() {
     let few = expressions(["1 + 1", "pi < 22 / 7", "1 / 0 == 1", "sin(", "2 == 3"].map(str::to_owned));
-    assert_eq!(strength(audited(&few, &right(&few), [1; 32])), Strength::Sampled { checked: 5, members: 5 });
+    assert_eq!(
+        strength(audited(&few, &correct_outcome(&few), [1; 32])),
+        Strength::Sampled { checked: 5, members: 5 }
+    );
     let many = expressions((0..200).map(|n| format!("{n}^2 == {}", n * n)));
-    let Strength::Sampled { checked: 1..=8, members: 200 } = strength(audited(&many, &right(&many), [1; 32]))
+    let Strength::Sampled { checked: 1..=8, members: 200 } =
+        strength(audited(&many, &correct_outcome(&many), [1; 32]))
     else {
         panic!("unexpected sample size")
     };
@@ -63,11 +67,14 @@ fn right_answers_pass_and_the_strength_counts_members() {
 #[test]
 fn a_wrong_answer_is_found_when_it_is_drawn() {
     let task = expressions((0..16).map(|n| format!("{n} + 1 == {}", n + 1)));
-    let Outcome::Answers(mut answers) = right(&task) else { panic!("no answers") };
+    let Outcome::Answers(mut answers) = correct_outcome(&task) else { panic!("no answers") };
     answers[5] = Answer::False { parts_after: None, checksum: Checksum([0; 16]) };
     let outcome = Outcome::Answers(answers);
     let caught = (0..100_u8).filter(|byte| {
-        matches!(audited(&task, &outcome, [*byte; 32]), Finding::Failed(AuditFault::Answer { number: 6, .. }))
+        matches!(
+            audited(&task, &outcome, [*byte; 32]),
+            AuditFinding::Failed(AuditFault::Answer { number: 6, .. })
+        )
     });
     // Eight of the 16 expressions are drawn with replacement: 1 - (15/16)^8 = 0.40.
     let caught = caught.count();
@@ -78,20 +85,20 @@ fn a_wrong_answer_is_found_when_it_is_drawn() {
 fn an_answer_with_another_checksum_is_wrong() {
     let task = expressions(["6 * 7 == 42".to_owned()]);
     let outcome = Outcome::Answers(vec![Answer::True { checksum: Checksum([1; 16]) }]);
-    assert!(matches!(audited(&task, &outcome, [0; 32]), Finding::Failed(AuditFault::Answer { .. })));
+    assert!(matches!(audited(&task, &outcome, [0; 32]), AuditFinding::Failed(AuditFault::Answer { .. })));
 }
 
 #[test]
 fn another_number_of_answers_fails() {
     let task = expressions((0..3).map(|n| format!("{n} == {n}")));
-    let Outcome::Answers(mut answers) = right(&task) else { panic!("no answers") };
+    let Outcome::Answers(mut answers) = correct_outcome(&task) else { panic!("no answers") };
     answers.pop();
     let finding = audited(&task, &Outcome::Answers(answers), [0; 32]);
-    assert_eq!(finding, Finding::Failed(AuditFault::Count { answers: 2, expressions: 3 }));
+    assert_eq!(finding, AuditFinding::Failed(AuditFault::Count { answers: 2, expressions: 3 }));
 }
 
 #[test]
-fn right_answers_for_ranges_pass_whatever_they_say() {
+fn correct_range_answers_of_every_kind_pass() {
     for (body, first, last) in [
         ("n^5 % 30 == n % 30", -5_000, 5_000),
         ("n^2 + n + 41 > 0 and is_prime(n^2 + n + 41)", 0, 1_000),
@@ -104,7 +111,8 @@ fn right_answers_for_ranges_pass_whatever_they_say() {
     ] {
         let task = range(body, first, last);
         for byte in 0..5 {
-            let Strength::Sampled { checked, members } = strength(audited(&task, &right(&task), [byte; 32]))
+            let Strength::Sampled { checked, members } =
+                strength(audited(&task, &correct_outcome(&task), [byte; 32]))
             else {
                 panic!("no count")
             };
@@ -135,6 +143,6 @@ fn wrong_answers_for_ranges_fail() {
         ("1 / (n - 500) != 2", RangeAnswer::Refused { value: 500, refusal }),
     ] {
         let finding = audited(&range(body, 0, 1_000), &Outcome::Range(wrong.clone()), [9; 32]);
-        assert!(matches!(finding, Finding::Failed(_)), "{body}: {wrong}: {finding:?}");
+        assert!(matches!(finding, AuditFinding::Failed(_)), "{body}: {wrong}: {finding:?}");
     }
 }

@@ -1,14 +1,16 @@
 //! Tests that correct digits pass their audit and that wrong digits or witnesses fail.
 
 use compute::{
-    audit::{AuditFault, Finding, Processor, Strength, audit, audit_by, is_auditable, witness_bytes_max},
+    audit::{
+        AuditFault, AuditFinding, CpuSeriesSums, Strength, audit, audit_with, is_auditable, witness_bytes_max,
+    },
     control::Control,
     engine::{run_on_cpu, run_on_cpu_with_witness},
 };
 use job::{
     digits::{Constant, Digits},
     outcome::Outcome,
-    series::{Hypergeometric, Polynomial, Ratio, SeriesDigits, SeriesFormula, Summand},
+    series::{Hypergeometric, Polynomial, SeriesDigits, SeriesFormula, SeriesRatio, Summand},
     task::Task,
 };
 use proptest::prelude::*;
@@ -38,7 +40,7 @@ fn computed(task: &Task, formula: Formula) -> (String, Vec<u8>) {
     }
 }
 
-fn audited(task: &Task, formula: Formula, text: &str, witness: &[u8], seed: [u8; 32]) -> Finding {
+fn audited(task: &Task, formula: Formula, text: &str, witness: &[u8], seed: [u8; 32]) -> AuditFinding {
     let outcome = Outcome::Digits(text.to_owned()).to_bytes();
     audit(task, formula, &outcome, Some(witness), &seed, &Control::default()).unwrap()
 }
@@ -49,7 +51,7 @@ fn right_digits_pass_by_every_formula_at_every_size() {
         for (task, formula) in auditable(decimals) {
             let (text, witness) = computed(&task, formula);
             let finding = audited(&task, formula, &text, &witness, [7; 32]);
-            let Finding::Passed { strength: Strength::ErrorBelow { log2 } } = finding else {
+            let AuditFinding::Passed { strength: Strength::ErrorBelow { log2 } } = finding else {
                 panic!("{task:?} by {formula}: {finding:?}")
             };
             assert!(log2 < -60, "{log2}");
@@ -59,20 +61,20 @@ fn right_digits_pass_by_every_formula_at_every_size() {
 }
 
 #[test]
-fn a_witness_says_the_same_in_the_parts_in_which_it_was_left_and_in_one_piece() {
+fn a_witness_audits_the_same_in_parts_and_concatenated() {
     let control = Control::default();
     for (task, formula) in auditable(40_000) {
         let (outcome, witness) = run_on_cpu_with_witness(&task, formula, &control).unwrap();
         let (outcome, witness) = (outcome.to_bytes(), witness.unwrap());
-        let pieces = witness.pieces();
+        let pieces = witness.slices();
         assert!(pieces.len() > 1, "{task:?} by {formula}");
         let whole = witness.to_bytes();
         assert_eq!(witness.length_bytes(), whole.len() as u64);
         let by_parts = |outcome: &[u8], pieces: &[&[u8]]| {
-            audit_by(&Processor, &task, formula, (outcome, Some(pieces)), &[7; 32], &control).unwrap()
+            audit_with(&CpuSeriesSums, &task, formula, (outcome, Some(pieces)), &[7; 32], &control).unwrap()
         };
         let in_one = audit(&task, formula, &outcome, Some(&whole), &[7; 32], &control).unwrap();
-        assert!(matches!(in_one, Finding::Passed { .. }), "{in_one:?}");
+        assert!(matches!(in_one, AuditFinding::Passed { .. }), "{in_one:?}");
         assert_eq!(by_parts(&outcome, &pieces), in_one);
         let with_empty: Vec<&[u8]> = pieces.iter().flat_map(|piece| [&[][..], piece, &[]]).collect();
         assert_eq!(by_parts(&outcome, &with_empty), in_one);
@@ -110,12 +112,12 @@ proptest! {
         let (task, formula) = which.get(&all);
         let (text, witness) = computed(task, *formula);
         let right = audited(task, *formula, &text, &witness, seed);
-        let passes = matches!(right, Finding::Passed { .. });
+        let passes = matches!(right, AuditFinding::Passed { .. });
         prop_assert!(passes, "{:?}", right);
         let wrong = audited(task, *formula, &with_digit(&text, place, up), &witness, seed);
         let fails = matches!(
             wrong,
-            Finding::Failed(AuditFault::Relation { .. } | AuditFault::Outcome { .. })
+            AuditFinding::Failed(AuditFault::Relation { .. } | AuditFault::Outcome { .. })
         );
         prop_assert!(fails, "{:?}", wrong);
     }
@@ -142,7 +144,7 @@ fn summand() -> impl Strategy<Value = Summand> {
             let [p, q, a] = [p, q, a].map(|text| Polynomial::parse(&text).unwrap());
             let b = if has_b { Polynomial::parse(&b).unwrap() } else { Polynomial::constant(1) };
             let series = Hypergeometric { first, plus, p, q, a, b };
-            Summand { times: Ratio { numerator, denominator }, series }
+            Summand { times: SeriesRatio { numerator, denominator }, series }
         },
     )
 }
@@ -152,7 +154,7 @@ fn series_formula() -> impl Strategy<Value = SeriesFormula> {
     let times = (prop_oneof![-9_i64..=-1, 1_i64..=i64::MAX], 1_u64..u64::MAX);
     (times, root, any::<bool>(), prop::collection::vec(summand(), 1..4)).prop_map(
         |((numerator, denominator), root, inverts, summands)| SeriesFormula {
-            times: Ratio { numerator, denominator },
+            times: SeriesRatio { numerator, denominator },
             root: root.max(1),
             inverts,
             summands,
@@ -183,7 +185,7 @@ proptest! {
             prop_assert_eq!(plain, &Outcome::Digits(text.clone()));
             let witness = witness.to_bytes();
             let right = audited(&task, formula, text, &witness, seed);
-            let passes = matches!(right, Finding::Passed { .. });
+            let passes = matches!(right, AuditFinding::Passed { .. });
             prop_assert!(passes, "{:?}", right);
             failed(audited(&task, formula, &with_digit(text, place, up), &witness, seed));
         }
@@ -194,12 +196,12 @@ proptest! {
 fn terms_that_grow_before_they_fall_are_audited_as_well() {
     let [p, q, one] = ["-1000", "k", "1"].map(|text| Polynomial::parse(text).unwrap());
     let series = Hypergeometric { first: 1, plus: 1, p, q, a: one.clone(), b: one };
-    let formula = SeriesFormula::sum_of(vec![Summand { times: Ratio::ONE, series }]);
+    let formula = SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }]);
     let task = Task::Series(SeriesDigits { formulas: Box::new([formula.clone(), formula]), decimals: 700 });
     for formula in [Formula::FirstSeries, Formula::SecondSeries] {
         let (text, witness) = computed(&task, formula);
         let finding = audited(&task, formula, &text, &witness, [7; 32]);
-        assert!(matches!(finding, Finding::Passed { .. }), "{finding:?}");
+        assert!(matches!(finding, AuditFinding::Passed { .. }), "{finding:?}");
     }
 }
 
@@ -208,10 +210,10 @@ fn pi(decimals: u64) -> (Task, Formula) {
     (Task::Digits(Digits { constant: Constant::Pi, decimals }), Formula::Chudnovsky)
 }
 
-fn failed(finding: Finding) -> AuditFault {
+fn failed(finding: AuditFinding) -> AuditFault {
     match finding {
-        Finding::Failed(fault) => fault,
-        Finding::Passed { .. } => panic!("the audit passed unexpectedly"),
+        AuditFinding::Failed(fault) => fault,
+        AuditFinding::Passed { .. } => panic!("the audit passed unexpectedly"),
     }
 }
 
@@ -259,12 +261,12 @@ proptest! {
             text = with_digit(&text, 0, 1);
         }
         let finding = audited(task, *formula, &text, &witness, [5; 32]);
-        prop_assert!(!wrong || matches!(finding, Finding::Failed(_)));
+        prop_assert!(!wrong || matches!(finding, AuditFinding::Failed(_)));
     }
 }
 
 #[test]
-fn an_outcome_in_another_form_fails() {
+fn a_malformed_outcome_or_missing_witness_fails() {
     let (task, formula) = pi(30);
     let (text, witness) = computed(&task, formula);
     for wrong in
@@ -308,7 +310,7 @@ fn digits_and_witness_of_another_task_fail() {
 /// A forger who decrements the last digit can adjust the remainder to satisfy the conversion's equation, but
 /// not its bound.
 #[test]
-fn a_wrong_last_digit_with_a_mended_rest_fails_for_its_bound() {
+fn a_wrong_last_digit_with_an_adjusted_remainder_fails_the_bound() {
     let (task, formula) =
         (Task::Digits(Digits { constant: Constant::Ln2, decimals: 40 }), Formula::MachinSmall);
     let (text, witness) = computed(&task, formula);
@@ -316,12 +318,13 @@ fn a_wrong_last_digit_with_a_mended_rest_fails_for_its_bound() {
     let point = words[0] - words[1] - 40;
     // The remainder is the last integer, preceded by its header word.
     let count = (0..words.len()).find(|count| words[words.len() - 1 - count] == 2 * *count as u64).unwrap();
-    let (before, rest) = words.split_at(words.len() - count);
-    let mended = Integer::from_digits(rest, Order::Lsf) + (Integer::from(1) << u32::try_from(point).unwrap());
-    let mended = mended.to_digits::<u64>(Order::Lsf);
+    let (before, remainder) = words.split_at(words.len() - count);
+    let adjusted =
+        Integer::from_digits(remainder, Order::Lsf) + (Integer::from(1) << u32::try_from(point).unwrap());
+    let adjusted = adjusted.to_digits::<u64>(Order::Lsf);
     let mut forged = before.to_vec();
-    *forged.last_mut().unwrap() = 2 * mended.len() as u64;
-    forged.extend(mended);
+    *forged.last_mut().unwrap() = 2 * adjusted.len() as u64;
+    forged.extend(adjusted);
     let forged: Vec<u8> = forged.iter().flat_map(|word| word.to_le_bytes()).collect();
     assert!(text.ends_with(|last: char| last != '0'));
     let fault = failed(audited(&task, formula, &with_digit(&text, 0, 9), &forged, [4; 32]));
@@ -329,7 +332,7 @@ fn a_wrong_last_digit_with_a_mended_rest_fails_for_its_bound() {
 }
 
 #[test]
-fn formulas_that_are_no_sums_of_series_are_not_audited() {
+fn formulas_other_than_sums_of_series_are_not_auditable() {
     let control = Control::default();
     for (constant, formula) in [
         (Constant::Pi, Formula::GaussLegendre),

@@ -9,7 +9,7 @@ use std::{
 };
 
 use compute::{
-    checkpoint::{Checkpoints, Event, Shelf},
+    checkpoint::{CheckpointEvent, CheckpointStorage, Checkpoints},
     constants::{DigitsError, digits, digits_with_witness},
     control::{Control, FaultDrill, Site},
 };
@@ -22,22 +22,22 @@ use wire::{
 
 /// An in-memory store that cancels the computation after a given number of writes.
 #[derive(Debug, Default)]
-struct Memory {
-    pieces: Mutex<BTreeMap<String, Vec<u8>>>,
+struct InMemoryCheckpoints {
+    entries: Mutex<BTreeMap<String, Vec<u8>>>,
     /// The number of writes left before the computation is cancelled.
-    left: Mutex<u64>,
+    writes_left: Mutex<u64>,
     control: Mutex<Control>,
     bytes_max: Option<u64>,
-    told: Mutex<Vec<String>>,
+    events: Mutex<Vec<String>>,
 }
 
-impl Shelf for Memory {
+impl CheckpointStorage for InMemoryCheckpoints {
     fn names(&self) -> Vec<String> {
-        self.pieces.lock().unwrap().keys().cloned().collect()
+        self.entries.lock().unwrap().keys().cloned().collect()
     }
 
     fn read(&self, name: &str, bytes_max: u64) -> io::Result<Vec<u8>> {
-        let bytes = self.pieces.lock().unwrap().get(name).cloned().ok_or(io::ErrorKind::NotFound)?;
+        let bytes = self.entries.lock().unwrap().get(name).cloned().ok_or(io::ErrorKind::NotFound)?;
         assert!(bytes.len() as u64 <= bytes_max, "{name}: {} bytes, {bytes_max} expected", bytes.len());
         Ok(bytes)
     }
@@ -54,8 +54,8 @@ impl Shelf for Memory {
         let mut kept = Vec::new();
         fill(&mut kept)?;
         assert_eq!(kept.len() as u64, bytes, "a checkpoint has its announced length");
-        self.pieces.lock().unwrap().insert(name.to_owned(), kept);
-        let mut left = self.left.lock().unwrap();
+        self.entries.lock().unwrap().insert(name.to_owned(), kept);
+        let mut left = self.writes_left.lock().unwrap();
         *left = left.saturating_sub(1);
         if *left == 0 {
             self.control.lock().unwrap().cancel();
@@ -64,42 +64,42 @@ impl Shelf for Memory {
     }
 
     fn remove(&self, name: &str) {
-        self.pieces.lock().unwrap().remove(name);
+        self.entries.lock().unwrap().remove(name);
     }
 
-    fn tell(&self, event: &Event<'_>) {
-        let told = match event {
-            Event::Resumed { kind, from, to } => format!("resumed {kind} {from} {to}"),
-            Event::Kept { kind, from, to, .. } => format!("kept {kind} {from} {to}"),
-            Event::Refused { fault, .. } => format!("refused: {fault}"),
-            Event::Full { error } => format!("full: {error}"),
+    fn notify(&self, event: &CheckpointEvent<'_>) {
+        let events = match event {
+            CheckpointEvent::Resumed { kind, from, to } => format!("resumed {kind} {from} {to}"),
+            CheckpointEvent::Saved { kind, from, to, .. } => format!("kept {kind} {from} {to}"),
+            CheckpointEvent::Rejected { fault, .. } => format!("refused: {fault}"),
+            CheckpointEvent::Full { error } => format!("full: {error}"),
         };
-        self.told.lock().unwrap().push(told);
+        self.events.lock().unwrap().push(events);
     }
 }
 
-impl Memory {
+impl InMemoryCheckpoints {
     /// Creates a store with these checkpoints that cancels the computation after `left` writes.
     fn with(pieces: BTreeMap<String, Vec<u8>>, left: u64) -> Arc<Self> {
-        Arc::new(Self { pieces: Mutex::new(pieces), left: Mutex::new(left), ..Self::default() })
+        Arc::new(Self { entries: Mutex::new(pieces), writes_left: Mutex::new(left), ..Self::default() })
     }
 
-    fn pieces(&self) -> BTreeMap<String, Vec<u8>> {
-        self.pieces.lock().unwrap().clone()
+    fn entries(&self) -> BTreeMap<String, Vec<u8>> {
+        self.entries.lock().unwrap().clone()
     }
 
-    fn told(&self, what: &str) -> usize {
-        self.told.lock().unwrap().iter().filter(|line| line.starts_with(what)).count()
+    fn count_events(&self, what: &str) -> usize {
+        self.events.lock().unwrap().iter().filter(|line| line.starts_with(what)).count()
     }
 
     /// Returns a control that checkpoints to this store.
     fn control(self: &Arc<Self>, every: Duration) -> Control {
-        self.lend(Control::default(), every)
+        self.attach(Control::default(), every)
     }
 
-    fn lend(self: &Arc<Self>, control: Control, every: Duration) -> Control {
+    fn attach(self: &Arc<Self>, control: Control, every: Duration) -> Control {
         *self.control.lock().unwrap() = control.clone();
-        control.keep_checkpoints(Checkpoints::new(self.clone(), every));
+        control.set_checkpoints(Checkpoints::new(self.clone(), every));
         control
     }
 }
@@ -120,14 +120,14 @@ const COMPUTATIONS: [(Constant, Formula, u64); 10] = [
 
 type Computation = (Constant, Formula, u64);
 
-fn plain((constant, formula, decimals): Computation) -> String {
+fn uninterrupted((constant, formula, decimals): Computation) -> String {
     digits(constant, formula, decimals, &Control::default()).unwrap()
 }
 
 /// Runs a computation with checkpoints. Returns `None` if the store cancels it.
-fn run(computation: Computation, shelf: &Arc<Memory>) -> Option<String> {
+fn run(computation: Computation, store: &Arc<InMemoryCheckpoints>) -> Option<String> {
     let (constant, formula, decimals) = computation;
-    match digits(constant, formula, decimals, &shelf.control(Duration::ZERO)) {
+    match digits(constant, formula, decimals, &store.control(Duration::ZERO)) {
         Ok(text) => Some(text),
         Err(DigitsError::Cancelled(_)) => None,
         Err(other) => panic!("{computation:?}: {other}"),
@@ -135,112 +135,117 @@ fn run(computation: Computation, shelf: &Arc<Memory>) -> Option<String> {
 }
 
 /// Returns the checkpoints left by a computation that is cancelled after `after` writes.
-fn cut_off(computation: Computation, after: u64) -> BTreeMap<String, Vec<u8>> {
-    let shelf = Memory::with(BTreeMap::new(), after);
-    run(computation, &shelf);
-    shelf.pieces()
+fn checkpoints_after(computation: Computation, after: u64) -> BTreeMap<String, Vec<u8>> {
+    let store = InMemoryCheckpoints::with(BTreeMap::new(), after);
+    run(computation, &store);
+    store.entries()
 }
 
 #[test]
-fn each_kind_of_computation_keeps_pieces_and_goes_on_from_them() {
+fn each_kind_of_computation_resumes_from_its_checkpoints() {
     for computation in COMPUTATIONS {
-        let shelf = Memory::with(cut_off(computation, 3), u64::MAX);
-        assert!(!shelf.pieces().is_empty(), "{computation:?}");
-        assert_eq!(run(computation, &shelf), Some(plain(computation)), "{computation:?}");
-        assert!(shelf.told("resumed") > 0, "{computation:?}: {:?}", shelf.told);
-        assert_eq!(shelf.told("refused"), 0, "{computation:?}: {:?}", shelf.told);
+        let store = InMemoryCheckpoints::with(checkpoints_after(computation, 3), u64::MAX);
+        assert!(!store.entries().is_empty(), "{computation:?}");
+        assert_eq!(run(computation, &store), Some(uninterrupted(computation)), "{computation:?}");
+        assert!(store.count_events("resumed") > 0, "{computation:?}: {:?}", store.events);
+        assert_eq!(store.count_events("refused"), 0, "{computation:?}: {:?}", store.events);
     }
 }
 
 #[test]
-fn a_finished_tree_is_one_piece_and_is_not_summed_again() {
+fn a_finished_tree_is_one_checkpoint_and_is_not_summed_again() {
     let computation = COMPUTATIONS[0];
-    let first = Memory::with(BTreeMap::new(), u64::MAX);
+    let first = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
     run(computation, &first).expect("the run is not cancelled");
-    assert!(first.told("kept") > 3);
-    assert_eq!(first.pieces().len(), 1, "{:?}", first.pieces().keys());
-    let second = Memory::with(first.pieces(), u64::MAX);
-    assert_eq!(run(computation, &second), Some(plain(computation)));
-    assert_eq!((second.told("resumed"), second.told("kept")), (1, 0));
+    assert!(first.count_events("kept") > 3);
+    assert_eq!(first.entries().len(), 1, "{:?}", first.entries().keys());
+    let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
+    assert_eq!(run(computation, &second), Some(uninterrupted(computation)));
+    assert_eq!((second.count_events("resumed"), second.count_events("kept")), (1, 0));
 }
 
 /// Covers the Chudnovsky series, the continued fraction of e, and the Bessel sums.
 #[test]
-fn a_tree_that_has_left_pieces_leaves_its_whole_however_little_was_lost_since() {
+fn a_tree_with_checkpoints_always_saves_its_root() {
     for computation in [COMPUTATIONS[0], COMPUTATIONS[3], COMPUTATIONS[7]] {
         let (constant, formula, decimals) = computation;
-        let seldom = |shelf: &Arc<Memory>| {
-            digits(constant, formula, decimals, &shelf.control(Duration::from_hours(1))).unwrap()
+        let seldom = |store: &Arc<InMemoryCheckpoints>| {
+            digits(constant, formula, decimals, &store.control(Duration::from_hours(1))).unwrap()
         };
-        let second = Memory::with(cut_off(computation, 3), u64::MAX);
+        let second = InMemoryCheckpoints::with(checkpoints_after(computation, 3), u64::MAX);
         seldom(&second);
-        assert!(second.told("resumed") > 0, "{computation:?}");
-        assert_eq!(second.told("kept"), 1, "{computation:?}: {:?}", second.told);
-        let third = Memory::with(second.pieces(), u64::MAX);
-        assert_eq!(seldom(&third), plain(computation));
-        assert_eq!((third.told("resumed"), third.told("kept")), (1, 0), "{computation:?}: {:?}", third.told);
+        assert!(second.count_events("resumed") > 0, "{computation:?}");
+        assert_eq!(second.count_events("kept"), 1, "{computation:?}: {:?}", second.events);
+        let third = InMemoryCheckpoints::with(second.entries(), u64::MAX);
+        assert_eq!(seldom(&third), uninterrupted(computation));
+        assert_eq!(
+            (third.count_events("resumed"), third.count_events("kept")),
+            (1, 0),
+            "{computation:?}: {:?}",
+            third.events
+        );
     }
     // A tree without earlier checkpoints does not save its root.
-    let short = Memory::with(BTreeMap::new(), u64::MAX);
+    let short = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
     let (constant, formula, decimals) = COMPUTATIONS[0];
     digits(constant, formula, decimals, &short.control(Duration::from_hours(1))).unwrap();
-    assert_eq!(short.told("kept"), 0);
+    assert_eq!(short.count_events("kept"), 0);
 }
 
 #[test]
-fn pieces_of_another_precision_or_formula_are_left_alone() {
-    let pieces = cut_off(COMPUTATIONS[0], 3);
+fn checkpoints_of_another_precision_or_formula_are_ignored() {
+    let pieces = checkpoints_after(COMPUTATIONS[0], 3);
     for other in [(Constant::Pi, Formula::Chudnovsky, 12_100), (Constant::Pi, Formula::Ramanujan, 12_000)] {
-        let shelf = Memory::with(pieces.clone(), u64::MAX);
-        assert_eq!(run(other, &shelf), Some(plain(other)));
-        assert_eq!((shelf.told("resumed"), shelf.told("refused")), (0, 0), "{other:?}");
+        let store = InMemoryCheckpoints::with(pieces.clone(), u64::MAX);
+        assert_eq!(run(other, &store), Some(uninterrupted(other)));
+        assert_eq!((store.count_events("resumed"), store.count_events("refused")), (0, 0), "{other:?}");
     }
 }
 
 #[test]
-fn a_piece_that_belongs_elsewhere_is_refused() {
-    let pieces = cut_off(COMPUTATIONS[0], 4);
+fn a_checkpoint_under_the_wrong_name_is_rejected() {
+    let pieces = checkpoints_after(COMPUTATIONS[0], 4);
     let mut names: Vec<String> = pieces.keys().cloned().collect();
     assert!(names.len() > 1, "{names:?}");
     names.rotate_left(1);
     let swapped = names.into_iter().zip(pieces.into_values()).collect();
-    let shelf = Memory::with(swapped, u64::MAX);
-    assert_eq!(run(COMPUTATIONS[0], &shelf), Some(plain(COMPUTATIONS[0])));
-    assert!(shelf.told("refused: it belongs to another computation") > 1, "{:?}", shelf.told);
+    let store = InMemoryCheckpoints::with(swapped, u64::MAX);
+    assert_eq!(run(COMPUTATIONS[0], &store), Some(uninterrupted(COMPUTATIONS[0])));
+    assert!(store.count_events("refused: it belongs to another computation") > 1, "{:?}", store.events);
 }
 
 #[test]
-fn a_computation_that_costs_little_keeps_nothing() {
-    let shelf = Memory::with(BTreeMap::new(), u64::MAX);
-    let control = shelf.control(Duration::from_hours(1));
+fn a_short_computation_writes_no_checkpoint() {
+    let store = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
+    let control = store.control(Duration::from_hours(1));
     digits(Constant::Pi, Formula::Chudnovsky, 20_000, &control).unwrap();
-    assert_eq!(shelf.told("kept"), 0);
+    assert_eq!(store.count_events("kept"), 0);
 }
 
 #[test]
-fn a_full_shelf_costs_the_checkpoint_and_nothing_else() {
-    let shelf = Arc::new(Memory { bytes_max: Some(100), ..Memory::default() });
-    assert_eq!(run(COMPUTATIONS[0], &shelf), Some(plain(COMPUTATIONS[0])));
-    assert_eq!((shelf.told("full"), shelf.told("kept")), (1, 0));
+fn a_full_store_does_not_affect_the_result() {
+    let store = Arc::new(InMemoryCheckpoints { bytes_max: Some(100), ..InMemoryCheckpoints::default() });
+    assert_eq!(run(COMPUTATIONS[0], &store), Some(uninterrupted(COMPUTATIONS[0])));
+    assert_eq!((store.count_events("full"), store.count_events("kept")), (1, 0));
 }
 
 /// An undetected hardware fault corrupts a node, which is then saved.
 #[test]
-fn wrong_numbers_that_were_kept_are_seen_through_another_prime() {
+fn wrong_numbers_in_a_checkpoint_are_detected_by_a_second_prime() {
     let threads = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
     for (computation, site) in [0, 3, 5, 7].map(|which| (COMPUTATIONS[which], Site::Merge)) {
-        for number in [0, 1, 5] {
+        for result_index in [0, 1, 5] {
             let (constant, formula, decimals) = computation;
-            let first = Memory::with(BTreeMap::new(), 1);
-            let drill = FaultDrill { site, number, bit: 40, repeats: true, noticed: false };
-            let control = first.lend(Control::with_drill(drill), Duration::ZERO);
+            let first = InMemoryCheckpoints::with(BTreeMap::new(), 1);
+            let drill = FaultDrill { site, result_index, bit: 40, repeats: true, checks_enabled: false };
+            let control = first.attach(Control::with_drill(drill), Duration::ZERO);
             let cut_off = threads.install(|| digits(constant, formula, decimals, &control));
             assert!(matches!(cut_off, Err(DigitsError::Cancelled(_))));
-            let second = Memory::with(first.pieces(), u64::MAX);
-            assert_eq!(run(computation, &second), Some(plain(computation)));
-            let told = second.told.lock().unwrap();
+            let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
+            assert_eq!(run(computation, &second), Some(uninterrupted(computation)));
+            let events = second.events.lock().unwrap();
             let is_refused = |line: &String| line.ends_with("do not match the computation modulo a prime");
-            assert!(told.iter().any(is_refused), "{computation:?}, {number}: {told:?}");
+            assert!(events.iter().any(is_refused), "{computation:?}, {result_index}: {events:?}");
         }
     }
 }
@@ -249,13 +254,13 @@ fn wrong_numbers_that_were_kept_are_seen_through_another_prime() {
 fn a_witness_is_the_same_after_an_interruption() {
     let (constant, formula, decimals) = COMPUTATIONS[0];
     let whole = digits_with_witness(constant, formula, decimals, &Control::default()).unwrap();
-    let first = Memory::with(BTreeMap::new(), 5);
+    let first = InMemoryCheckpoints::with(BTreeMap::new(), 5);
     let cut_off = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
     assert!(matches!(cut_off, Err(DigitsError::Cancelled(_))));
-    let second = Memory::with(first.pieces(), u64::MAX);
+    let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
     let resumed = digits_with_witness(constant, formula, decimals, &second.control(Duration::ZERO));
     assert_eq!(resumed, Ok(whole));
-    assert!(second.told("resumed") > 0);
+    assert!(second.count_events("resumed") > 0);
 }
 
 proptest! {
@@ -270,15 +275,15 @@ proptest! {
         let computation = COMPUTATIONS[which];
         let mut pieces = BTreeMap::new();
         for cut in cuts {
-            let shelf = Memory::with(pieces, cut);
+            let shelf = InMemoryCheckpoints::with(pieces, cut);
             if let Some(text) = run(computation, &shelf) {
-                prop_assert_eq!(text, plain(computation));
+                prop_assert_eq!(text, uninterrupted(computation));
             }
-            prop_assert_eq!(shelf.told("refused"), 0);
-            pieces = shelf.pieces();
+            prop_assert_eq!(shelf.count_events("refused"), 0);
+            pieces = shelf.entries();
         }
-        let shelf = Memory::with(pieces, u64::MAX);
-        prop_assert_eq!(run(computation, &shelf), Some(plain(computation)));
+        let shelf = InMemoryCheckpoints::with(pieces, u64::MAX);
+        prop_assert_eq!(run(computation, &shelf), Some(uninterrupted(computation)));
     }
 }
 
@@ -296,7 +301,7 @@ proptest! {
         (is_cut, is_sealed_again) in any::<(bool, bool)>(),
     ) {
         let computation = COMPUTATIONS[which];
-        let mut pieces = cut_off(computation, 3);
+        let mut pieces = checkpoints_after(computation, 3);
         let name = pieces.keys().nth(piece.index(pieces.len())).unwrap().clone();
         let bytes = pieces.get_mut(&name).unwrap();
         let place = place.index(bytes.len());
@@ -310,9 +315,9 @@ proptest! {
             let digest = Digest::of(Domain::Checkpoint, &bytes[..sealed]);
             bytes[sealed..].copy_from_slice(&digest.0);
         }
-        let shelf = Memory::with(pieces, u64::MAX);
-        prop_assert_eq!(run(computation, &shelf), Some(plain(computation)));
+        let shelf = InMemoryCheckpoints::with(pieces, u64::MAX);
+        prop_assert_eq!(run(computation, &shelf), Some(uninterrupted(computation)));
         // With a recomputed digest, a harmless change to an error bound may be accepted.
-        prop_assert!(shelf.told("refused") == 1 || is_sealed_again, "{:?}", shelf.told);
+        prop_assert!(shelf.count_events("refused") == 1 || is_sealed_again, "{:?}", shelf.events);
     }
 }

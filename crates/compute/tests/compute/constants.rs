@@ -125,7 +125,7 @@ fn all_formulas_and_mpfr_agree_on_a_hundred_thousand_decimals() {
 }
 
 #[test]
-fn few_decimals_are_truncated_and_none_leave_the_point_out() {
+fn short_results_are_truncated_and_zero_decimals_omit_the_point() {
     for (constant, expected) in [
         (Constant::Pi, ["3", "3.1", "3.14"]),
         (Constant::E, ["2", "2.7", "2.71"]),
@@ -173,7 +173,7 @@ fn the_number_of_threads_does_not_change_a_byte() {
 }
 
 #[test]
-fn what_is_out_of_bounds_is_refused_in_words() {
+fn out_of_bounds_requests_have_clear_errors() {
     let refusal = |constant, formula, decimals| {
         digits(constant, formula, decimals, &Control::default()).unwrap_err().to_string()
     };
@@ -242,7 +242,7 @@ fn a_running_computation_stops_when_it_is_cancelled() {
 }
 
 #[test]
-fn a_computation_tells_its_phases_and_that_it_is_done() {
+fn a_computation_reports_its_phases_and_completion() {
     let control = Control::default();
     digits(Constant::Pi, Formula::Chudnovsky, 10_000, &control).unwrap();
     let names: Vec<_> = control.phases().iter().map(|phase| phase.name).collect();

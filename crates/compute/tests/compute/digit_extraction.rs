@@ -4,7 +4,7 @@
 use compute::{
     constants,
     control::Control,
-    digit_extraction::{HexSumError, Path, partial_sum, partial_sum_by, reference_sum},
+    digit_extraction::{HexSumError, HexSumPath, partial_sum, partial_sum_by, reference_sum},
 };
 use job::{
     digits::Constant,
@@ -168,7 +168,7 @@ fn pi_after_a_thousand_million_is_the_same_by_both_formulas_and_as_published() {
 }
 
 #[test]
-fn a_task_that_nobody_can_compute_is_refused_and_a_cancelled_one_stops() {
+fn an_invalid_task_is_rejected_and_a_cancelled_one_stops() {
     let series = HexConstant::Pi.fastest_series();
     let good = HexTerms { series, after: 1000, first_term: 0, end_term: 300, fraction_bits: 128 };
     let control = Control::default();
@@ -267,7 +267,7 @@ proptest! {
     #[test]
     fn every_path_gives_the_bytes_of_the_reference(task in task()) {
         let known = reference_sum(&task).expect("a valid task");
-        for path in Path::available() {
+        for path in HexSumPath::available() {
             let sum = partial_sum_by(*path, &task, &Control::default()).expect("a valid task");
             prop_assert_eq!(&sum, &known, "{}", path);
         }
@@ -291,14 +291,14 @@ proptest! {
 /// Long ranges cover what single rounds do not: several chunks, accumulator flushes, and both kinds of
 /// leftover terms.
 #[test]
-fn long_stretches_are_the_same_on_every_path() {
+fn long_ranges_are_the_same_on_every_path() {
     for (constant, formula) in all_formulas() {
         let series = constant.series(formula).expect("a formula of the constant");
         let after = 300_000;
         let end_term = series.terms(after, 192).min(70_013);
         let task = HexTerms { series, after, first_term: 3, end_term, fraction_bits: 192 };
         let known = by_reference(&task);
-        for path in Path::available() {
+        for path in HexSumPath::available() {
             let sum = partial_sum_by(*path, &task, &Control::default());
             assert_eq!(sum.as_ref(), Ok(&known), "{constant} by {formula} on {path}");
         }

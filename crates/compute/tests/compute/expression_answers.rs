@@ -3,7 +3,7 @@
 
 use compute::{
     control::Control,
-    expression::{Rules, answer},
+    expression::{AnswerRules, answer},
 };
 use job::{
     answers::Version,
@@ -18,11 +18,11 @@ fn ask(text: &str) -> Answer {
 }
 
 fn ask_to(text: &str, digits: u32) -> Answer {
-    answer(text, Rules::newest(digits), &Control::default()).unwrap()
+    answer(text, AnswerRules::newest(digits), &Control::default()).unwrap()
 }
 
 /// The answer without its checksum.
-fn gist(text: &str) -> String {
+fn answer_text(text: &str) -> String {
     ask(text).to_string()
 }
 
@@ -81,7 +81,7 @@ fn exact_arithmetic_is_proven_true_or_false() {
         "1 == 1 or 1/0 == 1",
         "1_000 == 1e3 and 2.5e-3 == 1/400",
     ] {
-        assert_eq!(gist(text), "true", "{text}");
+        assert_eq!(answer_text(text), "true", "{text}");
     }
     for text in [
         "2 + 2 == 5",
@@ -91,7 +91,7 @@ fn exact_arithmetic_is_proven_true_or_false() {
         "0.1 * 3 != 0.3",
         "is_prime(2^4000 + 1)",
     ] {
-        assert!(gist(text).starts_with("false"), "{text}");
+        assert!(answer_text(text).starts_with("false"), "{text}");
     }
 }
 
@@ -120,12 +120,12 @@ fn famous_identities_agree_and_are_never_called_true() {
         "exp(1) == e and 1 == 1",
         "not exp(1) != e",
     ] {
-        assert_eq!(gist(text), "agrees to 50 digits", "{text}");
+        assert_eq!(answer_text(text), "agrees to 50 digits", "{text}");
     }
 }
 
 #[test]
-fn near_misses_come_out_false_with_the_digit_at_which_they_part() {
+fn near_misses_are_false_and_report_where_they_diverge() {
     for (text, digits) in [
         ("exp(pi * sqrt(163)) == 262537412640768744", 29),
         ("1782^12 + 1841^12 == 1922^12", 9),
@@ -172,7 +172,7 @@ fn sides_that_are_proven_to_differ_never_agree() {
 }
 
 #[test]
-fn an_order_that_is_proven_is_told_however_close_the_sides_are() {
+fn a_provable_inequality_is_decided_however_close_the_sides_are() {
     for text in [
         "exp(-231) > 0",
         "exp(-1000) > 0",
@@ -191,15 +191,15 @@ fn an_order_that_is_proven_is_told_however_close_the_sides_are() {
         "for n in 1..=300: exp(-n) > 0",
         "for n in 100..=130: tanh(n) < 1 < cosh(n) / sinh(n)",
     ] {
-        assert_eq!(gist(text), "true", "{text}");
+        assert_eq!(answer_text(text), "true", "{text}");
     }
     assert_eq!(parts_after("exp(-231) == 0"), Some(100));
     assert_eq!(parts_after("zeta(400) <= 1"), Some(120));
-    assert_eq!(gist("for n in 1..=300: exp(-n) == 0"), "false");
+    assert_eq!(answer_text("for n in 1..=300: exp(-n) == 0"), "false");
 }
 
 #[test]
-fn floor_takes_the_digits_that_it_needs() {
+fn floor_raises_the_precision_as_needed() {
     for text in [
         "floor(log(2^20000 - 1, 2)) == 19999",
         "ceil(log(2^20000 + 1, 2)) == 20001",
@@ -208,13 +208,13 @@ fn floor_takes_the_digits_that_it_needs() {
         "floor(sqrt(10^12000 - 1)) == 10^6000 - 1",
         "floor(1 - exp(-9000)) == 0",
     ] {
-        assert_eq!(gist(text), "true", "{text}");
+        assert_eq!(answer_text(text), "true", "{text}");
     }
 }
 
 /// The answers of version 1 are stored in old outcomes, so they must never change.
 #[test]
-fn the_first_version_of_answers_keeps_them() {
+fn version_1_answers_are_unchanged() {
     let control = Control::default();
     for (text, expected) in [
         ("exp(-231) > 0", "agrees to 100 digits"),
@@ -227,23 +227,23 @@ fn the_first_version_of_answers_keeps_them() {
              ask for more digits",
         ),
     ] {
-        let rules = Rules { agree_digits: 100, answers: Version::First };
+        let rules = AnswerRules { agree_digits: 100, answers: Version::First };
         assert_eq!(answer(text, rules, &control).unwrap().to_string(), expected, "{text}");
     }
 }
 
 #[test]
-fn what_is_open_stays_open_through_the_connectives() {
+fn undecided_comparisons_propagate_through_boolean_operators() {
     assert_eq!(parts_after("pi == pi and 1 == 2"), Some(0));
-    assert_eq!(gist("pi == pi or 1 == 1"), "true");
-    assert_eq!(gist("pi == pi or 1 == 2"), "agrees to 50 digits");
-    assert_eq!(gist("1 == 1 and not pi == pi"), "agrees to 50 digits");
-    assert_eq!(gist("pi < pi"), "agrees to 50 digits");
-    assert_eq!(gist("pi < 4 and e < pi and pi != 3"), "true");
+    assert_eq!(answer_text("pi == pi or 1 == 1"), "true");
+    assert_eq!(answer_text("pi == pi or 1 == 2"), "agrees to 50 digits");
+    assert_eq!(answer_text("1 == 1 and not pi == pi"), "agrees to 50 digits");
+    assert_eq!(answer_text("pi < pi"), "agrees to 50 digits");
+    assert_eq!(answer_text("pi < 4 and e < pi and pi != 3"), "true");
 }
 
 #[test]
-fn a_value_is_shown_whole_or_truncated() {
+fn a_value_is_shown_exactly_or_truncated() {
     for (text, expected, is_exact) in [
         ("2^10", "1024", true),
         ("1/3", "1/3", true),
@@ -280,19 +280,19 @@ fn a_value_is_shown_whole_or_truncated() {
 }
 
 #[test]
-fn a_value_that_is_blurred_at_first_is_neither_too_large_nor_too_small() {
+fn a_wide_initial_enclosure_causes_no_overflow_refusal() {
     // At 128 bits, 3^200 modulo pi has an error of 2^190, so its exponential could be anything.
     for text in [
         "exp(3^200 % pi) < 24 and exp(-(3^200 % pi)) > 0.04",
         "sin(7^600 % pi) > 0 and sin(7^600 % pi) <= 1",
         "floor(exp(7^200 % 1.5^0.5)) >= 1 and floor(exp(7^200 % 1.5^0.5)) <= 3",
     ] {
-        assert_eq!(gist(text), "true", "{text}");
+        assert_eq!(answer_text(text), "true", "{text}");
     }
 }
 
 #[test]
-fn what_is_not_defined_is_refused_as_such() {
+fn undefined_and_ill_typed_expressions_are_refused() {
     for text in [
         "1/0",
         "1 // 0 == 1",
@@ -349,11 +349,11 @@ fn a_prime_that_cannot_be_proven_is_not_called_one() {
         "is_prime(7) and is_prime(2^1024 - 105)",
         "for n in 100..=105: is_prime(2^1024 - n) or n < 105",
     ] {
-        assert_eq!(gist(text), "probably prime", "{text}");
+        assert_eq!(answer_text(text), "probably prime", "{text}");
     }
-    assert_eq!(gist("is_prime(2^1024 - 105) or 1 == 1"), "true");
-    assert_eq!(gist("is_prime(2^1024 - 105) and 1 == 2"), "false");
-    let rules = Rules { agree_digits: 50, answers: Version::First };
+    assert_eq!(answer_text("is_prime(2^1024 - 105) or 1 == 1"), "true");
+    assert_eq!(answer_text("is_prime(2^1024 - 105) and 1 == 2"), "false");
+    let rules = AnswerRules { agree_digits: 50, answers: Version::First };
     let Ok(Answer::Refused(refusal)) = answer("is_prime(10^30 + 57)", rules, &Control::default()) else {
         panic!()
     };
@@ -376,25 +376,27 @@ fn large_primes_are_proven_by_factors_of_their_neighbours() {
         "2^448 - 2^224 - 1",
         "5 * 2^1947 + 1",
     ] {
-        assert_eq!(gist(&format!("is_prime({prime})")), "true", "{prime}");
+        assert_eq!(answer_text(&format!("is_prime({prime})")), "true", "{prime}");
     }
     // Two semiprimes, and a strong pseudoprime to the first 13 prime bases.
     for composite in ["(10^30 + 57) * (2^130 - 5)", "(2^89 - 1)^2", "3317044064679887385961981"] {
-        assert_eq!(gist(&format!("is_prime({composite})")), "false", "{composite}");
+        assert_eq!(answer_text(&format!("is_prime({composite})")), "false", "{composite}");
     }
 }
 
 #[test]
 fn a_range_given_as_one_expression_is_answered_as_one() {
-    assert_eq!(gist("for n in 1..=100: n^5 % 30 == n % 30"), "true");
-    assert_eq!(gist("for n in 0..=40: is_prime(n^2 + n + 41)"), "false");
-    assert_eq!(gist("for n in 2..=4: exp(ln(n)) == n"), "agrees to 50 digits");
-    assert!(gist("for n in -1..=1: 1/n < 2").starts_with("refused: at n = 0: `1 / 0` divides by zero"));
+    assert_eq!(answer_text("for n in 1..=100: n^5 % 30 == n % 30"), "true");
+    assert_eq!(answer_text("for n in 0..=40: is_prime(n^2 + n + 41)"), "false");
+    assert_eq!(answer_text("for n in 2..=4: exp(ln(n)) == n"), "agrees to 50 digits");
+    assert!(
+        answer_text("for n in -1..=1: 1/n < 2").starts_with("refused: at n = 0: `1 / 0` divides by zero")
+    );
     assert_eq!(kind("for n in 1..=10^9: n == n"), RefusalKind::Work);
 }
 
 #[test]
-fn the_checksum_is_what_its_definition_says() {
+fn the_checksum_matches_its_definition() {
     let digest = |sides: &[&[u8]]| {
         let mut hasher = Hasher::new(Domain::Values);
         for side in sides {
@@ -426,7 +428,7 @@ fn the_checksum_is_what_its_definition_says() {
 }
 
 #[test]
-fn the_checksum_does_not_know_how_a_value_was_found() {
+fn the_checksum_depends_only_on_the_values() {
     assert_eq!(checksum("2*2*2*2 == 16"), checksum("2^4 == 4^2"));
     assert_eq!(checksum("exp(1) < 3"), checksum("e < 3"));
     assert_eq!(checksum("4*atan(1) < 4"), checksum("pi < 4"));
@@ -440,11 +442,11 @@ fn the_checksum_does_not_know_how_a_value_was_found() {
 fn a_cancelled_question_gets_no_answer() {
     let control = Control::default();
     control.cancel();
-    assert!(answer("1 == 1", Rules::newest(50), &control).is_err());
+    assert!(answer("1 == 1", AnswerRules::newest(50), &control).is_err());
 }
 
 /// Counts the agreeing digits one at a time, directly from the definition.
-fn plain_parts(left: &Rational, right: &Rational) -> u32 {
+fn count_agreeing_digits(left: &Rational, right: &Rational) -> u32 {
     let difference = Rational::from(left - right).abs();
     let scale = if left.is_zero() || right.is_zero() {
         Rational::from(1)
@@ -466,7 +468,7 @@ proptest! {
             Answer::True { .. } => prop_assert_eq!(left, right),
             Answer::False { parts_after, .. } => {
                 prop_assert_ne!(&left, &right);
-                prop_assert_eq!(parts_after, Some(plain_parts(&left, &right)));
+                prop_assert_eq!(parts_after, Some(count_agreeing_digits(&left, &right)));
             }
             other => prop_assert!(false, "{}", other),
         }
@@ -476,7 +478,7 @@ proptest! {
     fn near_sides_diverge_at_the_reference_digit(a in 1_u64..u64::MAX, near in 1_u64..10_000, zeros in 0_u32..60) {
         let left = Integer::from(a) * Integer::from(10).pow(zeros);
         let right = Integer::from(&left + near);
-        let expected = plain_parts(&Rational::from(&left), &Rational::from(&right));
+        let expected = count_agreeing_digits(&Rational::from(&left), &Rational::from(&right));
         prop_assert_eq!(parts_after(&format!("{left} == {right}")), Some(expected));
     }
 
@@ -504,13 +506,13 @@ proptest! {
         for (operator, expected) in claims {
             let text = format!("{} {operator} {}", texts.0, texts.1);
             if let Some(expected) = expected {
-                prop_assert_eq!(gist(&format!("{text} == {expected}")), "true", "{}", text);
+                prop_assert_eq!(answer_text(&format!("{text} == {expected}")), "true", "{}", text);
             } else {
                 prop_assert_eq!(kind(&text), RefusalKind::Undefined);
             }
         }
         let power = Rational::from((&left).pow(e));
-        prop_assert_eq!(gist(&format!("{} ^ {e} == {power}", texts.0)), "true");
+        prop_assert_eq!(answer_text(&format!("{} ^ {e} == {power}", texts.0)), "true");
     }
 
     #[test]
@@ -519,7 +521,7 @@ proptest! {
         for function in ["ln", "exp", "atan", "sqrt"] {
             let scale = if function == "exp" { 1e4 } else { 1.0 };
             let text = format!("{function}({}) < {function}({})", a / scale, b / scale);
-            prop_assert_eq!(gist(&text).starts_with("true"), a < b, "{}", text);
+            prop_assert_eq!(answer_text(&text).starts_with("true"), a < b, "{}", text);
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use compute::{
     control::Control,
-    expression::{Rules, answer},
+    expression::{AnswerRules, answer},
 };
 use job::{
     answers::Version,
@@ -12,7 +12,7 @@ use job::{
 use wire::limits::TEXT_BYTES_MAX;
 
 fn ask(text: &str) -> Answer {
-    answer(text, Rules::newest(50), &Control::default()).unwrap()
+    answer(text, AnswerRules::newest(50), &Control::default()).unwrap()
 }
 
 fn refusal(text: &str) -> Refusal {
@@ -108,7 +108,7 @@ fn a_message_names_the_value_the_limit_and_the_remedy() {
 
 /// In version 1 the message text is part of the outcome that workers vote on, so it must never change.
 #[test]
-fn the_first_version_of_answers_refuses_in_words() {
+fn version_1_refusals_keep_their_message_text() {
     for (text, message) in [
         ("1 + * 2", "expected a number, a name, `(` or `-`, found `*`, at byte 5"),
         ("(1/2)!", "`factorial` needs integers, but got (1/2); round it with floor or ceil"),
@@ -117,7 +117,7 @@ fn the_first_version_of_answers_refuses_in_words() {
             "at n = 2: `1 / 0` divides by zero; keep the divisor away from it",
         ),
     ] {
-        let rules = Rules { agree_digits: 50, answers: Version::First };
+        let rules = AnswerRules { agree_digits: 50, answers: Version::First };
         let Answer::Refused(refusal) = answer(text, rules, &Control::default()).unwrap() else {
             panic!("{text}")
         };
@@ -126,7 +126,7 @@ fn the_first_version_of_answers_refuses_in_words() {
 }
 
 #[test]
-fn what_is_just_large_is_still_answered() {
+fn large_expressions_within_the_limits_are_answered() {
     for text in [
         "2^30000000 > 3^18000000",
         "2^33000000 != 2^33000000 + 1",
@@ -145,7 +145,7 @@ fn what_is_just_large_is_still_answered() {
 }
 
 #[test]
-fn length_and_depth_are_refused_alike() {
+fn overlong_and_overdeep_expressions_are_refused() {
     for text in
         ["(".repeat(1_000_000), "-".repeat(1_000_000) + "1", "not ".repeat(1_000_000), "2^".repeat(1_000_000)]
     {
@@ -181,7 +181,7 @@ fn long_and_deep_expressions_fit_on_a_small_stack() {
 }
 
 #[test]
-fn the_same_text_is_refused_in_the_same_words_wherever_it_is_run() {
+fn refusals_are_identical_on_every_thread() {
     let texts = ["9^9^9^9", "1/3^8000000 + 1/7^4000000 > 0", "tan(pi/2)", "1/0", "2 +", "exp(10^30)"];
     let all = || texts.map(ask);
     let here = all();
@@ -192,7 +192,7 @@ fn the_same_text_is_refused_in_the_same_words_wherever_it_is_run() {
 }
 
 #[test]
-fn a_binomial_coefficient_costs_what_its_factors_cost_and_not_what_n_does() {
+fn binomial_cost_depends_on_the_factors_and_not_on_n() {
     for text in [
         "binomial(10^9, 2) == 10^9 * (10^9 - 1) / 2",
         "binomial(4 * 10^9, 3) == 4 * 10^9 * (4 * 10^9 - 1) * (4 * 10^9 - 2) / 6",

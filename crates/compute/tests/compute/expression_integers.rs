@@ -7,7 +7,7 @@
 use compute::{
     control::Control,
     engine::run_on_cpu,
-    expression::{Rules, answer},
+    expression::{AnswerRules, answer},
 };
 use job::{
     answers::Version,
@@ -19,7 +19,7 @@ use proptest::prelude::*;
 use wire::formula::Formula;
 
 fn ask(text: &str) -> Answer {
-    answer(text, Rules::newest(50), &Control::default()).unwrap()
+    answer(text, AnswerRules::newest(50), &Control::default()).unwrap()
 }
 
 /// Appends `.0` to every literal in the expression.
@@ -138,7 +138,7 @@ proptest! {
 }
 
 #[test]
-fn exact_powers_of_ten_apart_part_at_that_digit() {
+fn neighbours_of_powers_of_ten_diverge_at_the_same_digit_on_both_paths() {
     for digits in 0..38 {
         let text = format!("10^{digits} + 1 == 10^{digits}");
         assert_eq!(ask(&text), ask(&with_points(&text)), "{text}");

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use compute::{
     control::Control,
-    expression::{Rules, answer_range},
+    expression::{AnswerRules, answer_range},
 };
 use job::expressions::{Checksum, RangeAnswer, RangeBody, RefusalKind};
 use wire::digest::{Domain, Hasher};
@@ -15,7 +15,7 @@ fn ask(body: &str, range: RangeInclusive<i128>) -> RangeAnswer {
         &RangeBody::new("n", body),
         *range.start(),
         *range.end(),
-        Rules::newest(50),
+        AnswerRules::newest(50),
         &Control::default(),
     )
     .unwrap()
@@ -33,7 +33,7 @@ fn is_all_true(body: &str, range: RangeInclusive<i128>) -> bool {
 }
 
 #[test]
-fn what_is_true_for_all_is_said_to_be() {
+fn identities_are_true_for_the_whole_range() {
     assert!(is_all_true("n^5 % 30 == n % 30", 1..=100_000));
     assert!(is_all_true("n^5 % 30 == n % 30", -5_000..=5_000));
     assert!(is_all_true("is_prime(n^2 + n + 41)", 0..=39));
@@ -46,7 +46,8 @@ fn what_is_true_for_all_is_said_to_be() {
     assert!(is_all_true("2^n > n^3", 10..=300));
     assert!(is_all_true("1/n - 1/(n+1) == 1/(n*(n+1))", 1..=500));
     assert!(is_all_true("ln(n) < sqrt(n)", 1..=300));
-    let nothing = answer_range(&RangeBody::new("n", "1 == 2"), 5, 4, Rules::newest(50), &Control::default());
+    let nothing =
+        answer_range(&RangeBody::new("n", "1 == 2"), 5, 4, AnswerRules::newest(50), &Control::default());
     assert!(matches!(nothing, Ok(RangeAnswer::AllTrue { .. })));
     assert!(is_all_true("n == n", i128::MAX - 5..=i128::MAX));
     assert!(is_all_true("n < n + 1", i128::MAX - 5..=i128::MAX));
@@ -72,7 +73,7 @@ fn the_smallest_counterexample_is_found() {
 }
 
 #[test]
-fn a_counterexample_stands_above_what_only_agrees_before_it() {
+fn a_counterexample_takes_precedence_over_earlier_unsettled_values() {
     assert_eq!(counterexample("exp(ln(n)) == n and n < 20", 2..=40), 20);
     match ask("exp(ln(n)) == n", 1..=20) {
         RangeAnswer::Unsettled { value, digits, .. } => assert_eq!((value, digits), (2, 50)),
@@ -81,7 +82,7 @@ fn a_counterexample_stands_above_what_only_agrees_before_it() {
 }
 
 #[test]
-fn a_refusal_ends_the_walk_where_it_happens() {
+fn a_refusal_ends_the_scan_at_its_value() {
     match ask("1/(n - 7) < 2", 0..=100) {
         RangeAnswer::Refused { value, refusal } => {
             assert_eq!((value, refusal.kind), (7, RefusalKind::Undefined));
@@ -97,7 +98,7 @@ fn a_refusal_ends_the_walk_where_it_happens() {
 }
 
 #[test]
-fn a_body_that_is_none_is_refused_and_not_run() {
+fn an_invalid_body_is_refused_without_running() {
     for body in ["", "n +", "n + 1", "m == 1", "for n in 1..2: n == n"] {
         assert!(matches!(ask(body, 1..=10), RangeAnswer::Refused { value: 1, .. }), "{body}");
     }
@@ -124,7 +125,7 @@ fn the_answer_is_the_same_on_every_number_of_threads() {
 }
 
 /// An independent implementation of the checksum of a range.
-fn plain_checksum(range: RangeInclusive<i128>, sides: impl Fn(i128) -> Vec<i128>) -> Checksum {
+fn reference_checksum(range: RangeInclusive<i128>, sides: impl Fn(i128) -> Vec<i128>) -> Checksum {
     let mix = |mut word: u64| {
         word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -149,28 +150,28 @@ fn plain_checksum(range: RangeInclusive<i128>, sides: impl Fn(i128) -> Vec<i128>
 }
 
 #[test]
-fn the_checksum_of_a_range_is_what_its_definition_says() {
-    let checksum = plain_checksum(-300..=20_000, |n| vec![n.pow(5).rem_euclid(30), n.rem_euclid(30)]);
+fn the_checksum_of_a_range_matches_its_definition() {
+    let checksum = reference_checksum(-300..=20_000, |n| vec![n.pow(5).rem_euclid(30), n.rem_euclid(30)]);
     assert_eq!(ask("n^5 % 30 == n % 30", -300..=20_000), RangeAnswer::AllTrue { checksum });
 
-    let checksum = plain_checksum(0..=50, |n| vec![n, 50]);
+    let checksum = reference_checksum(0..=50, |n| vec![n, 50]);
     assert_eq!(ask("n < 50", 0..=1000), RangeAnswer::Counterexample { value: 50, checksum });
 
     let sides = |n: i128| if n % 2 == 0 { vec![n % 2, 0] } else { vec![n % 2, 0, n, -1] };
     assert_eq!(
         ask("n % 2 == 0 or n > -1", 1..=5000),
-        RangeAnswer::AllTrue { checksum: plain_checksum(1..=5000, sides) }
+        RangeAnswer::AllTrue { checksum: reference_checksum(1..=5000, sides) }
     );
 
-    let checksum = plain_checksum(2..=3, |n| vec![n, 1]);
+    let checksum = reference_checksum(2..=3, |n| vec![n, 1]);
     assert_eq!(ask("is_prime(n)", 2..=3), RangeAnswer::AllTrue { checksum });
 }
 
 #[test]
 fn integers_beyond_128_bits_enter_the_checksum_modulo_2_to_the_128() {
-    let checksum = plain_checksum(1..=30, |n| vec![n + 1, 0]);
+    let checksum = reference_checksum(1..=30, |n| vec![n + 1, 0]);
     assert_eq!(ask("2^300 * n + n + 1 > 0", 1..=30), RangeAnswer::AllTrue { checksum });
-    let checksum = plain_checksum(1..=30, |n| vec![-n, 0]);
+    let checksum = reference_checksum(1..=30, |n| vec![-n, 0]);
     assert_eq!(ask("-(2^300) - n < 0", 1..=30), RangeAnswer::AllTrue { checksum });
 }
 
@@ -188,15 +189,15 @@ fn other_values_have_another_checksum() {
 }
 
 #[test]
-fn a_long_range_tells_its_progress_and_can_be_stopped() {
+fn a_long_range_reports_progress_and_can_be_cancelled() {
     let control = Control::default();
-    answer_range(&RangeBody::new("n", "n == n"), 1, 3_000_000, Rules::newest(50), &control).unwrap();
+    answer_range(&RangeBody::new("n", "n == n"), 1, 3_000_000, AnswerRules::newest(50), &control).unwrap();
     assert_eq!(control.permille(), 1000);
 
     let control = Control::default();
     control.cancel();
     assert!(
-        answer_range(&RangeBody::new("n", "n == n"), i128::MIN, i128::MAX, Rules::newest(50), &control)
+        answer_range(&RangeBody::new("n", "n == n"), i128::MIN, i128::MAX, AnswerRules::newest(50), &control)
             .is_err()
     );
 
@@ -206,7 +207,7 @@ fn a_long_range_tells_its_progress_and_can_be_stopped() {
         let control = control.clone();
         std::thread::spawn(move || {
             started.send(()).unwrap();
-            answer_range(&RangeBody::new("n", "n == n"), 0, i128::MAX, Rules::newest(50), &control)
+            answer_range(&RangeBody::new("n", "n == n"), 0, i128::MAX, AnswerRules::newest(50), &control)
         })
     };
     waiting.recv().unwrap();

@@ -3,17 +3,17 @@
 
 use compute::{
     control::Control,
-    expression::{Rules, answer},
+    expression::{AnswerRules, answer},
 };
 use job::expressions::{Answer, Checksum, RefusalKind};
 use proptest::prelude::*;
 use rug::Integer;
 use wire::digest::{Domain, Hasher};
 
-const NOTHING: &str = "; both sides agree modulo 8 primes of 61 bits, which proves nothing";
+const INCONCLUSIVE_SUFFIX: &str = "; both sides agree modulo 8 primes of 61 bits, which proves nothing";
 
 fn ask(text: &str) -> Answer {
-    answer(text, Rules::newest(50), &Control::default()).unwrap()
+    answer(text, AnswerRules::newest(50), &Control::default()).unwrap()
 }
 
 fn refusal(text: &str) -> String {
@@ -48,7 +48,7 @@ fn equations_beyond_all_bounds_are_proven_false_and_inequations_true() {
 }
 
 #[test]
-fn what_is_equal_is_refused_and_never_called_true() {
+fn equal_sides_are_refused_and_never_reported_true() {
     for equation in [
         "2^(10^15) == 2^(10^15)",
         "(2^(10^15) - 1) * (2^(10^15) + 1) == 2^(2 * 10^15) - 1",
@@ -58,21 +58,21 @@ fn what_is_equal_is_refused_and_never_called_true() {
         "2^(3^40) * 2 == 2^(3^40 + 1)",
         "5^(10^10) - 5^(10^10) == 0",
     ] {
-        assert!(refusal(equation).ends_with(NOTHING), "{equation}: {}", refusal(equation));
+        assert!(refusal(equation).ends_with(INCONCLUSIVE_SUFFIX), "{equation}: {}", refusal(equation));
         let inequation = equation.replace("==", "!=");
-        assert!(refusal(&inequation).ends_with(NOTHING), "{inequation}");
+        assert!(refusal(&inequation).ends_with(INCONCLUSIVE_SUFFIX), "{inequation}");
     }
     assert_eq!(
         refusal("2^(10^10) == 4^(5 * 10^9)"),
         format!(
             "`2 ^ 10000000000` (which powmod can take modulo a number) could need 10000000002 bits, more than the limit \
-             of 33554432; make the numbers smaller{NOTHING}"
+             of 33554432; make the numbers smaller{INCONCLUSIVE_SUFFIX}"
         )
     );
 }
 
 #[test]
-fn what_residues_cannot_see_stays_refused_in_the_same_words() {
+fn expressions_unsuitable_for_residues_keep_their_refusal() {
     for text in [
         "2^(10^15) < 3^(10^15)",
         "2^(10^15) == 3^(10^14) and 1 == 1",
@@ -99,7 +99,7 @@ fn what_residues_cannot_see_stays_refused_in_the_same_words() {
 }
 
 #[test]
-fn a_look_through_primes_has_its_own_bound_of_work() {
+fn the_residue_check_has_its_own_work_limit() {
     // Thousands of exponents with 4,000 bits each.
     let sum = format!("{}1 == 2", "3^(2^4000) + ".repeat(4_000));
     assert!(!refusal(&sum).contains("modulo 8 primes"));
@@ -107,7 +107,7 @@ fn a_look_through_primes_has_its_own_bound_of_work() {
 }
 
 #[test]
-fn the_checksum_is_that_of_the_primes_and_the_residues_behind_the_answer() {
+fn the_checksum_covers_the_primes_and_residues() {
     let text = "2^(10^15) + 1 == 3^(10^14)";
     let primes = compute::residues::random_primes(format!("expression:{text}").as_bytes(), 8);
     let power = |base: u32, exponent: u64, modulus: u64| {
@@ -155,7 +155,7 @@ proptest! {
         let looked = ask(&format!("{left} + 7^(10^12) == 7^(10^12) + ({right})"));
         match looked {
             Answer::False { .. } => prop_assert!(!is_equal),
-            Answer::Refused(refusal) => prop_assert!(is_equal && refusal.message.to_string().ends_with(NOTHING)),
+            Answer::Refused(refusal) => prop_assert!(is_equal && refusal.message.to_string().ends_with(INCONCLUSIVE_SUFFIX)),
             other => return Err(TestCaseError::fail(other.to_string())),
         }
     }

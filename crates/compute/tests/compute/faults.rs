@@ -32,12 +32,12 @@ fn run(computation: (Constant, Formula), drill: FaultDrill) -> (Result<String, D
     (result, control.failed_checks())
 }
 
-fn right(computation: (Constant, Formula)) -> String {
+fn correct_digits(computation: (Constant, Formula)) -> String {
     digits(computation.0, computation.1, DECIMALS, &Control::default()).unwrap()
 }
 
 #[test]
-fn a_wrong_bit_in_each_phase_is_seen_and_the_repetition_is_right() {
+fn a_flipped_bit_in_each_phase_is_detected_and_the_retry_succeeds() {
     for (site, computation) in [
         (Site::Leaf, COMPUTATIONS[0]),
         (Site::Merge, COMPUTATIONS[0]),
@@ -46,32 +46,36 @@ fn a_wrong_bit_in_each_phase_is_seen_and_the_repetition_is_right() {
         (Site::Arithmetic, COMPUTATIONS[1]),
         (Site::RadixConversion, COMPUTATIONS[0]),
     ] {
-        let drill = FaultDrill { site, number: 0, bit: 17, repeats: false, noticed: true };
-        assert_eq!(run(computation, drill), (Ok(right(computation)), 1), "{site:?}");
+        let drill = FaultDrill { site, result_index: 0, bit: 17, repeats: false, checks_enabled: true };
+        assert_eq!(run(computation, drill), (Ok(correct_digits(computation)), 1), "{site:?}");
     }
 }
 
 #[test]
-fn a_fault_that_comes_back_is_told_as_one_of_the_machine() {
+fn a_repeated_fault_is_reported_as_a_hardware_fault() {
     for site in Site::ALL {
-        let drill = FaultDrill { site, number: 0, bit: 17, repeats: true, noticed: true };
+        let drill = FaultDrill { site, result_index: 0, bit: 17, repeats: true, checks_enabled: true };
         let (result, failed_checks) = run(COMPUTATIONS[1], drill);
         if matches!(site, Site::Leaf | Site::Merge) {
             // The Gauss-Legendre iteration has no leaves or merges.
-            assert_eq!((result, failed_checks), (Ok(right(COMPUTATIONS[1])), 0));
+            assert_eq!((result, failed_checks), (Ok(correct_digits(COMPUTATIONS[1])), 0));
             continue;
         }
         let Err(DigitsError::Hardware(fault)) = result else { panic!("{site:?}: {result:?}") };
         assert_eq!((fault.site, failed_checks), (site, 2));
-        let told = fault.to_string();
-        assert!(told.starts_with("this machine computes wrongly: the result of a "), "{told}");
-        assert!(told.contains(site.name()) && told.contains("take the machine out of service"), "{told}");
+        let message = fault.to_string();
+        assert!(message.starts_with("this machine computes wrongly: the result of a "), "{message}");
+        assert!(
+            message.contains(site.name()) && message.contains("take the machine out of service"),
+            "{message}"
+        );
     }
 }
 
 #[test]
-fn the_engine_tells_a_broken_machine_from_a_task_that_cannot_be_computed() {
-    let drill = FaultDrill { site: Site::Merge, number: 3, bit: 99, repeats: true, noticed: true };
+fn the_engine_distinguishes_a_hardware_fault_from_an_impossible_task() {
+    let drill =
+        FaultDrill { site: Site::Merge, result_index: 3, bit: 99, repeats: true, checks_enabled: true };
     let task = Task::Digits(Digits { constant: Constant::Pi, decimals: DECIMALS });
     let result = run_on_cpu(&task, Formula::Chudnovsky, &Control::with_drill(drill));
     assert!(matches!(result, Err(EngineError::Hardware(fault)) if fault.site == Site::Merge));
@@ -99,12 +103,12 @@ proptest! {
         bit: u64,
         repeats: bool,
     ) {
-        let (result, failed_checks) = run(COMPUTATIONS[which], FaultDrill { site, number, bit, repeats, noticed: true });
+        let (result, failed_checks) = run(COMPUTATIONS[which], FaultDrill { site, result_index: number, bit, repeats, checks_enabled: true });
         match (failed_checks, result) {
             (2, Err(DigitsError::Hardware(fault))) => prop_assert!(repeats && fault.site == site),
             (0 | 1, Ok(text)) => {
                 prop_assert!(failed_checks == 0 || !repeats);
-                prop_assert_eq!(text, right(COMPUTATIONS[which]));
+                prop_assert_eq!(text, correct_digits(COMPUTATIONS[which]));
             }
             other => prop_assert!(false, "{:?}", other),
         }

@@ -1,7 +1,7 @@
 //! Tests big-integer products against GMP, with a fixed seed: a thousand pairs per size class, and a hundred
 //! for the largest class.
 
-use compute::product::on_processor;
+use compute::product::multiply_on_cpu;
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use rug::{Integer, integer::Order};
 
@@ -30,13 +30,13 @@ fn a_thousand_products_of_every_length_are_those_of_gmp() {
             let (a, b) = pairs.new_tree(&mut runner).expect("drawn").current();
             let [first, second] = [&a, &b].map(|words| Integer::from_digits(words, Order::Lsf));
             let expected = Integer::from(&first * &second);
-            assert!(on_processor(&a, &b) == expected, "case {case}: {} and {} words", a.len(), b.len());
+            assert!(multiply_on_cpu(&a, &b) == expected, "case {case}: {} and {} words", a.len(), b.len());
         }
     }
 }
 
 #[test]
-fn digits_chosen_to_add_up_are_multiplied_all_the_same() {
+fn worst_case_digits_are_multiplied_correctly() {
     // Every FFT digit is close to half the base, which maximizes the coefficients.
     for bits in 17..=22 {
         let mut number = Integer::new();
@@ -44,6 +44,6 @@ fn digits_chosen_to_add_up_are_multiplied_all_the_same() {
             number += ((Integer::from(1) << (bits - 1)) - 1_u32) << (place * bits);
         }
         let words = number.to_digits(Order::Lsf);
-        assert!(on_processor(&words, &words) == Integer::from(number.square_ref()), "{bits} bits");
+        assert!(multiply_on_cpu(&words, &words) == Integer::from(number.square_ref()), "{bits} bits");
     }
 }

@@ -3,9 +3,9 @@
 use compute::{
     control::Control,
     residues::{
-        COEFFICIENTS_MAX, HypergeometricSeries, INDEX_END_MAX, Modulus, ModulusError, Polynomial, Program,
-        ProgramError, SeriesError, SeriesResiduesError, Step, StretchResidues, is_prime, random_primes,
-        reference_residue, reference_series_residues, residues, series_residues,
+        COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, INDEX_END_MAX, Modulus, ModulusError,
+        RangeResidues, ResidueOp, ResidueProgram, ResidueProgramError, SeriesError, SeriesResiduesError,
+        is_prime, random_primes, reference_residue, reference_series_residues, residues, series_residues,
     },
 };
 use proptest::prelude::*;
@@ -30,22 +30,22 @@ fn moduli() -> impl Strategy<Value = Modulus> {
     value.prop_map(|value| Modulus::new(value).unwrap())
 }
 
-fn programs() -> impl Strategy<Value = Program> {
+fn programs() -> impl Strategy<Value = ResidueProgram> {
     let step = prop_oneof![
-        3 => integers(4).prop_map(Step::Constant),
-        1 => Just(Step::Add),
-        1 => Just(Step::Subtract),
-        1 => Just(Step::Multiply),
-        1 => Just(Step::Negate),
-        1 => integers(2).prop_map(|exponent| Step::Power(exponent.abs())),
+        3 => integers(4).prop_map(ResidueOp::Constant),
+        1 => Just(ResidueOp::Add),
+        1 => Just(ResidueOp::Subtract),
+        1 => Just(ResidueOp::Multiply),
+        1 => Just(ResidueOp::Negate),
+        1 => integers(2).prop_map(|exponent| ResidueOp::Power(exponent.abs())),
     ];
     proptest::collection::vec(step, 1..24).prop_map(|steps| {
         // Skip steps with too few operands, and add up the values that remain on the stack.
-        let (mut kept, mut held) = (vec![Step::Constant(Integer::from(5))], 1);
+        let (mut kept, mut held) = (vec![ResidueOp::Constant(Integer::from(5))], 1);
         for step in steps {
             let operands = match &step {
-                Step::Constant(_) => 0,
-                Step::Negate | Step::Power(_) => 1,
+                ResidueOp::Constant(_) => 0,
+                ResidueOp::Negate | ResidueOp::Power(_) => 1,
                 _ => 2,
             };
             if operands <= held {
@@ -53,8 +53,8 @@ fn programs() -> impl Strategy<Value = Program> {
                 kept.push(step);
             }
         }
-        kept.extend(std::iter::repeat_n(Step::Add, held - 1));
-        Program::new(kept).unwrap()
+        kept.extend(std::iter::repeat_n(ResidueOp::Add, held - 1));
+        ResidueProgram::new(kept).unwrap()
     })
 }
 
@@ -65,7 +65,7 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
             3 => Just(vec![Integer::from(1)]),
             4 => proptest::collection::vec(integers(2), 1..=COEFFICIENTS_MAX),
         ]
-        .prop_map(|coefficients| Polynomial::new(coefficients).unwrap())
+        .prop_map(|coefficients| DensePolynomial::new(coefficients).unwrap())
     };
     (polynomial(), polynomial(), polynomial(), polynomial()).prop_map(|(p, q, a, b)| HypergeometricSeries {
         p,
@@ -114,40 +114,41 @@ proptest! {
     #[test]
     fn adjacent_ranges_combine_to_the_whole(series in series(), cut in 0_u64..200, modulus in moduli()) {
         let over = |stretch| series_residues(&series, stretch, &[modulus], &Control::default()).unwrap()[0];
-        prop_assert_eq!(over(10..10 + cut).joined(over(10 + cut..210), &modulus), over(10..210));
+        prop_assert_eq!(over(10..10 + cut).merge(over(10 + cut..210), &modulus), over(10..210));
     }
 }
 
 #[test]
-fn a_long_stretch_is_what_its_chunks_join_to() {
+fn a_long_range_equals_the_merge_of_its_parts() {
     let (series, primes) = (HypergeometricSeries::chudnovsky(), random_primes(b"long", 2));
     let control = Control::default();
     let whole = series_residues(&series, 1..100_001, &primes, &control).unwrap();
     assert_eq!(control.permille(), 1000);
     for (modulus, whole) in primes.iter().zip(whole) {
         let parts = (0..100).map(|part| 1 + 1000 * part..1001 + 1000 * part);
-        let joined = parts.fold(StretchResidues::EMPTY, |sum, part| {
+        let joined = parts.fold(RangeResidues::EMPTY, |sum, part| {
             let part = reference_series_residues(&series, part, &[*modulus])[0];
-            sum.joined(part, modulus)
+            sum.merge(part, modulus)
         });
         assert_eq!(joined, whole);
     }
 }
 
 #[test]
-fn the_series_of_e_sums_to_what_everybody_knows() {
+fn four_terms_of_the_series_of_e_sum_to_41_over_24() {
     // 1/1! + 1/2! + 1/3! + 1/4! = 41/24, and Q is 24 after four terms.
     let modulus = Modulus::new(1_000_003).unwrap();
     let sums =
         series_residues(&HypergeometricSeries::factorials(), 1..5, &[modulus], &Control::default()).unwrap();
-    assert_eq!(sums, [StretchResidues { p: 1, q: 24, b: 1, t: 41 }]);
+    assert_eq!(sums, [RangeResidues { p: 1, q: 24, b: 1, t: 41 }]);
 }
 
 #[test]
-fn towers_of_powers_are_told_apart_in_no_time() {
-    let power = |base: u32, exponent: u64| [Step::Constant(base.into()), Step::Power(exponent.into())];
-    let difference = |left: [Step; 2], right: [Step; 2]| {
-        Program::new(left.into_iter().chain(right).chain([Step::Subtract]).collect()).unwrap()
+fn huge_powers_are_distinguished_by_their_residues() {
+    let power =
+        |base: u32, exponent: u64| [ResidueOp::Constant(base.into()), ResidueOp::Power(exponent.into())];
+    let difference = |left: [ResidueOp; 2], right: [ResidueOp; 2]| {
+        ResidueProgram::new(left.into_iter().chain(right).chain([ResidueOp::Subtract]).collect()).unwrap()
     };
     let programs = [
         difference(power(2, 1_000_000_000_000_000), power(3, 630_929_753_571_457)),
@@ -176,25 +177,28 @@ fn random_primes_are_different_primes_of_61_bits_and_follow_from_the_bytes() {
 }
 
 #[test]
-fn what_is_out_of_bounds_is_refused_with_its_value() {
+fn out_of_bounds_inputs_are_rejected_with_their_value() {
     assert_eq!(Modulus::new(10), Err(ModulusError::NotOdd(10)));
     assert_eq!(Modulus::new(1), Err(ModulusError::NotOdd(1)));
     assert_eq!(Modulus::new(1 << 63 | 1), Err(ModulusError::TooLarge(1 << 63 | 1)));
-    assert_eq!(Polynomial::new([1; 16]), Err(SeriesError::Coefficients(16)));
-    assert_eq!(Polynomial::new([1].into_iter().chain([0; 20])), Polynomial::new([1]));
-    assert_eq!(Polynomial::new([Integer::from(1) << 4096]), Err(SeriesError::CoefficientBits(4097)));
+    assert_eq!(DensePolynomial::new([1; 16]), Err(SeriesError::Coefficients(16)));
+    assert_eq!(DensePolynomial::new([1].into_iter().chain([0; 20])), DensePolynomial::new([1]));
+    assert_eq!(DensePolynomial::new([Integer::from(1) << 4096]), Err(SeriesError::CoefficientBits(4097)));
     let beyond = 5..INDEX_END_MAX + 1;
     let (first, end) = (beyond.start, beyond.end);
     let found = series_residues(&HypergeometricSeries::factorials(), beyond, &[], &Control::default());
-    assert_eq!(found, Err(SeriesResiduesError::Series(SeriesError::Stretch { first, end })));
-    let one = || Step::Constant(Integer::from(1));
-    assert_eq!(Program::new(vec![one(), Step::Add]), Err(ProgramError::Operands(1)));
-    assert_eq!(Program::new(vec![one(), one()]), Err(ProgramError::Results(2)));
-    assert_eq!(Program::new(Vec::new()), Err(ProgramError::Results(0)));
-    assert_eq!(Program::new(vec![one(), Step::Power(Integer::from(-1))]), Err(ProgramError::Exponent(1)));
-    assert_eq!(Program::new(vec![one(); 70_000]), Err(ProgramError::Steps(70_000)));
-    let long = Step::Constant(Integer::from(1) << (1 << 26));
-    assert_eq!(Program::new(vec![long]), Err(ProgramError::Bits((1 << 26) + 1)));
+    assert_eq!(found, Err(SeriesResiduesError::Series(SeriesError::TermRange { first, end })));
+    let one = || ResidueOp::Constant(Integer::from(1));
+    assert_eq!(ResidueProgram::new(vec![one(), ResidueOp::Add]), Err(ResidueProgramError::Operands(1)));
+    assert_eq!(ResidueProgram::new(vec![one(), one()]), Err(ResidueProgramError::Results(2)));
+    assert_eq!(ResidueProgram::new(Vec::new()), Err(ResidueProgramError::Results(0)));
+    assert_eq!(
+        ResidueProgram::new(vec![one(), ResidueOp::Power(Integer::from(-1))]),
+        Err(ResidueProgramError::Exponent(1))
+    );
+    assert_eq!(ResidueProgram::new(vec![one(); 70_000]), Err(ResidueProgramError::Steps(70_000)));
+    let long = ResidueOp::Constant(Integer::from(1) << (1 << 26));
+    assert_eq!(ResidueProgram::new(vec![long]), Err(ResidueProgramError::Bits((1 << 26) + 1)));
 }
 
 #[test]
@@ -204,6 +208,6 @@ fn a_cancelled_computation_stops() {
     let primes = random_primes(b"cancelled", 3);
     let found = series_residues(&HypergeometricSeries::chudnovsky(), 1..INDEX_END_MAX, &primes, &control);
     assert!(matches!(found, Err(SeriesResiduesError::Cancelled(_))));
-    let long = vec![Step::Constant(Integer::from(3)), Step::Power(Integer::from(1) << 10_000_000)];
-    assert!(residues(&[Program::new(long).unwrap()], &primes, &control).is_err());
+    let long = vec![ResidueOp::Constant(Integer::from(3)), ResidueOp::Power(Integer::from(1) << 10_000_000)];
+    assert!(residues(&[ResidueProgram::new(long).unwrap()], &primes, &control).is_err());
 }

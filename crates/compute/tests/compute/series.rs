@@ -9,7 +9,7 @@ use compute::{
 use job::{
     digits::Constant,
     outcome::Outcome,
-    series::{Hypergeometric, Polynomial, Ratio, SeriesDigits, SeriesFault, SeriesFormula, Summand},
+    series::{Hypergeometric, Polynomial, SeriesDigits, SeriesFault, SeriesFormula, SeriesRatio, Summand},
     task::Task,
 };
 use proptest::prelude::*;
@@ -22,7 +22,7 @@ fn series((first, plus): (u64, i64), p: &str, q: &str, a: &str, b: &str) -> Hype
 }
 
 fn single(series: Hypergeometric) -> SeriesFormula {
-    SeriesFormula::sum_of(vec![Summand { times: Ratio::ONE, series }])
+    SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }])
 }
 
 fn by_series(formula: &SeriesFormula, decimals: u64) -> Result<String, DigitsError> {
@@ -35,7 +35,7 @@ fn by_series(formula: &SeriesFormula, decimals: u64) -> Result<String, DigitsErr
 #[test]
 fn series_of_a_job_give_the_digits_of_the_constants() {
     let pi = SeriesFormula {
-        times: Ratio { numerator: 426_880, denominator: 1 },
+        times: SeriesRatio { numerator: 426_880, denominator: 1 },
         root: 10_005,
         inverts: true,
         ..single(series(
@@ -50,7 +50,7 @@ fn series_of_a_job_give_the_digits_of_the_constants() {
     assert_eq!(by_series(&pi, 5_000), Ok(expected));
     // The series that MPFR uses: ln 2 = 3/4 sum of (-1)^k k!^2 / (2^k (2k+1)!).
     let ln2 = SeriesFormula {
-        times: Ratio { numerator: 3, denominator: 4 },
+        times: SeriesRatio { numerator: 3, denominator: 4 },
         ..single(series((1, 1), "-k", "4*(2*k+1)", "1", "1"))
     };
     let expected = digits(Constant::Ln2, Formula::MachinSmall, 3_000, &Control::default()).unwrap();
@@ -62,7 +62,7 @@ fn series_of_a_job_give_the_digits_of_the_constants() {
 }
 
 #[test]
-fn terms_that_grow_before_they_fall_are_kept_long_enough() {
+fn terms_that_grow_before_they_fall_get_enough_precision() {
     // e^-1000 times 10^435 is 5.07…, while the alternating terms reach a magnitude of 10^433.
     let text = by_series(&single(series((1, 1), "-1000", "k", "1", "1")), 500).unwrap();
     let value = Float::with_val(4_000, -1000).exp() * Integer::from(Integer::u_pow_u(10, 500));
@@ -71,7 +71,7 @@ fn terms_that_grow_before_they_fall_are_kept_long_enough() {
 }
 
 #[test]
-fn a_short_decimal_fraction_and_zero_are_told_and_not_waited_for() {
+fn terminating_decimals_and_zero_fail_instead_of_looping() {
     let half = single(series((1, 0), "1", "3", "1", "1"));
     assert_eq!(by_series(&half, 10), Err(DigitsError::Unsettled));
     let minus_half = single(series((1, -1), "1", "3", "1", "1"));
@@ -82,7 +82,7 @@ fn a_short_decimal_fraction_and_zero_are_told_and_not_waited_for() {
 }
 
 #[test]
-fn what_came_over_the_wire_is_checked_before_it_is_summed() {
+fn a_series_is_validated_before_it_is_summed() {
     let diverging = single(series((1, 0), "1", "1", "1", "1"));
     assert_eq!(by_series(&diverging, 10), Err(DigitsError::Series(SeriesFault::Diverges)));
     let zero = single(series((0, 0), "1", "2*k", "1", "1"));
@@ -116,7 +116,7 @@ fn a_task_of_series_is_computed_by_the_formula_of_the_lease() {
 }
 
 #[test]
-fn a_sum_that_is_a_short_decimal_fraction_is_not_told_as_digits() {
+fn a_sum_that_is_a_terminating_decimal_is_unsettled() {
     // The sum is 17/5, so no number of terms decides between 3.3999... and 3.4000...
     let series = series((0, 3), "2*k + 4", "47*k + 29", "9*k + 5", "k + 2");
     assert_eq!(by_series(&single(series), 100), Err(DigitsError::Unsettled));

@@ -1,9 +1,9 @@
 //! Parses function calls: resolves the name, checks the number of arguments and emits the steps.
 
 use crate::{
-    ErrorKind, Formula, Function, Step, Term,
-    grammar::token::{Input, Parsed, expected, fail, require, rest, take_sign},
-    grammar::{Operand, OperandKind, any_expression, enter, leave},
+    ErrorKind, Function, LogicFormula, PostfixStep, Term,
+    grammar::token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
+    grammar::{OperandKind, PrattOperand, any_expression, enter, leave},
 };
 
 /// A resolved function name.
@@ -58,12 +58,12 @@ impl Callee {
     }
 }
 
-pub(crate) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Parsed<Operand> {
+pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -> Parsed<PrattOperand> {
     if !rest(input).starts_with('(') {
         return expected(input, &format!("`(` after `{}`", callee.name));
     }
     enter(input)?;
-    take_sign(input, 1);
+    take_token(input, 1);
     let first = input.state.steps_len();
     let mut arguments = 0;
     loop {
@@ -72,12 +72,12 @@ pub(crate) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Pars
         if let CalleeKind::Folded(function) = callee.kind
             && arguments > 1
         {
-            input.state.steps.push(Step::Call(function));
+            input.state.steps.push(PostfixStep::Call(function));
         }
         if !rest(input).starts_with(',') {
             break;
         }
-        take_sign(input, 1);
+        take_token(input, 1);
     }
     require(input, ")", "an operator, `,` or `)`")?;
     leave(input);
@@ -88,7 +88,7 @@ pub(crate) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Pars
     };
     let is_prime = match callee.kind {
         CalleeKind::Fixed(function) if arguments == function.arity() => {
-            input.state.steps.push(Step::Call(function));
+            input.state.steps.push(PostfixStep::Call(function));
             false
         }
         CalleeKind::Fixed(function) => {
@@ -99,7 +99,7 @@ pub(crate) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Pars
         CalleeKind::Folded(_) if arguments >= 2 => false,
         CalleeKind::Folded(_) => return wrong("two arguments or more"),
         CalleeKind::Either(one, two) if arguments <= 2 => {
-            input.state.steps.push(Step::Call(if arguments == 1 { one } else { two }));
+            input.state.steps.push(PostfixStep::Call(if arguments == 1 { one } else { two }));
             false
         }
         CalleeKind::Either(..) => return wrong("one argument or two"),
@@ -108,9 +108,9 @@ pub(crate) fn call(input: &mut Input<'_>, callee: &Callee, start: usize) -> Pars
     };
     let term = Term { first, end: input.state.steps_len() };
     let kind = if is_prime {
-        OperandKind::Truth { formula: input.state.push_formula(Formula::IsPrime(term)), tail: None }
+        OperandKind::Truth { formula: input.state.push_formula(LogicFormula::IsPrime(term)), tail: None }
     } else {
         OperandKind::Number(term)
     };
-    Ok(Operand { kind, start: span.start, end: span.end })
+    Ok(PrattOperand { kind, start: span.start, end: span.end })
 }

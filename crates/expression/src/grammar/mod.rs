@@ -16,11 +16,11 @@ use self::{
     call::{Callee, call},
     operator::{infix, postfix, prefix},
     token::{
-        Input, Parsed, at_keyword, expected, fail, no_match, number, require, rest, shortened, take_sign,
-        word,
+        Parsed, ParserInput, at_keyword, expected, fail, no_match, number, require, rest, shortened,
+        take_token, word,
     },
 };
-use super::{ErrorKind, Expression, Formula, NamedConstant, Step, Term};
+use super::{ErrorKind, Expression, LogicFormula, NamedConstant, PostfixStep, Term};
 use crate::limits::EXPRESSION_DEPTH_MAX;
 
 /// The tokens that can start an operand, for error messages.
@@ -28,17 +28,17 @@ pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
 
 /// The parser state, which accumulates the expression.
 #[derive(Debug)]
-pub(super) struct Builder<'t> {
+pub(super) struct ExpressionBuilder<'t> {
     /// The range variable in scope, if any.
     pub(super) variable: Option<&'t str>,
     depth: usize,
     /// The end offset of the last token, excluding trailing white space.
     pub(super) token_end: usize,
-    pub(super) steps: Vec<Step>,
-    formulas: Vec<Formula>,
+    pub(super) steps: Vec<PostfixStep>,
+    formulas: Vec<LogicFormula>,
 }
 
-impl<'t> Builder<'t> {
+impl<'t> ExpressionBuilder<'t> {
     pub(super) fn new(variable: Option<&'t str>) -> Self {
         Self { variable, depth: 0, token_end: 0, steps: Vec::new(), formulas: Vec::new() }
     }
@@ -53,7 +53,7 @@ impl<'t> Builder<'t> {
         index(self.steps.len())
     }
 
-    pub(super) fn push_formula(&mut self, formula: Formula) -> u32 {
+    pub(super) fn push_formula(&mut self, formula: LogicFormula) -> u32 {
         self.formulas.push(formula);
         index(self.formulas.len() - 1)
     }
@@ -67,7 +67,7 @@ fn index(length: usize) -> u32 {
 
 /// An operand of the Pratt parser: its steps or formula, and its byte range in the source.
 #[derive(Debug, Clone)]
-pub(super) struct Operand {
+pub(super) struct PrattOperand {
     pub(super) kind: OperandKind,
     pub(super) start: usize,
     pub(super) end: usize,
@@ -84,7 +84,7 @@ pub(super) enum OperandKind {
     },
 }
 
-impl Operand {
+impl PrattOperand {
     pub(super) fn span(&self) -> Range<usize> {
         self.start..self.end
     }
@@ -113,23 +113,23 @@ impl Operand {
 }
 
 /// Parses the longest prefix of the input that is an expression.
-pub(super) fn any_expression(input: &mut Input<'_>) -> Parsed<Operand> {
+pub(super) fn any_expression(input: &mut ParserInput<'_>) -> Parsed<PrattOperand> {
     expression(operand).prefix(prefix).postfix(postfix).infix(infix).parse_next(input)
 }
 
 /// Parses a numeric expression and returns its span.
-pub(super) fn value(input: &mut Input<'_>) -> Parsed<Range<usize>> {
+pub(super) fn value(input: &mut ParserInput<'_>) -> Parsed<Range<usize>> {
     let operand = any_expression(input)?;
     operand.number()?;
     Ok(operand.span())
 }
 
 /// Fails with a type error unless the operand is boolean.
-pub(super) fn require_truth(operand: &Operand) -> Parsed<()> {
+pub(super) fn require_boolean(operand: &PrattOperand) -> Parsed<()> {
     operand.truth().map(|_| ())
 }
 
-pub(super) fn enter(input: &mut Input<'_>) -> Parsed<()> {
+pub(super) fn enter(input: &mut ParserInput<'_>) -> Parsed<()> {
     input.state.depth += 1;
     if input.state.depth > EXPRESSION_DEPTH_MAX {
         let start = input.current_token_start();
@@ -139,11 +139,11 @@ pub(super) fn enter(input: &mut Input<'_>) -> Parsed<()> {
     Ok(())
 }
 
-pub(super) fn leave(input: &mut Input<'_>) {
+pub(super) fn leave(input: &mut ParserInput<'_>) {
     input.state.depth -= 1;
 }
 
-fn operand(input: &mut Input<'_>) -> Parsed<Operand> {
+fn operand(input: &mut ParserInput<'_>) -> Parsed<PrattOperand> {
     let start = input.current_token_start();
     match rest(input).bytes().next() {
         Some(b'0'..=b'9') => {
@@ -159,26 +159,26 @@ fn operand(input: &mut Input<'_>) -> Parsed<Operand> {
 }
 
 /// Pushes a step that has no operands.
-fn push_value(input: &mut Input<'_>, step: Step, start: usize) -> Operand {
+fn push_value(input: &mut ParserInput<'_>, step: PostfixStep, start: usize) -> PrattOperand {
     let first = input.state.steps_len();
     input.state.steps.push(step);
     let term = Term { first, end: first + 1 };
-    Operand { kind: OperandKind::Number(term), start, end: input.state.token_end }
+    PrattOperand { kind: OperandKind::Number(term), start, end: input.state.token_end }
 }
 
-fn parenthesised(input: &mut Input<'_>, start: usize) -> Parsed<Operand> {
+fn parenthesised(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
     enter(input)?;
-    take_sign(input, 1);
+    take_token(input, 1);
     let mut inner = any_expression(input)?;
     require(input, ")", "an operator or `)`")?;
     leave(input);
     if let OperandKind::Truth { tail, .. } = &mut inner.kind {
         *tail = None;
     }
-    Ok(Operand { kind: inner.kind, start, end: input.state.token_end })
+    Ok(PrattOperand { kind: inner.kind, start, end: input.state.token_end })
 }
 
-fn named(input: &mut Input<'_>, start: usize) -> Parsed<Operand> {
+fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
     if at_keyword(input, "for") {
         let message = "a range `for … in …:` may only stand at the very start".to_owned();
         return fail(ErrorKind::Syntax, start..start + 3, message);
@@ -188,10 +188,10 @@ fn named(input: &mut Input<'_>, start: usize) -> Parsed<Operand> {
     }
     let (name, span) = word(input)?;
     if Some(name) == input.state.variable {
-        return Ok(push_value(input, Step::Variable, start));
+        return Ok(push_value(input, PostfixStep::Variable, start));
     }
     if let Some(constant) = NamedConstant::ALL.into_iter().find(|constant| constant.name() == name) {
-        return Ok(push_value(input, Step::Constant(constant), start));
+        return Ok(push_value(input, PostfixStep::Constant(constant), start));
     }
     if let Some(callee) = Callee::named(name) {
         return call(input, &callee, start);

@@ -6,55 +6,59 @@
 use winnow::combinator::{Infix, Postfix, Prefix};
 
 use crate::{
-    BinaryOperator, Comparison, Formula, Function, Step, Term,
-    grammar::token::{Failure, Input, Parsed, at_keyword, expected, no_match, rest, take_sign},
-    grammar::{OPERAND, Operand, OperandKind, enter, leave},
+    BinaryOperator, Comparison, Function, LogicFormula, PostfixStep, Term,
+    grammar::token::{Parsed, ParserFailure, ParserInput, at_keyword, expected, no_match, rest, take_token},
+    grammar::{OPERAND, OperandKind, PrattOperand, enter, leave},
 };
 
-type Error = winnow::error::ErrMode<Failure>;
+type Error = winnow::error::ErrMode<ParserFailure>;
 
-pub(crate) fn prefix<'t>(input: &mut Input<'t>) -> Parsed<Prefix<Input<'t>, Operand, Error>> {
+pub(crate) fn prefix<'t>(
+    input: &mut ParserInput<'t>,
+) -> Parsed<Prefix<ParserInput<'t>, PrattOperand, Error>> {
     if rest(input).starts_with('-') {
         enter(input)?;
-        take_sign(input, 1);
+        take_token(input, 1);
         return Ok(Prefix(70, |input, operand| {
             leave(input);
             let term = operand.number()?;
-            input.state.steps.push(Step::Negate);
+            input.state.steps.push(PostfixStep::Negate);
             Ok(arithmetic(input, term, &operand, &operand))
         }));
     }
     if at_keyword(input, "not") {
         enter(input)?;
-        take_sign(input, 3);
+        take_token(input, 3);
         return Ok(Prefix(30, |input, operand| {
             leave(input);
-            let formula = Formula::Not(operand.truth()?);
+            let formula = LogicFormula::Not(operand.truth()?);
             Ok(logic(input, formula, &operand, &operand))
         }));
     }
     expected(input, OPERAND)
 }
 
-pub(crate) fn postfix<'t>(input: &mut Input<'t>) -> Parsed<Postfix<Input<'t>, Operand, Error>> {
+pub(crate) fn postfix<'t>(
+    input: &mut ParserInput<'t>,
+) -> Parsed<Postfix<ParserInput<'t>, PrattOperand, Error>> {
     // The `!` is a factorial in `5!==120`, but not in `5 != 3`.
     let bytes = rest(input).as_bytes();
     if bytes.first() != Some(&b'!') || (bytes.get(1) == Some(&b'=') && bytes.get(2) != Some(&b'=')) {
         return no_match();
     }
-    take_sign(input, 1);
+    take_token(input, 1);
     Ok(Postfix(90, |input, operand| {
         let term = operand.number()?;
-        input.state.steps.push(Step::Call(Function::Factorial));
+        input.state.steps.push(PostfixStep::Call(Function::Factorial));
         Ok(arithmetic(input, term, &operand, &operand))
     }))
 }
 
-pub(crate) fn infix<'t>(input: &mut Input<'t>) -> Parsed<Infix<Input<'t>, Operand, Error>> {
+pub(crate) fn infix<'t>(input: &mut ParserInput<'t>) -> Parsed<Infix<ParserInput<'t>, PrattOperand, Error>> {
     use BinaryOperator as B;
     use Comparison as C;
     let bytes = rest(input).as_bytes();
-    let (length, operator): (usize, Infix<Input<'t>, Operand, Error>) = match bytes {
+    let (length, operator): (usize, Infix<ParserInput<'t>, PrattOperand, Error>) = match bytes {
         [b'+', ..] => (1, Infix::Left(50, |input, left, right| binary(input, B::Add, &left, &right))),
         [b'-', ..] => (1, Infix::Left(50, |input, left, right| binary(input, B::Subtract, &left, &right))),
         [b'*', b'*', ..] => return expected(input, "one operator"),
@@ -66,7 +70,7 @@ pub(crate) fn infix<'t>(input: &mut Input<'t>) -> Parsed<Infix<Input<'t>, Operan
         [b'%', ..] => (1, Infix::Left(60, |input, left, right| binary(input, B::Modulo, &left, &right))),
         [b'^', ..] => {
             enter(input)?;
-            let power = Infix::Right(80, |input, left: Operand, right: Operand| {
+            let power = Infix::Right(80, |input, left: PrattOperand, right: PrattOperand| {
                 leave(input);
                 binary(input, B::Power, &left, &right)
             });
@@ -87,60 +91,84 @@ pub(crate) fn infix<'t>(input: &mut Input<'t>) -> Parsed<Infix<Input<'t>, Operan
         [b'<', ..] => (1, Infix::Left(40, |input, left, right| compare(input, C::Less, &left, &right))),
         [b'>', ..] => (1, Infix::Left(40, |input, left, right| compare(input, C::Greater, &left, &right))),
         _ if at_keyword(input, "and") => {
-            (3, Infix::Left(20, |input, left, right| both(input, &left, &right)))
+            (3, Infix::Left(20, |input, left, right| conjunction(input, &left, &right)))
         }
         _ if at_keyword(input, "or") => {
-            (2, Infix::Left(10, |input, left, right| either(input, &left, &right)))
+            (2, Infix::Left(10, |input, left, right| disjunction(input, &left, &right)))
         }
         _ => return no_match(),
     };
-    take_sign(input, length);
+    take_token(input, length);
     Ok(operator)
 }
 
 /// Returns a numeric operand that covers the steps from `first` to the last one emitted.
-fn arithmetic(input: &Input<'_>, first: Term, left: &Operand, right: &Operand) -> Operand {
+fn arithmetic(
+    input: &ParserInput<'_>,
+    first: Term,
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> PrattOperand {
     let term = Term { first: first.first, end: input.state.steps_len() };
-    Operand { kind: OperandKind::Number(term), start: left.start, end: right.end }
+    PrattOperand { kind: OperandKind::Number(term), start: left.start, end: right.end }
 }
 
-fn logic(input: &mut Input<'_>, formula: Formula, left: &Operand, right: &Operand) -> Operand {
+fn logic(
+    input: &mut ParserInput<'_>,
+    formula: LogicFormula,
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> PrattOperand {
     let formula = input.state.push_formula(formula);
-    Operand { kind: OperandKind::Truth { formula, tail: None }, start: left.start, end: right.end }
+    PrattOperand { kind: OperandKind::Truth { formula, tail: None }, start: left.start, end: right.end }
 }
 
 fn binary(
-    input: &mut Input<'_>,
+    input: &mut ParserInput<'_>,
     operator: BinaryOperator,
-    left: &Operand,
-    right: &Operand,
-) -> Parsed<Operand> {
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> Parsed<PrattOperand> {
     let first = left.number()?;
     right.number()?;
-    input.state.steps.push(Step::Binary(operator));
+    input.state.steps.push(PostfixStep::Binary(operator));
     Ok(arithmetic(input, first, left, right))
 }
 
-fn both(input: &mut Input<'_>, left: &Operand, right: &Operand) -> Parsed<Operand> {
-    let formula = Formula::And(left.truth()?, right.truth()?);
+fn conjunction(
+    input: &mut ParserInput<'_>,
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> Parsed<PrattOperand> {
+    let formula = LogicFormula::And(left.truth()?, right.truth()?);
     Ok(logic(input, formula, left, right))
 }
 
-fn either(input: &mut Input<'_>, left: &Operand, right: &Operand) -> Parsed<Operand> {
-    let formula = Formula::Or(left.truth()?, right.truth()?);
+fn disjunction(
+    input: &mut ParserInput<'_>,
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> Parsed<PrattOperand> {
+    let formula = LogicFormula::Or(left.truth()?, right.truth()?);
     Ok(logic(input, formula, left, right))
 }
 
 /// Emits a comparison, which may be the next link of a chain: `a < b < c` is `a < b and b < c`.
-fn compare(input: &mut Input<'_>, operator: Comparison, left: &Operand, right: &Operand) -> Parsed<Operand> {
+fn compare(
+    input: &mut ParserInput<'_>,
+    operator: Comparison,
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> Parsed<PrattOperand> {
     let right_term = right.number()?;
     let formula = if let OperandKind::Truth { formula, tail: Some(tail) } = left.kind {
-        let link = input.state.push_formula(Formula::Compare { operator, left: tail, right: right_term });
-        input.state.push_formula(Formula::And(formula, link))
+        let link =
+            input.state.push_formula(LogicFormula::Compare { operator, left: tail, right: right_term });
+        input.state.push_formula(LogicFormula::And(formula, link))
     } else {
         let left_term = left.number()?;
-        input.state.push_formula(Formula::Compare { operator, left: left_term, right: right_term })
+        input.state.push_formula(LogicFormula::Compare { operator, left: left_term, right: right_term })
     };
     let kind = OperandKind::Truth { formula, tail: Some(right_term) };
-    Ok(Operand { kind, start: left.start, end: right.end })
+    Ok(PrattOperand { kind, start: left.start, end: right.end })
 }

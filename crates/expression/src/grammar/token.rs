@@ -6,19 +6,19 @@ use winnow::{
     stream::{Location, Stateful, Stream},
 };
 
-use crate::{ErrorKind, Number, ParseError, Step, grammar::Builder};
+use crate::{ErrorKind, Number, ParseError, PostfixStep, grammar::ExpressionBuilder};
 
 /// The source, the position in it, and the expression built so far.
-pub(crate) type Input<'t> = Stateful<LocatingSlice<&'t str>, Builder<'t>>;
+pub(crate) type ParserInput<'t> = Stateful<LocatingSlice<&'t str>, ExpressionBuilder<'t>>;
 
 /// The parser's internal error. Holds `None` while another alternative may still match.
 #[derive(Debug)]
-pub(crate) struct Failure(pub(crate) Option<Box<ParseError>>);
+pub(crate) struct ParserFailure(pub(crate) Option<Box<ParseError>>);
 
-impl<'t> ParserError<Input<'t>> for Failure {
+impl<'t> ParserError<ParserInput<'t>> for ParserFailure {
     type Inner = Self;
 
-    fn from_input(_input: &Input<'t>) -> Self {
+    fn from_input(_input: &ParserInput<'t>) -> Self {
         Self(None)
     }
 
@@ -27,20 +27,20 @@ impl<'t> ParserError<Input<'t>> for Failure {
     }
 }
 
-pub(crate) type Parsed<T> = Result<T, ErrMode<Failure>>;
+pub(crate) type Parsed<T> = Result<T, ErrMode<ParserFailure>>;
 
 /// Backtracks, so that the caller tries the next alternative.
 pub(crate) fn no_match<T>() -> Parsed<T> {
-    Err(ErrMode::Backtrack(Failure(None)))
+    Err(ErrMode::Backtrack(ParserFailure(None)))
 }
 
 /// Fails without backtracking.
 pub(crate) fn fail<T>(kind: ErrorKind, span: std::ops::Range<usize>, message: String) -> Parsed<T> {
-    Err(ErrMode::Cut(Failure(Some(Box::new(ParseError { kind, span, message })))))
+    Err(ErrMode::Cut(ParserFailure(Some(Box::new(ParseError { kind, span, message })))))
 }
 
 /// Fails at the current position with "expected ..., found ...".
-pub(crate) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
+pub(crate) fn expected<T>(input: &ParserInput<'_>, what: &str) -> Parsed<T> {
     let start = input.current_token_start();
     let rest = rest(input);
     let found = match rest.chars().next() {
@@ -52,17 +52,17 @@ pub(crate) fn expected<T>(input: &Input<'_>, what: &str) -> Parsed<T> {
         Some(first) if first.is_control() || first.is_whitespace() => format!("`{}`", first.escape_unicode()),
         Some(first) => format!("`{first}`"),
     };
-    let span = start..start + place_bytes(rest);
+    let span = start..start + caret_bytes(rest);
     fail(ErrorKind::Syntax, span, format!("expected {what}, found {found}"))
 }
 
 /// Returns the unparsed input.
-pub(crate) fn rest<'t>(input: &Input<'t>) -> &'t str {
+pub(crate) fn rest<'t>(input: &ParserInput<'t>) -> &'t str {
     input.input.as_ref()
 }
 
 /// Returns the byte length of the word or single character at the start of `rest`, which the caret marks.
-fn place_bytes(rest: &str) -> usize {
+fn caret_bytes(rest: &str) -> usize {
     word_bytes(rest).max(rest.chars().next().map_or(0, char::len_utf8))
 }
 
@@ -85,22 +85,22 @@ pub(crate) fn shortened(text: &str) -> String {
     short
 }
 
-pub(crate) fn space(input: &mut Input<'_>) {
+pub(crate) fn skip_space(input: &mut ParserInput<'_>) {
     let bytes = rest(input).bytes().take_while(u8::is_ascii_whitespace).count();
     let _ = input.next_slice(bytes);
 }
 
 /// Consumes a token of `bytes` bytes and the white space after it.
-pub(crate) fn take_sign(input: &mut Input<'_>, bytes: usize) {
+pub(crate) fn take_token(input: &mut ParserInput<'_>, bytes: usize) {
     let _ = input.next_slice(bytes);
     input.state.token_end = input.current_token_start();
-    space(input);
+    skip_space(input);
 }
 
 /// Consumes `sign`, or fails with a message that `what` was expected.
-pub(crate) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<()> {
+pub(crate) fn require(input: &mut ParserInput<'_>, sign: &str, what: &str) -> Parsed<()> {
     if rest(input).starts_with(sign) {
-        take_sign(input, sign.len());
+        take_token(input, sign.len());
         Ok(())
     } else {
         expected(input, what)
@@ -108,25 +108,25 @@ pub(crate) fn require(input: &mut Input<'_>, sign: &str, what: &str) -> Parsed<(
 }
 
 /// Consumes a name or keyword and the white space after it. Returns the word and its span.
-pub(crate) fn word<'t>(input: &mut Input<'t>) -> Parsed<(&'t str, std::ops::Range<usize>)> {
+pub(crate) fn word<'t>(input: &mut ParserInput<'t>) -> Parsed<(&'t str, std::ops::Range<usize>)> {
     match rest(input).bytes().next() {
         Some(first) if first.is_ascii_alphabetic() || first == b'_' => {}
         _ => return no_match(),
     }
     let start = input.current_token_start();
     let word = &rest(input)[..word_bytes(rest(input))];
-    take_sign(input, word.len());
+    take_token(input, word.len());
     Ok((word, start..start + word.len()))
 }
 
 /// Returns whether the next word is exactly `keyword`.
-pub(crate) fn at_keyword(input: &Input<'_>, keyword: &str) -> bool {
+pub(crate) fn at_keyword(input: &ParserInput<'_>, keyword: &str) -> bool {
     let rest = rest(input);
     rest.starts_with(keyword) && rest.as_bytes().get(keyword.len()).is_none_or(|&byte| !is_word(byte))
 }
 
 /// Consumes a number such as `12`, `1_000_000`, `1.5` or `2.5e-9`, and the white space after it.
-pub(crate) fn number(input: &mut Input<'_>) -> Parsed<Step> {
+pub(crate) fn number(input: &mut ParserInput<'_>) -> Parsed<PostfixStep> {
     let text = rest(input);
     let bytes = text.as_bytes();
     if !bytes.first().is_some_and(u8::is_ascii_digit) {
@@ -145,8 +145,8 @@ pub(crate) fn number(input: &mut Input<'_>) -> Parsed<Step> {
         let _ = input.next_slice(end);
         return expected(input, "a digit after the decimal point, an operator or the end");
     }
-    let step = step_of(&text[..whole_end], &text[whole_end..fraction_end], exponent);
-    take_sign(input, end);
+    let step = literal_step(&text[..whole_end], &text[whole_end..fraction_end], exponent);
+    take_token(input, end);
     Ok(step)
 }
 
@@ -175,7 +175,7 @@ fn exponent(bytes: &[u8], start: usize) -> (i64, usize) {
     (if sign == Some(b'-') { -value } else { value }, digits_start + count)
 }
 
-fn step_of(whole: &str, fraction: &str, exponent: i64) -> Step {
+fn literal_step(whole: &str, fraction: &str, exponent: i64) -> PostfixStep {
     if fraction.is_empty() && exponent == 0 {
         let mut value = Some(0_u64);
         for digit in whole.bytes().filter(u8::is_ascii_digit) {
@@ -184,7 +184,7 @@ fn step_of(whole: &str, fraction: &str, exponent: i64) -> Step {
                 .and_then(|value| value.checked_add(u64::from(digit - b'0')));
         }
         if let Some(value) = value {
-            return Step::Integer(value);
+            return PostfixStep::Integer(value);
         }
     }
     let is_digit = |character: &char| character.is_ascii_digit();
@@ -196,5 +196,5 @@ fn step_of(whole: &str, fraction: &str, exponent: i64) -> Step {
     }
     // The input is far shorter than 2^63 characters.
     let decimals = i64::try_from(decimals).unwrap_or(i64::MAX);
-    Step::Number(Box::new(Number { digits, exponent: exponent.saturating_sub(decimals) }))
+    PostfixStep::Number(Box::new(Number { digits, exponent: exponent.saturating_sub(decimals) }))
 }

@@ -6,7 +6,7 @@
 
 mod names;
 mod numbers;
-mod signs;
+mod symbols;
 mod values;
 
 use std::ops::Range;
@@ -36,23 +36,23 @@ struct Hint {
 
 /// Returns every expression hint as a sample input that triggers it and its remedy.
 pub fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
-    signs::catalogue().chain(names::catalogue())
+    symbols::catalogue().chain(names::catalogue())
 }
 
 /// Adds a remedy to `error` if the catalogue has one. `variable` is the range variable in scope.
-pub(super) fn explained(text: &str, variable: Option<&str>, error: ParseError) -> ParseError {
+pub(super) fn add_hint(text: &str, variable: Option<&str>, error: ParseError) -> ParseError {
     // Workers vote on refusals of other kinds, so those messages must be identical everywhere. A message that
     // expects one specific token needs no hint.
     if error.kind != ErrorKind::Syntax || error.message.starts_with("expected `") {
         return error;
     }
-    if let Some(remedy) = names::unknown(text, variable, &error.span) {
+    if let Some(remedy) = names::unknown_name_remedy(text, variable, &error.span) {
         return ParseError { message: format!("{}; {remedy}", error.message), ..error };
     }
-    let place = error.span.start;
-    let others = || names::hint(text, variable, place).or_else(|| signs::hint(text, place));
+    let offset = error.span.start;
+    let others = || names::hint(text, variable, offset).or_else(|| symbols::hint(text, offset));
     // In a range header, the parser's message already lists the valid tokens.
-    let hint = numbers::hint(text, &error).or_else(|| if is_header(text, place) { None } else { others() });
+    let hint = numbers::hint(text, &error).or_else(|| if is_header(text, offset) { None } else { others() });
     let Some(Hint { span, remedy }) = hint else { return error };
     let found = shortened(&text[span.clone()]);
     // A remedy may quote a long number from the input.
@@ -60,14 +60,14 @@ pub(super) fn explained(text: &str, variable: Option<&str>, error: ParseError) -
     ParseError { message: format!("cannot read `{found}`: {remedy}"), span, ..error }
 }
 
-/// Returns whether `place` is before the `:` of a range.
-fn is_header(text: &str, place: usize) -> bool {
-    text.trim_start().starts_with("for ") && !text[..place].contains(':')
+/// Returns whether `offset` is before the `:` of a range.
+fn is_header(text: &str, offset: usize) -> bool {
+    text.trim_start().starts_with("for ") && !text[..offset].contains(':')
 }
 
-/// Returns whether a complete operand precedes `place`, so that an operator is expected.
-fn is_after_operand(text: &str, place: usize) -> bool {
-    let before = text[..place].trim_end();
+/// Returns whether a complete operand precedes `offset`, so that an operator is expected.
+fn is_after_operand(text: &str, offset: usize) -> bool {
+    let before = text[..offset].trim_end();
     let is_word = |character: char| character.is_alphanumeric() || character == '_';
     let word = &before[before.trim_end_matches(is_word).len()..];
     let ends_operand = |character: char| is_word(character) || matches!(character, ')' | '!' | '.');

@@ -125,13 +125,13 @@ pub fn nearest<'k>(word: &str, known: &[&'k str]) -> Option<&'k str> {
     }
     let lower = word.to_lowercase();
     let length = lower.chars().count();
-    let reach = |candidate: &str| (candidate.len() / 3).min(3);
+    let distance_max = |candidate: &str| (candidate.len() / 3).min(3);
     known
         .iter()
         // The edit distance is at least the difference of the lengths.
-        .filter(|candidate| length.abs_diff(candidate.len()) <= reach(candidate))
+        .filter(|candidate| length.abs_diff(candidate.len()) <= distance_max(candidate))
         .map(|candidate| (strsim::damerau_levenshtein(&lower, candidate), *candidate))
-        .filter(|(distance, candidate)| *distance <= reach(candidate))
+        .filter(|(distance, candidate)| *distance <= distance_max(candidate))
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, candidate)| candidate)
 }
@@ -146,7 +146,7 @@ fn listed(words: &[&str]) -> String {
 }
 
 /// Returns the names of all functions and constants, and of the variable if there is one.
-fn known(variable: Option<&str>) -> Vec<&str> {
+fn known_names(variable: Option<&str>) -> Vec<&str> {
     let mut names: Vec<&str> = Function::ALL.map(Function::name).into();
     names.push("is_prime");
     names.extend(NamedConstant::ALL.map(NamedConstant::name));
@@ -154,24 +154,24 @@ fn known(variable: Option<&str>) -> Vec<&str> {
     names
 }
 
-fn entry(table: &[(&str, &'static str)], word: &str) -> Option<&'static str> {
+fn find_remedy(table: &[(&str, &'static str)], word: &str) -> Option<&'static str> {
     let lower = word.to_ascii_lowercase();
     let is_in = |names: &str| names.contains(&lower) && names.split(' ').any(|name| name == lower);
     table.iter().find(|(names, _)| is_in(names)).map(|(_, remedy)| *remedy)
 }
 
-/// Returns the word that starts at `place`.
-fn word_at(text: &str, place: usize) -> Option<&str> {
-    let rest = &text[place..];
+/// Returns the word that starts at `offset`.
+fn word_at(text: &str, offset: usize) -> Option<&str> {
+    let rest = &text[offset..];
     let end = rest.find(|character: char| !character.is_ascii_alphanumeric() && character != '_');
     let word = &rest[..end.unwrap_or(rest.len())];
     word.starts_with(|first: char| first.is_ascii_alphabetic()).then_some(word)
 }
 
 /// Returns the remedy for an unknown name.
-pub(super) fn unknown(text: &str, variable: Option<&str>, span: &Range<usize>) -> Option<String> {
+pub(super) fn unknown_name_remedy(text: &str, variable: Option<&str>, span: &Range<usize>) -> Option<String> {
     let word = word_at(text, span.start).filter(|word| word.len() == span.len())?;
-    let known = known(variable);
+    let known = known_names(variable);
     if is_after_operand(text, span.start) || known.contains(&word) || KEYWORDS.contains(&word) {
         return None;
     }
@@ -186,7 +186,7 @@ pub(super) fn unknown(text: &str, variable: Option<&str>, span: &Range<usize>) -
     if let Some(subject) = subject.filter(|_| word.eq_ignore_ascii_case("is")) {
         return Some(format!("write `is_prime({})`", shortened(subject.trim_end_matches(" a").trim())));
     }
-    if let Some(remedy) = entry(NAMES, word) {
+    if let Some(remedy) = find_remedy(NAMES, word) {
         return Some(remedy.to_owned());
     }
     let near = nearest(word, &known).map(|near| format!("did you mean `{near}`?"));
@@ -195,18 +195,18 @@ pub(super) fn unknown(text: &str, variable: Option<&str>, span: &Range<usize>) -
 }
 
 /// Returns a hint for a word or parenthesis that directly follows an operand.
-pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<Hint> {
-    if !is_after_operand(text, place) {
+pub(super) fn hint(text: &str, variable: Option<&str>, offset: usize) -> Option<Hint> {
+    if !is_after_operand(text, offset) {
         return None;
     }
-    let before = text[..place].trim_end();
+    let before = text[..offset].trim_end();
     let start = before
         .trim_end_matches(|character: char| character.is_ascii_alphanumeric() || character == '_')
         .len();
     let operand = &before[start..];
-    if text[place..].starts_with('(') {
-        let end = place + 1;
-        if known(None).contains(&operand) && text[end..].trim_start().starts_with(')') {
+    if text[offset..].starts_with('(') {
+        let end = offset + 1;
+        if known_names(None).contains(&operand) && text[end..].trim_start().starts_with(')') {
             return Some(Hint { span: start..end, remedy: format!("write `{operand}` without parentheses") });
         }
         // A constant before a parenthesis is meant as a function call. Suggesting a product would lead to a
@@ -224,10 +224,10 @@ pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<H
         if let Some(remedy) = function {
             return Some(Hint { span: start..end, remedy: remedy.to_owned() });
         }
-        return Some(Hint { span: place..end, remedy: "write `*` before it for a product".to_owned() });
+        return Some(Hint { span: offset..end, remedy: "write `*` before it for a product".to_owned() });
     }
-    let word = word_at(text, place)?;
-    let span = place..place + word.len();
+    let word = word_at(text, offset)?;
+    let span = offset..offset + word.len();
     if ["deg", "degree", "degrees"].contains(&word) {
         let angle = &before[before
             .trim_end_matches(|character: char| character.is_ascii_alphanumeric() || character == '.')
@@ -237,24 +237,24 @@ pub(super) fn hint(text: &str, variable: Option<&str>, place: usize) -> Option<H
     // `x` means multiplication only between two operands.
     let is_between = text[span.end..]
         .trim_start()
-        .starts_with(|first: char| first.is_ascii_digit() || first == '(' && before.len() < place);
+        .starts_with(|first: char| first.is_ascii_digit() || first == '(' && before.len() < offset);
     let is_letter = word.len() == 1 && !(is_between && word.eq_ignore_ascii_case("x"));
-    if is_letter && variable.is_none() && !known(None).contains(&word) {
+    if is_letter && variable.is_none() && !known_names(None).contains(&word) {
         let remedy = format!(
             "`{word}` has no value, and equations are not solved; put in a number, or give a range, as in `for {word} in 1..=10: …`"
         );
         return Some(Hint { span, remedy });
     }
-    if let Some(remedy) = entry(OPERATORS, word).filter(|_| !is_letter) {
+    if let Some(remedy) = find_remedy(OPERATORS, word).filter(|_| !is_letter) {
         return Some(Hint { span, remedy: remedy.to_owned() });
     }
     if operand == "0"
-        && before.len() == place
+        && before.len() == offset
         && matches!(word.as_bytes(), [b'x' | b'X' | b'b' | b'o', _, ..])
     {
         return Some(Hint { span: start..span.end, remedy: "write the number in decimal".to_owned() });
     }
-    let is_factor = known(variable).contains(&word);
+    let is_factor = known_names(variable).contains(&word);
     let remedy = if operand.is_empty() {
         format!("write `* {word}` for a product")
     } else {

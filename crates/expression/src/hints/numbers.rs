@@ -19,17 +19,17 @@ pub(super) fn hint(text: &str, error: &ParseError) -> Option<Hint> {
     Some(Hint { span, remedy })
 }
 
-/// Returns the span of the digits and separators around `place`, or `None` if there is no separator between
+/// Returns the span of the digits and separators around `offset`, or `None` if there is no separator between
 /// digits.
-fn number_at(text: &str, place: usize) -> Option<Range<usize>> {
+fn number_at(text: &str, offset: usize) -> Option<Range<usize>> {
     let is_digit = |character: char| character.is_ascii_digit();
     let ends_in_digit = |text: &str| text.ends_with(is_digit);
-    let mut start = text[..place].trim_end_matches(is_digit).len();
+    let mut start = text[..offset].trim_end_matches(is_digit).len();
     while let Some(before) = text[..start].strip_suffix(SEPARATORS).filter(|before| ends_in_digit(before)) {
         start = before.trim_end_matches(is_digit).len();
     }
     let rest_after = |text: &str| text.len() - text.trim_start_matches(is_digit).len();
-    let mut end = place + rest_after(&text[place..]);
+    let mut end = offset + rest_after(&text[offset..]);
     while let Some(after) = text[end..].strip_prefix(SEPARATORS).filter(|after| after.starts_with(is_digit)) {
         end = text.len() - after.len() + rest_after(after);
     }
@@ -68,7 +68,7 @@ fn remedy(number: &str) -> Option<String> {
 
 /// Parses an integer in a foreign notation: `1 000`, `1'000`, `1,000`, `1.000.000`, `10^3` or `1e3`. Returns
 /// `None` for any other input and for a number that does not fit in 64 bits.
-pub(super) fn whole_number(text: &str) -> Option<u64> {
+pub(super) fn parse_foreign_integer(text: &str) -> Option<u64> {
     let text = text.trim();
     if let Some((base, exponent)) = text.split_once("**").or_else(|| text.split_once('^')) {
         return base.trim().parse::<u64>().ok()?.checked_pow(exponent.trim().parse().ok()?);

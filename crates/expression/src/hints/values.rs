@@ -1,6 +1,6 @@
 //! Suggests corrections for invalid TOML lines in job files and settings files.
 
-use super::numbers::whole_number;
+use super::numbers::parse_foreign_integer;
 
 /// Characters that word processors substitute for a straight quotation mark.
 const QUOTATION_MARKS: [char; 7] = ['“', '”', '„', '‟', '«', '»', '＂'];
@@ -26,16 +26,16 @@ pub fn toml_line(line: &str) -> Option<String> {
 
 fn toml_value(value: &str) -> Option<String> {
     let is_word = |character: char| character.is_ascii_alphanumeric() || "-_./()".contains(character);
-    let say = |remedy: &str| Some(format!("write `{remedy}` for `{value}`"));
+    let suggest = |remedy: &str| Some(format!("write `{remedy}` for `{value}`"));
     match value.to_ascii_lowercase().as_str() {
         "" => Some("the value is missing".to_owned()),
         "infinity" | "infinite" | "oo" | "∞" => Some("no key takes an infinite value".to_owned()),
-        "true" | "yes" | "on" => say("true"),
-        "false" | "no" | "off" => say("false"),
-        _ => match whole_number(value) {
-            Some(number) => say(&grouped(number)),
+        "true" | "yes" | "on" => suggest("true"),
+        "false" | "no" | "off" => suggest("false"),
+        _ => match parse_foreign_integer(value) {
+            Some(number) => suggest(&grouped(number)),
             None if value.len() <= 64 && value.starts_with(|first: char| first.is_ascii_alphabetic()) => {
-                value.chars().all(is_word).then(|| say(&format!("\"{value}\""))).flatten()
+                value.chars().all(is_word).then(|| suggest(&format!("\"{value}\""))).flatten()
             }
             None => None,
         },
@@ -46,8 +46,8 @@ fn toml_value(value: &str) -> Option<String> {
 fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(2 * digits.len());
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push('_');
         }
         text.push(digit);

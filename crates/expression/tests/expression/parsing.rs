@@ -2,8 +2,8 @@
 //! deeply nested input.
 
 use expression::{
-    BinaryOperator, Comparison, ErrorKind, Expression, Formula, Function, NamedConstant, ParseError,
-    Statement, Step, is_expression,
+    BinaryOperator, Comparison, ErrorKind, Expression, Function, LogicFormula, NamedConstant, ParseError,
+    PostfixStep, Statement, is_expression,
     limits::{EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX},
     parse, parse_body,
 };
@@ -26,15 +26,15 @@ fn postfix(text: &str) -> String {
     words.join(" ")
 }
 
-fn step_text(step: &Step) -> String {
+fn step_text(step: &PostfixStep) -> String {
     match step {
-        Step::Integer(value) => value.to_string(),
-        Step::Number(number) => format!("{}e{}", number.digits, number.exponent),
-        Step::Constant(constant) => constant.name().to_owned(),
-        Step::Variable => "n".to_owned(),
-        Step::Negate => "neg".to_owned(),
-        Step::Binary(operator) => operator.symbol().to_owned(),
-        Step::Call(function) => format!("{function:?}"),
+        PostfixStep::Integer(value) => value.to_string(),
+        PostfixStep::Number(number) => format!("{}e{}", number.digits, number.exponent),
+        PostfixStep::Constant(constant) => constant.name().to_owned(),
+        PostfixStep::Variable => "n".to_owned(),
+        PostfixStep::Negate => "neg".to_owned(),
+        PostfixStep::Binary(operator) => operator.symbol().to_owned(),
+        PostfixStep::Call(function) => format!("{function:?}"),
     }
 }
 
@@ -81,7 +81,7 @@ fn numbers_are_exact_as_they_are_written() {
 }
 
 #[test]
-fn a_factorial_and_an_inequality_are_told_apart() {
+fn a_factorial_is_distinguished_from_an_inequality() {
     assert_eq!(postfix("5!==120"), "5 Factorial 120");
     assert_eq!(postfix("5!!=120"), "5 Factorial 120");
     assert_eq!(plain("5!=3").formulas().len(), 1);
@@ -94,19 +94,19 @@ fn a_chain_compares_neighbours_and_evaluates_the_middle_once() {
     let chain = plain("1 < 2 <= 3");
     assert_eq!(chain.steps().len(), 3);
     let [
-        Formula::Compare { operator: first, right, .. },
-        Formula::Compare { operator: second, left, .. },
+        LogicFormula::Compare { operator: first, right, .. },
+        LogicFormula::Compare { operator: second, left, .. },
         and,
     ] = chain.formulas()
     else {
         panic!("{chain:?}");
     };
     assert_eq!((*first, *second, right), (Comparison::Less, Comparison::LessOrEqual, left));
-    assert_eq!(*and, Formula::And(0, 1));
+    assert_eq!(*and, LogicFormula::And(0, 1));
 }
 
 #[test]
-fn parentheses_end_a_chain_and_truth_is_no_number() {
+fn parentheses_end_a_chain_and_a_boolean_is_not_a_number() {
     let error = error("(1 < 2) < 3");
     assert_eq!((error.kind, error.span), (ErrorKind::Type, 0..7));
 }
@@ -115,17 +115,17 @@ fn parentheses_end_a_chain_and_truth_is_no_number() {
 fn logic_binds_looser_than_comparisons() {
     let logic = plain("1 == 1 or not 2 == 2 and 3 == 3");
     assert_eq!(
-        logic.formulas().iter().filter(|formula| matches!(formula, Formula::Compare { .. })).count(),
+        logic.formulas().iter().filter(|formula| matches!(formula, LogicFormula::Compare { .. })).count(),
         3
     );
-    assert!(matches!(logic.formulas().last(), Some(Formula::Or(0, _))));
+    assert!(matches!(logic.formulas().last(), Some(LogicFormula::Or(0, _))));
     assert!(!logic.is_value());
     assert!(plain("1 + 1").is_value());
     assert!(!plain("is_prime(7)").is_value());
 }
 
 #[test]
-fn a_range_gives_its_bounds_and_the_place_of_its_body() {
+fn a_range_has_its_bounds_and_the_span_of_its_body() {
     let text = " for n in 1 ..= 10^9 :  n^5 % 30 == n % 30  ";
     let Ok(Statement::Range(range)) = parse(text) else { panic!("{:?}", parse(text)) };
     assert_eq!((range.variable.as_str(), range.first, range.last), ("n", 1, 1_000_000_000));
@@ -187,7 +187,7 @@ fn a_range_that_makes_no_sense_is_refused_with_the_reason() {
 }
 
 #[test]
-fn a_mistake_is_shown_with_a_caret_under_the_place() {
+fn an_error_is_rendered_with_a_caret_under_its_span() {
     for (text, expected) in [
         ("2 * * 3", "error: expected a number, a name, `(` or `-`, found `*`\n  |\n  | 2 * * 3\n  |     ^"),
         ("2 *", "error: expected a number, a name, `(` or `-`, found the end\n  |\n  | 2 *\n  |    ^"),
@@ -287,7 +287,7 @@ fn the_deepest_and_the_longest_texts_fit_on_a_small_stack() {
 }
 
 #[test]
-fn a_peer_cannot_pass_a_variable_that_is_no_name() {
+fn an_invalid_variable_name_is_rejected() {
     for variable in ["", "1", "n m", "pi", "and", "é", &"x".repeat(65)] {
         assert!(parse_body("1 == 1", variable).is_err(), "{variable}");
     }
@@ -361,11 +361,11 @@ proptest! {
 }
 
 #[test]
-fn every_function_knows_its_own_name() {
+fn function_names_parse_to_their_functions() {
     for function in [Function::Sqrt, Function::Zeta, Function::Fib, Function::PowMod, Function::Binomial] {
         let arguments = vec!["2"; function.arity()].join(",");
         let expression = plain(&format!("{}({arguments})", function.name()));
-        assert_eq!(expression.steps().last(), Some(&Step::Call(function)));
+        assert_eq!(expression.steps().last(), Some(&PostfixStep::Call(function)));
     }
 }
 

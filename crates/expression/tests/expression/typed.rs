@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use expression::{
     ParseError, hints, parse, parse_body,
-    typed::{Note, notes, plain, question},
+    typed::{Note, find_ambiguity, normalize, notes},
 };
 use proptest::prelude::*;
 
@@ -19,10 +19,10 @@ fn quoted(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn every_hint_is_earned_by_an_input_and_what_it_says_to_write_is_read() {
+fn every_hint_is_triggered_and_its_suggestion_parses() {
     for (text, remedy) in hints::catalogue() {
-        let told = message(&text);
-        assert!(told.contains(remedy), "{text}: {told}");
+        let reported = message(&text);
+        assert!(reported.contains(remedy), "{text}: {reported}");
         let Some(written) = remedy.strip_prefix("write ").and_then(|written| quoted(written).next()) else {
             continue;
         };
@@ -50,8 +50,8 @@ fn every_hint_is_earned_by_an_input_and_what_it_says_to_write_is_read() {
 }
 
 #[test]
-fn what_other_programs_write_is_answered_with_what_to_write_here() {
-    for (text, says) in [
+fn foreign_notation_gets_a_hint() {
+    for (text, expected_hint) in [
         ("1 /= 2", "cannot read `/=`: write `!=`"),
         ("1 <> 2", "cannot read `<>`: write `!=`"),
         ("5 => 3", "cannot read `=>`: write `>=`"),
@@ -95,15 +95,15 @@ fn what_other_programs_write_is_answered_with_what_to_write_here() {
         ("1. 2 + 2 == 4", "no numbers before the lines of a list"),
         ("for n in 1..=9: 2n > 0", "cannot read `2n`: write `2*n`"),
     ] {
-        let told = message(text);
-        assert!(told.contains(says), "{text}: {told}");
+        let reported = message(text);
+        assert!(reported.contains(expected_hint), "{text}: {reported}");
     }
     assert!(parse_body("3N > 2", "n").expect_err("a parse error").message.contains("expected an operator"));
 }
 
 #[test]
-fn what_can_be_read_in_two_ways_is_asked_and_nothing_else() {
-    for (text, ways) in [
+fn only_ambiguous_input_is_reported() {
+    for (text, readings) in [
         ("5!=121", ["`5! == 121`", "`5 != 121`"]),
         ("for n in 1..=5: n!=3", ["`n! == 3`", "`n != 3`"]),
         ("(1 + 2)!= 6", ["`(…)! == 6`", "`(…) != 6`"]),
@@ -114,8 +114,8 @@ fn what_can_be_read_in_two_ways_is_asked_and_nothing_else() {
         ("2 - 5    -3", ["blanks before `-3`", "two columns"]),
     ] {
         let ParseError { message, span, .. } =
-            question(text).unwrap_or_else(|| panic!("{text} is not reported as ambiguous"));
-        assert!(ways.iter().all(|way| message.contains(way)), "{text}: {message}");
+            find_ambiguity(text).unwrap_or_else(|| panic!("{text} is not reported as ambiguous"));
+        assert!(readings.iter().all(|reading| message.contains(reading)), "{text}: {message}");
         assert!(text.get(span).is_some_and(|place| !place.is_empty()), "{text}");
     }
     for text in [
@@ -130,12 +130,12 @@ fn what_can_be_read_in_two_ways_is_asked_and_nothing_else() {
         "2  -  3",
         "10 - 3",
     ] {
-        assert_eq!(question(text), None, "{text}");
+        assert_eq!(find_ambiguity(text), None, "{text}");
     }
 }
 
 #[test]
-fn a_question_about_a_long_text_is_short() {
+fn messages_about_long_input_are_short() {
     let long = "1".repeat(10_000);
     for text in [
         format!("{long}!!"),
@@ -144,13 +144,14 @@ fn a_question_about_a_long_text_is_short() {
         format!("{long},{long}"),
         format!("{long}pi"),
     ] {
-        let told = question(&text).or_else(|| parse(&text).err()).expect("an ambiguity or a parse error");
-        assert!(told.message.len() < 400, "{}", told.message);
+        let reported =
+            find_ambiguity(&text).or_else(|| parse(&text).err()).expect("an ambiguity or a parse error");
+        assert!(reported.message.len() < 400, "{}", reported.message);
     }
 }
 
 #[test]
-fn what_may_mean_something_else_is_noted() {
+fn misleading_input_gets_a_note() {
     for (text, expected) in [
         ("- 2 + 2 == 4", Some(Note::LeadingMinus)),
         ("log(2) < 0.5", Some(Note::CommonLogarithm)),
@@ -167,9 +168,9 @@ fn what_may_mean_something_else_is_noted() {
 }
 
 #[test]
-fn blanks_and_breaks_that_only_look_otherwise_are_plain() {
-    assert_eq!(plain("\u{feff}2\u{a0}+\u{202f}2\u{200b} == 4\u{2028}1\u{c}2\u{b}"), "2 + 2 == 4\n1\n2\n");
-    assert_eq!(plain("2 + 2\t== 4\r\n"), "2 + 2\t== 4\r\n");
+fn unicode_spaces_and_line_breaks_are_normalized() {
+    assert_eq!(normalize("\u{feff}2\u{a0}+\u{202f}2\u{200b} == 4\u{2028}1\u{c}2\u{b}"), "2 + 2 == 4\n1\n2\n");
+    assert_eq!(normalize("2 + 2\t== 4\r\n"), "2 + 2\t== 4\r\n");
 }
 
 /// Generates a well-formed expression with every binary operation in parentheses.
@@ -197,10 +198,10 @@ proptest! {
     )) {
         let text = format!("{left} {sign} {right}");
         prop_assert!(parse(&text).is_ok(), "{}", text);
-        prop_assert_eq!(question(&text), None);
+        prop_assert_eq!(find_ambiguity(&text), None);
         prop_assert_eq!(notes(&text).collect::<BTreeSet<_>>(), BTreeSet::new());
         let pasted = text.replace(' ', "\u{a0}");
-        prop_assert_eq!(parse(&plain(&pasted)), parse(&text));
+        prop_assert_eq!(parse(&normalize(&pasted)), parse(&text));
     }
 
     #[test]
@@ -208,8 +209,8 @@ proptest! {
         "1", "12", "000", "n", "pi", "(", ")", "!", "!=", "==", "=", "\t", "  ", " ", "-", ",", ".", "'", "|", "log", "é", "²", "\r\n", "for n in 1..2:",
     ]), 0..12)) {
         for text in [text, tokens.concat()] {
-            let _ = (plain(&text), notes(&text).count());
-            for error in question(&text).into_iter().chain(parse(&text).err()) {
+            let _ = (normalize(&text), notes(&text).count());
+            for error in find_ambiguity(&text).into_iter().chain(parse(&text).err()) {
                 prop_assert!(text.get(error.span.clone()).is_some());
                 prop_assert!(error.message.len() < 400 && error.render(&text).lines().count() == 4, "{}", error.message);
                 prop_assert!(!error.message.contains(char::is_control), "{:?}", error.message);
@@ -219,7 +220,7 @@ proptest! {
 }
 
 #[test]
-fn signs_with_one_meaning_are_respelled_and_doubtful_ones_stay() {
+fn only_unambiguous_symbols_are_respelled() {
     let respell = |text| expression::spelling::Respeller::default().respell(text).into_owned();
     for (written, plain) in [
         ("√2 * π * 3²", "sqrt(2) * pi * 3^2"),

@@ -7,13 +7,13 @@ use gpu::{GpuAdapter, GpuEngine, Variant};
 /// Returns an engine for every adapter and variant. The tests share them, because a software adapter takes
 /// seconds to compile its kernels.
 pub(crate) fn engines() -> &'static [GpuEngine] {
-    static ENGINES: LazyLock<Vec<GpuEngine>> = LazyLock::new(opened);
+    static ENGINES: LazyLock<Vec<GpuEngine>> = LazyLock::new(open_engines);
     &ENGINES
 }
 
 /// Opens new engines, for a test that puts them out of service, and prints their names. The result is empty
 /// only if `QUORATE_GPU_TESTS=skip` is set.
-pub(crate) fn opened() -> Vec<GpuEngine> {
+pub(crate) fn open_engines() -> Vec<GpuEngine> {
     let adapters = GpuAdapter::all();
     if adapters.is_empty() {
         let may_skip = std::env::var("QUORATE_GPU_TESTS").is_ok_and(|value| value == "skip");

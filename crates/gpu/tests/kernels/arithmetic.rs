@@ -3,7 +3,7 @@
 
 use gpu::{
     WORKGROUP_INVOCATIONS,
-    word_arithmetic::{Operands, edge_cases, word_arithmetic},
+    word_arithmetic::{WordOperands, edge_cases, word_arithmetic},
 };
 use proptest::{
     prelude::*,
@@ -17,23 +17,23 @@ use crate::adapters::engines;
 /// Generates words of every bit length, including values near powers of two. Uniform words would almost all
 /// be long.
 fn words() -> impl Strategy<Value = u64> {
-    (0_u32..64, any::<u64>(), 0_u8..4).prop_map(|(shift, drawn, shape)| match shape {
-        0 => drawn >> shift,
+    (0_u32..64, any::<u64>(), 0_u8..4).prop_map(|(shift, random, shape)| match shape {
+        0 => random >> shift,
         1 => u64::MAX >> shift,
-        2 => !(drawn & 0xff) >> shift,
-        _ => (1 << shift) + (drawn & 1),
+        2 => !(random & 0xff) >> shift,
+        _ => (1 << shift) + (random & 1),
     })
 }
 
-fn operands() -> impl Strategy<Value = Operands> {
+fn operands() -> impl Strategy<Value = WordOperands> {
     (words(), words(), words(), words(), words(), 64_u32..260).prop_map(|(a, b, modulus, c, d, exponent)| {
         let modulus = modulus | 1;
-        Operands { a, b, modulus, c: c % modulus, d: d % modulus, exponent }
+        WordOperands { a, b, modulus, c: c % modulus, d: d % modulus, exponent }
     })
 }
 
 /// Returns `count` random operands from a fixed seed.
-fn drawn(count: usize) -> Vec<Operands> {
+fn random_operands(count: usize) -> Vec<WordOperands> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let tree = proptest::collection::vec(operands(), count).new_tree(&mut runner).expect("no filter");
@@ -46,7 +46,7 @@ fn word(value: Integer) -> u64 {
 }
 
 /// Computes the expected results with GMP.
-fn by_gmp(operands: &Operands) -> Vec<u64> {
+fn by_gmp(operands: &WordOperands) -> Vec<u64> {
     let [a, b, modulus, c, d] =
         [operands.a, operands.b, operands.modulus, operands.c, operands.d].map(Integer::from);
     let radix: Integer = Integer::from(1) << 64;
@@ -76,15 +76,15 @@ fn by_gmp(operands: &Operands) -> Vec<u64> {
 }
 
 #[test]
-fn the_twin_computes_what_gmp_computes() {
-    for operands in edge_cases().into_iter().chain(drawn(4000)) {
+fn the_cpu_reference_matches_gmp() {
+    for operands in edge_cases().into_iter().chain(random_operands(4000)) {
         assert_eq!(word_arithmetic(&operands).words.to_vec(), by_gmp(&operands), "{operands:x?}");
     }
 }
 
 #[test]
-fn every_adapter_computes_what_the_twin_computes() {
-    let cases: Vec<Operands> = edge_cases().into_iter().chain(drawn(20_000)).collect();
+fn every_adapter_matches_the_cpu_reference() {
+    let cases: Vec<WordOperands> = edge_cases().into_iter().chain(random_operands(20_000)).collect();
     let known: Vec<_> = cases.iter().map(word_arithmetic).collect();
     for engine in engines() {
         let answers = engine.word_arithmetic(&cases).expect("the device works");
@@ -98,7 +98,7 @@ fn every_adapter_computes_what_the_twin_computes() {
 #[test]
 fn sizes_around_a_workgroup_are_all_written() {
     let group = WORKGROUP_INVOCATIONS as usize;
-    let cases = drawn(3 * group);
+    let cases = random_operands(3 * group);
     for engine in engines() {
         for size in [0, 1, group - 1, group, group + 1, 3 * group] {
             let answers = engine.word_arithmetic(&cases[..size]).expect("the device works");

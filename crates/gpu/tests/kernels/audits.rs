@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use compute::{
-    audit::{Finding, SeriesSums, audit, audit_by},
+    audit::{AuditFinding, SeriesSums, audit, audit_with},
     control::Control,
     engine::run_on_cpu_with_witness,
-    residues::{HypergeometricSeries, Modulus, SeriesResiduesError, StretchResidues},
+    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
 };
 use gpu::GpuEngine;
 use job::{
@@ -18,22 +18,22 @@ use wire::formula::Formula;
 
 use crate::adapters::engines;
 
-struct OnGpu<'e>(&'e GpuEngine);
+struct GpuSeriesSums<'e>(&'e GpuEngine);
 
-impl SeriesSums for OnGpu<'_> {
+impl SeriesSums for GpuSeriesSums<'_> {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
         stretch: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-    ) -> Result<Vec<StretchResidues>, SeriesResiduesError> {
+    ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
         Ok(self.0.series_residues(series, stretch, moduli, control).expect("the GPU stays in service"))
     }
 }
 
 #[test]
-fn an_audit_by_a_gpu_finds_what_one_by_the_processor_finds() {
+fn a_gpu_audit_matches_a_cpu_audit() {
     for engine in engines() {
         for (constant, formula) in [
             (Constant::Pi, Formula::Chudnovsky),
@@ -45,17 +45,17 @@ fn an_audit_by_a_gpu_finds_what_one_by_the_processor_finds() {
                 run_on_cpu_with_witness(&task, formula, &Control::default()).expect("computed");
             let Outcome::Digits(text) = outcome else { panic!("{outcome:?}") };
             let witness = witness.expect("a series formula yields a witness");
-            let (whole, pieces) = (witness.to_bytes(), witness.pieces());
+            let (whole, pieces) = (witness.to_bytes(), witness.slices());
             let changed =
                 format!("{}{}", &text[..text.len() - 1], if text.ends_with('1') { "2" } else { "1" });
             for (text, is_right) in [(&text, true), (&changed, false)] {
                 let outcome = Outcome::Digits(text.clone()).to_bytes();
                 let evidence = (outcome.as_slice(), Some(&pieces[..]));
                 let (seed, control) = ([9; 32], Control::default());
-                let on_gpu = audit_by(&OnGpu(engine), &task, formula, evidence, &seed, &control);
-                let on_processor = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
-                assert_eq!(on_gpu, on_processor, "{constant} by {formula}");
-                assert_eq!(matches!(on_gpu, Ok(Finding::Passed { .. })), is_right);
+                let on_gpu = audit_with(&GpuSeriesSums(engine), &task, formula, evidence, &seed, &control);
+                let on_cpu = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
+                assert_eq!(on_gpu, on_cpu, "{constant} by {formula}");
+                assert_eq!(matches!(on_gpu, Ok(AuditFinding::Passed { .. })), is_right);
             }
         }
     }

@@ -30,7 +30,7 @@ fn every_series() -> impl Iterator<Item = DigitSeries> {
 }
 
 #[test]
-fn digits_of_pi_are_those_that_everybody_knows() {
+fn digits_of_pi_match_the_known_value() {
     for engine in engines() {
         for after in [0, 1000] {
             for formula in HexConstant::Pi.formulas() {
@@ -59,7 +59,7 @@ fn reference_digits(window: &HexWindow) -> String {
 }
 
 #[test]
-fn every_series_in_every_width_sums_to_what_long_division_sums() {
+fn every_series_and_width_matches_long_division() {
     for engine in engines() {
         for series in every_series() {
             for fraction_bits in [64, 128, 192, 256] {
@@ -125,19 +125,19 @@ fn tasks() -> impl Strategy<Value = HexTerms> {
     let components = proptest::collection::vec(components(), 1..4);
     let after = prop_oneof![0_u64..200, 0_u64..1_000_000_000, 0_u64..=10_000_000_000_000_000];
     (components, 1_u32..=64, after, 0_u64..1000, 1_u64..80, 1_u32..=4).prop_map(
-        |(components, bits_per_term, after, place, terms, limbs)| {
+        |(components, bits_per_term, after, position, terms, limbs)| {
             let series = DigitSeries { bits_per_term, components };
             let fraction_bits = 64 * limbs;
             // Start anywhere in the series, including at its end.
             let last = series.terms(after, fraction_bits);
-            let first_term = u64::try_from(u128::from(last) * u128::from(place) / 999).unwrap_or(0);
+            let first_term = u64::try_from(u128::from(last) * u128::from(position) / 999).unwrap_or(0);
             HexTerms { series, after, first_term, end_term: first_term + terms, fraction_bits }
         },
     )
 }
 
 #[test]
-fn any_series_sums_to_what_long_division_sums() {
+fn random_series_match_long_division() {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[11; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let drawn: Vec<HexTerms> = (0..400)
@@ -175,7 +175,7 @@ fn every_workgroup_writes_its_sum_whatever_the_size() {
 }
 
 #[test]
-fn a_task_longer_than_a_dispatch_sums_to_what_its_parts_sum() {
+fn a_task_of_several_dispatches_equals_the_sum_of_its_parts() {
     let series = HexConstant::Pi.fastest_series();
     let whole = HexTerms { series, after: 3_000_000, first_term: 11, end_term: 150_011, fraction_bits: 128 };
     for engine in engines() {

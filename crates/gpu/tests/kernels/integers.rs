@@ -1,7 +1,7 @@
 //! Checks that the wide integer kernel, its CPU reference and GMP agree at every width, on edge cases and
 //! random operands.
 
-use compute::range_check::{Wide, Width};
+use compute::range_check::{Int256, Width};
 use gpu::integer_arithmetic::{IntegerOperands, IntegerResults, integer_arithmetic, integer_edge_cases};
 use proptest::{
     prelude::*,
@@ -17,15 +17,15 @@ use rug::{
 use crate::adapters::engines;
 
 /// Generates numbers of both signs and every bit length, including values near powers of two.
-fn wides(width: Width) -> impl Strategy<Value = Wide> {
+fn wides(width: Width) -> impl Strategy<Value = Int256> {
     let bits = u32::try_from(64 * width.words()).expect("small");
-    (0..bits, any::<[u64; 4]>(), 0_u8..4, any::<bool>()).prop_map(move |(shift, drawn, shape, negative)| {
-        let drawn = Integer::from_digits(&drawn, Order::Lsf) % (Integer::from(1) << shift);
+    (0..bits, any::<[u64; 4]>(), 0_u8..4, any::<bool>()).prop_map(move |(shift, random, shape, negative)| {
+        let random = Integer::from_digits(&random, Order::Lsf) % (Integer::from(1) << shift);
         let number = match shape {
-            0 => drawn,
+            0 => random,
             1 => (Integer::from(1) << shift) - 1_u32,
             2 => Integer::from(1) << (shift.min(bits - 2)),
-            _ => (Integer::from(1) << shift) - 1_u32 - (drawn % 256_u32),
+            _ => (Integer::from(1) << shift) - 1_u32 - (random % 256_u32),
         };
         from_gmp(&if negative { -number } else { number })
     })
@@ -33,7 +33,7 @@ fn wides(width: Width) -> impl Strategy<Value = Wide> {
 
 fn words() -> impl Strategy<Value = u64> {
     (0_u32..64, any::<u64>(), any::<bool>())
-        .prop_map(|(shift, drawn, full)| if full { u64::MAX >> shift } else { drawn >> shift })
+        .prop_map(|(shift, random, full)| if full { u64::MAX >> shift } else { random >> shift })
 }
 
 fn operands(width: Width) -> impl Strategy<Value = IntegerOperands> {
@@ -47,22 +47,22 @@ fn operands(width: Width) -> impl Strategy<Value = IntegerOperands> {
 }
 
 /// Returns `count` random operands from a fixed seed.
-fn drawn(width: Width, count: usize) -> Vec<IntegerOperands> {
+fn random_operands(width: Width, count: usize) -> Vec<IntegerOperands> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[13; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let tree = proptest::collection::vec(operands(width), count).new_tree(&mut runner).expect("no filter");
     tree.current()
 }
 
-fn to_gmp(number: Wide) -> Integer {
+fn to_gmp(number: Int256) -> Integer {
     let unsigned = Integer::from_digits(&number.0, Order::Lsf);
     if number.is_negative() { unsigned - (Integer::from(1) << 256) } else { unsigned }
 }
 
 /// Converts modulo 2^256.
-fn from_gmp(number: &Integer) -> Wide {
+fn from_gmp(number: &Integer) -> Int256 {
     let digits = Integer::from(number.keep_bits_ref(256)).to_digits::<u64>(Order::Lsf);
-    Wide(std::array::from_fn(|place| digits.get(place).copied().unwrap_or(0)))
+    Int256(std::array::from_fn(|index| digits.get(index).copied().unwrap_or(0)))
 }
 
 /// Computes the expected results with GMP.
@@ -72,8 +72,8 @@ fn by_gmp(operands: &IntegerOperands, width: Width) -> IntegerResults {
     let magnitude = Integer::from(operands.divisor);
     let divisor = if operands.divisor_is_negative { -magnitude.clone() } else { magnitude.clone() };
     let half: Integer = Integer::from(1) << (bits - 1);
-    let has_room = |value: &Integer| *value >= -half.clone() && *value < half;
-    let cut = |value: &Integer| from_gmp(&Integer::from(value.keep_bits_ref(bits))).0;
+    let fits = |value: &Integer| *value >= -half.clone() && *value < half;
+    let truncate = |value: &Integer| from_gmp(&Integer::from(value.keep_bits_ref(bits))).0;
     let too_large = u64::from(operands.exponent) * u64::from(a.significant_bits().max(1) - 1) > 256;
     let is_unit = a.clone().abs() <= 1;
     let power = if too_large && !is_unit { half.clone() } else { pow(&a, operands.exponent) };
@@ -85,14 +85,14 @@ fn by_gmp(operands: &IntegerOperands, width: Width) -> IntegerResults {
         power,
         a.clone().div_floor(&divisor),
     ];
-    let kept = checked.each_ref().map(|value| if has_room(value) { cut(value) } else { [0; 4] });
+    let results = checked.each_ref().map(|value| if fits(value) { truncate(value) } else { [0; 4] });
     let unsigned = Integer::from(a.keep_bits_ref(bits));
     let more = [
-        cut(&a.clone().gcd(&b)),
-        cut(&Integer::from(&unsigned << operands.shift)),
-        cut(&Integer::from(&unsigned >> operands.shift)),
+        truncate(&a.clone().gcd(&b)),
+        truncate(&Integer::from(&unsigned << operands.shift)),
+        truncate(&Integer::from(&unsigned >> operands.shift)),
     ];
-    let integers: Vec<[u64; 4]> = kept.into_iter().chain(more).collect();
+    let integers: Vec<[u64; 4]> = results.into_iter().chain(more).collect();
     let normal = Integer::from(operands.divisor << operands.divisor.leading_zeros());
     let all_ones: Integer = (Integer::from(1) << 128) - 1_u32;
     let residue = b.clone().pow_mod(&Integer::from(operands.word), &magnitude).expect("no inverse is needed");
@@ -102,12 +102,12 @@ fn by_gmp(operands: &IntegerOperands, width: Width) -> IntegerResults {
         all_ones / normal - (Integer::from(1) << 64),
     ];
     let is_prime = Integer::from(operands.word).is_probably_prime(30) != IsPrime::No;
-    let rooms = checked.each_ref().map(has_room);
-    let flags = rooms.into_iter().chain([a < b, a == b, a < 0, is_prime]).enumerate();
+    let fit_flags = checked.each_ref().map(fits);
+    let flags = fit_flags.into_iter().chain([a < b, a == b, a < 0, is_prime]).enumerate();
     IntegerResults {
         integers: integers.try_into().expect("nine"),
         words: words.map(|word| word.to_u64().expect("a word")),
-        flags: flags.map(|(place, is_set)| u32::from(is_set) << place).sum(),
+        flags: flags.map(|(index, is_set)| u32::from(is_set) << index).sum(),
     }
 }
 
@@ -121,9 +121,9 @@ fn pow(a: &Integer, exponent: u32) -> Integer {
 }
 
 #[test]
-fn the_twin_of_the_wide_integers_computes_what_gmp_computes() {
+fn the_cpu_reference_matches_gmp() {
     for width in Width::ALL {
-        for operands in integer_edge_cases(width).into_iter().chain(drawn(width, 4000)) {
+        for operands in integer_edge_cases(width).into_iter().chain(random_operands(width, 4000)) {
             assert_eq!(
                 integer_arithmetic(&operands, width),
                 by_gmp(&operands, width),
@@ -134,10 +134,11 @@ fn the_twin_of_the_wide_integers_computes_what_gmp_computes() {
 }
 
 #[test]
-fn every_adapter_computes_with_wide_integers_what_the_twin_computes() {
+fn every_adapter_matches_the_cpu_reference() {
     for engine in engines() {
         for width in Width::ALL {
-            let cases: Vec<_> = integer_edge_cases(width).into_iter().chain(drawn(width, 8000)).collect();
+            let cases: Vec<_> =
+                integer_edge_cases(width).into_iter().chain(random_operands(width, 8000)).collect();
             let answers = engine.integer_arithmetic(&cases, width).expect("the device works");
             assert_eq!(answers.len(), cases.len());
             for (operands, answer) in cases.iter().zip(&answers) {

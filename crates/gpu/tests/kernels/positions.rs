@@ -3,7 +3,7 @@
 
 use compute::{
     control::Control,
-    digit_extraction::{Path, partial_sum, partial_sum_by},
+    digit_extraction::{HexSumPath, partial_sum, partial_sum_by},
 };
 use gpu::GpuEngine;
 use job::{
@@ -58,7 +58,7 @@ fn pi_after_ten_million_is_the_same_by_both_formulas_on_both_engines() {
 
 #[test]
 #[ignore = "long: a minute on a software adapter"]
-fn stretches_of_pi_after_a_thousand_million_are_the_same_on_every_path_and_variant() {
+fn segments_of_pi_after_a_billion_are_the_same_on_every_path_and_variant() {
     let engines = engines();
     for formula in HexConstant::Pi.formulas() {
         let series = HexConstant::Pi.series(*formula).expect("a formula of pi");
@@ -67,8 +67,8 @@ fn stretches_of_pi_after_a_thousand_million_are_the_same_on_every_path_and_varia
         for first_term in [0, all / 2, all - 500_000] {
             let end_term = first_term + 500_000;
             let task = HexTerms { series: series.clone(), after, first_term, end_term, fraction_bits };
-            let known = partial_sum_by(Path::Scalar, &task, &Control::default()).expect("in bounds");
-            for path in Path::available() {
+            let known = partial_sum_by(HexSumPath::Scalar, &task, &Control::default()).expect("in bounds");
+            for path in HexSumPath::available() {
                 let sum = partial_sum_by(*path, &task, &Control::default());
                 assert_eq!(sum.as_ref(), Ok(&known), "{formula} from {first_term} on {path}");
             }

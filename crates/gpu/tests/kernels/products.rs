@@ -15,11 +15,11 @@ fn by_gmp(a: &[u64], b: &[u64]) -> Vec<u64> {
 
 /// Returns `a * b`, or `a^2` if `b` is `None`.
 fn by_gpu(engine: &GpuEngine, a: &[u64], b: Option<&[u64]>) -> Option<Vec<u64>> {
-    let products = engine.long_products_in_turn([a], b).expect("the adapter works");
+    let products = engine.long_products_blocking([a], b).expect("the adapter works");
     products.map(|[product]| product)
 }
 
-fn assert_right(engine: &GpuEngine, a: &[u64], b: &[u64]) {
+fn assert_matches_gmp(engine: &GpuEngine, a: &[u64], b: &[u64]) {
     let name = (engine.device_name(), engine.variant(), a.len(), b.len());
     let product = by_gpu(engine, a, Some(b)).expect("not too long");
     assert_eq!(product.len(), a.len() + b.len());
@@ -38,21 +38,21 @@ fn the_edges_of_every_length_are_multiplied_exactly() {
                 }
                 let (full, mut single) = (vec![u64::MAX; length], vec![0; length]);
                 single[length - 1] = 1 << 63;
-                assert_right(engine, &full, &full);
-                assert_right(engine, &single, &full);
+                assert_matches_gmp(engine, &full, &full);
+                assert_matches_gmp(engine, &single, &full);
             }
         }
     }
 }
 
 #[test]
-fn a_number_that_stays_on_the_device_for_two_products_gives_both_exactly() {
+fn two_products_with_a_common_factor_are_exact() {
     for engine in engines() {
         for (common, longer, shorter) in [(1, 1, 1), (5_000, 6_000, 5_001), (4_096, 20_000, 100)] {
             let [common, longer, shorter] =
                 [common, longer, shorter].map(|words| compute::product::sample(words, words as u64));
             let products =
-                engine.long_products_in_turn([&longer, &shorter], Some(&common)).expect("the adapter works");
+                engine.long_products_blocking([&longer, &shorter], Some(&common)).expect("the adapter works");
             let expected = [by_gmp(&longer, &common), by_gmp(&shorter, &common)];
             assert!(products.is_some_and(|products| products == expected), "{} words", common.len());
         }
@@ -60,7 +60,7 @@ fn a_number_that_stays_on_the_device_for_two_products_gives_both_exactly() {
 }
 
 #[test]
-fn the_longest_transforms_go_over_the_far_levels_in_several_steps() {
+fn long_transforms_use_several_column_dispatches() {
     for engine in engines().iter().take(1) {
         // From 2^21 points on, the levels with large strides take two dispatches.
         let number: Vec<u64> =
@@ -88,7 +88,7 @@ fn every_length_up_to_the_longest_is_multiplied_exactly() {
 }
 
 #[test]
-fn numbers_at_random_are_multiplied_as_gmp_does() {
+fn random_products_match_gmp() {
     let word = prop_oneof![Just(u64::MAX), Just(0), any::<u64>()];
     let number = |words| {
         (prop::collection::vec(word.clone(), 1..300), words).prop_map(
@@ -105,7 +105,7 @@ fn numbers_at_random_are_multiplied_as_gmp_does() {
     for engine in engines() {
         for _ in 0..10 {
             let (a, b) = pairs.new_tree(&mut runner).expect("no filter").current();
-            assert_right(engine, &a, &b);
+            assert_matches_gmp(engine, &a, &b);
         }
     }
 }

@@ -4,13 +4,13 @@
 use compute::{
     control::Control,
     engine,
-    range_check::{Program, Width, range_check},
+    range_check::{RangeProgram, Width, range_check},
 };
 use expression::parse_body;
 use gpu::{GpuEngine, GpuError, check_in_one_dispatch};
 use job::{
     answers::Version,
-    expressions::{RangeAnswer, RangeBody, RangePiece},
+    expressions::{RangeAnswer, RangeBody, RangeTask},
     outcome::Outcome,
     task::Task,
 };
@@ -23,12 +23,12 @@ use wire::formula::Formula;
 
 use crate::adapters::engines;
 
-fn program(body: &str) -> Program {
-    Program::compile(&parse_body(body, "n").expect("a body")).expect("a kernel")
+fn program(body: &str) -> RangeProgram {
+    RangeProgram::compile(&parse_body(body, "n").expect("a body")).expect("a kernel")
 }
 
 fn range(body: &str, first: i128, last: i128) -> Task {
-    Task::Range(RangePiece {
+    Task::Range(RangeTask {
         agree_digits: 20,
         body: RangeBody::new("n", body),
         first,
@@ -57,22 +57,22 @@ fn on_cpu(task: &Task) -> RangeAnswer {
 fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u32) {
     let program = program(body);
     let found = check_in_one_dispatch(engine, &program, width, first, values).expect("the device works");
-    let (mut sum, mut first_false, mut left) = (0_u128, None, Vec::new());
+    let (mut sum, mut first_false, mut deferred) = (0_u128, None, Vec::new());
     for value in first..first + i128::from(values) {
         match range_check(&program, width, value) {
             Some((is_true, term)) => {
                 sum = sum.wrapping_add(term);
                 first_false = first_false.or(Some(value).filter(|_| !is_true));
             }
-            None => left.push(value),
+            None => deferred.push(value),
         }
     }
-    let said =
+    let context =
         format!("{} ({}) {width:?} {values} from {first}: {body}", engine.device_name(), engine.variant());
-    assert_eq!(found.sum, sum, "{said}");
-    assert_eq!(found.first_false, first_false, "{said}");
-    assert_eq!(found.left, left.len() as u64, "{said}");
-    assert!(found.listed.iter().all(|value| left.contains(value)), "{said}: {:?}", found.listed);
+    assert_eq!(found.sum, sum, "{context}");
+    assert_eq!(found.first_false, first_false, "{context}");
+    assert_eq!(found.left, deferred.len() as u64, "{context}");
+    assert!(found.listed.iter().all(|value| deferred.contains(value)), "{context}: {:?}", found.listed);
 }
 
 /// Generates random terms over `n` with every operation of the kernel.
@@ -126,7 +126,7 @@ fn firsts() -> impl Strategy<Value = i128> {
 }
 
 /// Returns random bodies that the kernel supports, each with a first value, from a fixed seed.
-fn drawn(count: usize) -> Vec<(String, i128)> {
+fn random_bodies(count: usize) -> Vec<(String, i128)> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[17; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let bodies = proptest::collection::vec((body(), firsts()), count);
@@ -136,9 +136,9 @@ fn drawn(count: usize) -> Vec<(String, i128)> {
 }
 
 #[test]
-fn the_twin_gives_the_answer_of_the_general_way_or_none() {
+fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
     let mut settled = 0;
-    for (body, first) in drawn(3000) {
+    for (body, first) in random_bodies(3000) {
         let program = program(&body);
         for value in first..first + 3 {
             let known = on_cpu(&range(&body, value, value));
@@ -161,8 +161,8 @@ fn the_twin_gives_the_answer_of_the_general_way_or_none() {
 }
 
 #[test]
-fn every_kernel_gives_what_its_twin_gives() {
-    let bodies = drawn(150);
+fn every_kernel_matches_the_cpu_reference() {
+    let bodies = random_bodies(150);
     for engine in engines() {
         for (body, first) in &bodies {
             let last = first.checked_add(70).expect("no overflow");
@@ -186,8 +186,8 @@ fn every_workgroup_counts_and_sums_whatever_the_size() {
 }
 
 #[test]
-fn answers_of_the_engine_are_those_of_the_general_way() {
-    let bodies = drawn(250);
+fn the_engine_matches_the_general_evaluator() {
+    let bodies = random_bodies(250);
     for engine in engines() {
         let mut answered = 0;
         for (body, first) in &bodies {
@@ -201,7 +201,7 @@ fn answers_of_the_engine_are_those_of_the_general_way() {
 }
 
 #[test]
-fn long_ranges_end_where_the_general_way_ends_and_sum_what_it_sums() {
+fn long_ranges_match_the_general_evaluator() {
     let tasks = [
         range("n^5 % 30 == n % 30", 1, 200_000),
         range("n^5 % 30 == n % 30", -100_000, 100_000),
@@ -246,7 +246,7 @@ fn a_cancelled_range_ends_between_dispatches_and_the_engine_stays_in_service() {
 }
 
 #[test]
-fn a_body_without_a_kernel_is_left_alone() {
+fn an_unsupported_body_returns_no_kernel() {
     for engine in engines() {
         let task = range("factorial(n) > 0", 1, 10);
         assert!(!GpuEngine::has_kernel(&task));

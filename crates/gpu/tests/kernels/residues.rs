@@ -4,8 +4,9 @@
 use compute::{
     control::Control,
     residues::{
-        HypergeometricSeries, INDEX_END_MAX, Modulus, Polynomial, Program, Step, StretchResidues,
-        random_primes, reference_residue, reference_series_residues, residues, series_residues,
+        DensePolynomial, HypergeometricSeries, INDEX_END_MAX, Modulus, RangeResidues, ResidueOp,
+        ResidueProgram, random_primes, reference_residue, reference_series_residues, residues,
+        series_residues,
     },
 };
 use gpu::GpuError;
@@ -19,7 +20,7 @@ use rug::{Integer, integer::Order};
 use crate::adapters::engines;
 
 /// Generates one value from a fixed seed.
-fn drawn<T: std::fmt::Debug>(strategy: impl Strategy<Value = T>) -> T {
+fn generate<T: std::fmt::Debug>(strategy: impl Strategy<Value = T>) -> T {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[11; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     strategy.new_tree(&mut runner).expect("no filter").current()
@@ -38,30 +39,30 @@ fn integers(words: usize) -> impl Strategy<Value = Integer> {
 
 /// Generates random programs. Steps without enough operands are dropped, and the values left on the stack are
 /// added up.
-fn programs() -> impl Strategy<Value = Program> {
+fn programs() -> impl Strategy<Value = ResidueProgram> {
     let step = prop_oneof![
-        3 => integers(4).prop_map(Step::Constant),
-        1 => Just(Step::Add),
-        1 => Just(Step::Subtract),
-        1 => Just(Step::Multiply),
-        1 => Just(Step::Negate),
-        1 => integers(2).prop_map(|exponent| Step::Power(exponent.abs())),
+        3 => integers(4).prop_map(ResidueOp::Constant),
+        1 => Just(ResidueOp::Add),
+        1 => Just(ResidueOp::Subtract),
+        1 => Just(ResidueOp::Multiply),
+        1 => Just(ResidueOp::Negate),
+        1 => integers(2).prop_map(|exponent| ResidueOp::Power(exponent.abs())),
     ];
     proptest::collection::vec(step, 1..24).prop_map(|steps| {
-        let (mut kept, mut held) = (vec![Step::Constant(Integer::from(5))], 1);
+        let (mut valid_steps, mut depth) = (vec![ResidueOp::Constant(Integer::from(5))], 1);
         for step in steps {
             let operands = match &step {
-                Step::Constant(_) => 0,
-                Step::Negate | Step::Power(_) => 1,
+                ResidueOp::Constant(_) => 0,
+                ResidueOp::Negate | ResidueOp::Power(_) => 1,
                 _ => 2,
             };
-            if operands <= held {
-                held = held - operands + 1;
-                kept.push(step);
+            if operands <= depth {
+                depth = depth - operands + 1;
+                valid_steps.push(step);
             }
         }
-        kept.extend(std::iter::repeat_n(Step::Add, held - 1));
-        Program::new(kept).expect("a program")
+        valid_steps.extend(std::iter::repeat_n(ResidueOp::Add, depth - 1));
+        ResidueProgram::new(valid_steps).expect("a program")
     })
 }
 
@@ -78,7 +79,7 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
             2 => Just(vec![Integer::from(1)]),
             4 => proptest::collection::vec(integers(2), 1..=9),
         ]
-        .prop_map(|coefficients| Polynomial::new(coefficients).expect("in bounds"))
+        .prop_map(|coefficients| DensePolynomial::new(coefficients).expect("in bounds"))
     };
     (polynomial(), polynomial(), polynomial(), polynomial()).prop_map(|(p, q, a, b)| HypergeometricSeries {
         p,
@@ -89,8 +90,8 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
 }
 
 #[test]
-fn programs_have_the_residues_that_gmp_gives() {
-    let (programs, moduli) = (drawn(proptest::collection::vec(programs(), 300)), moduli());
+fn program_residues_match_gmp() {
+    let (programs, moduli) = (generate(proptest::collection::vec(programs(), 300)), moduli());
     let known: Vec<Vec<u64>> = programs
         .iter()
         .map(|program| moduli.iter().map(|modulus| reference_residue(program, modulus)).collect())
@@ -109,54 +110,63 @@ fn programs_have_the_residues_that_gmp_gives() {
 
 #[test]
 fn odd_counts_of_programs_and_moduli_are_all_computed() {
-    let (programs, primes) = (drawn(proptest::collection::vec(programs(), 65)), random_primes(b"counts", 65));
+    let (programs, primes) =
+        (generate(proptest::collection::vec(programs(), 65)), random_primes(b"counts", 65));
     for engine in engines() {
-        for (some, few) in [(0, 3), (3, 0), (1, 1), (1, 63), (1, 64), (1, 65), (63, 1), (64, 1), (65, 2)] {
-            let (programs, primes) = (&programs[..some], &primes[..few]);
-            let twin = residues(programs, primes, &Control::default()).expect("not cancelled");
+        for (program_count, modulus_count) in
+            [(0, 3), (3, 0), (1, 1), (1, 63), (1, 64), (1, 65), (63, 1), (64, 1), (65, 2)]
+        {
+            let (programs, primes) = (&programs[..program_count], &primes[..modulus_count]);
+            let expected = residues(programs, primes, &Control::default()).expect("not cancelled");
             let found = engine.residues(programs, primes, &Control::default()).expect("works");
-            assert_eq!(found, twin, "{some} programs, {few} moduli, {}", engine.variant());
+            assert_eq!(
+                found,
+                expected,
+                "{program_count} programs, {modulus_count} moduli, {}",
+                engine.variant()
+            );
         }
     }
 }
 
 #[test]
-fn programs_that_the_kernel_has_no_room_for_are_right_too() {
-    let one = || Step::Constant(Integer::from(1));
-    let deep: Vec<Step> = (0..40).map(|_| one()).chain(std::iter::repeat_n(Step::Add, 39)).collect();
-    let costly = vec![Step::Constant(Integer::from(3)), Step::Power(Integer::from(1) << 20_000)];
-    let programs = [deep, vec![one()], costly].map(|steps| Program::new(steps).expect("a program"));
+fn programs_beyond_the_kernel_limits_are_computed_correctly() {
+    let one = || ResidueOp::Constant(Integer::from(1));
+    let deep: Vec<ResidueOp> =
+        (0..40).map(|_| one()).chain(std::iter::repeat_n(ResidueOp::Add, 39)).collect();
+    let costly = vec![ResidueOp::Constant(Integer::from(3)), ResidueOp::Power(Integer::from(1) << 20_000)];
+    let programs = [deep, vec![one()], costly].map(|steps| ResidueProgram::new(steps).expect("a program"));
     let primes = random_primes(b"room", 3);
-    let twin = residues(&programs, &primes, &Control::default()).expect("not cancelled");
-    assert_eq!(twin[0], [40, 40, 40]);
+    let expected = residues(&programs, &primes, &Control::default()).expect("not cancelled");
+    assert_eq!(expected[0], [40, 40, 40]);
     for engine in engines() {
-        assert_eq!(engine.residues(&programs, &primes, &Control::default()).expect("works"), twin);
+        assert_eq!(engine.residues(&programs, &primes, &Control::default()).expect("works"), expected);
     }
 }
 
 #[test]
-fn stretches_of_random_series_have_the_residues_that_gmp_gives() {
+fn segments_of_random_series_match_gmp() {
     let moduli = moduli();
-    let drawn = drawn(proptest::collection::vec((series(), 0_u64..1000), 6));
+    let drawn = generate(proptest::collection::vec((series(), 0_u64..1000), 6));
     for engine in engines() {
         for (number, (series, first)) in drawn.iter().enumerate() {
-            let stretch = *first..*first + [65, 1, 64, 200, 63, 129][number];
-            let known = reference_series_residues(series, stretch.clone(), &moduli);
-            let twin =
-                series_residues(series, stretch.clone(), &moduli, &Control::default()).expect("in bounds");
-            assert_eq!(twin, known, "{series:?}");
-            let found = engine.series_residues(series, stretch, &moduli, &Control::default()).expect("works");
+            let segment = *first..*first + [65, 1, 64, 200, 63, 129][number];
+            let known = reference_series_residues(series, segment.clone(), &moduli);
+            let expected =
+                series_residues(series, segment.clone(), &moduli, &Control::default()).expect("in bounds");
+            assert_eq!(expected, known, "{series:?}");
+            let found = engine.series_residues(series, segment, &moduli, &Control::default()).expect("works");
             assert_eq!(found, known, "{} {series:?}", engine.variant());
         }
     }
 }
 
 #[test]
-fn odd_stretches_of_pi_are_those_of_the_twin() {
+fn unusual_segments_of_the_pi_series_match_the_cpu_reference() {
     let (series, primes) = (HypergeometricSeries::chudnovsky(), random_primes(b"stretches", 65));
     let top = INDEX_END_MAX - 70;
     for engine in engines() {
-        for (first, terms, few) in [
+        for (first, terms, modulus_count) in [
             (1, 0, 3),
             (1, 5, 0),
             (1, 1, 1),
@@ -167,13 +177,13 @@ fn odd_stretches_of_pi_are_those_of_the_twin() {
             (1, 4097, 3),
             (1, 70_000, 2),
         ] {
-            let (primes, stretch) = (&primes[..few], first..first + terms);
-            let twin =
-                series_residues(&series, stretch.clone(), primes, &Control::default()).expect("in bounds");
-            let found = engine.series_residues(&series, stretch, primes, &Control::default()).expect("works");
-            assert_eq!(found, twin, "{terms} from {first}, {few} moduli, {}", engine.variant());
+            let (primes, segment) = (&primes[..modulus_count], first..first + terms);
+            let expected =
+                series_residues(&series, segment.clone(), primes, &Control::default()).expect("in bounds");
+            let found = engine.series_residues(&series, segment, primes, &Control::default()).expect("works");
+            assert_eq!(found, expected, "{terms} from {first}, {modulus_count} moduli, {}", engine.variant());
             if terms == 0 {
-                assert!(found.iter().all(|sum| *sum == StretchResidues::EMPTY));
+                assert!(found.iter().all(|sum| *sum == RangeResidues::EMPTY));
             }
         }
         let beyond = engine.series_residues(&series, 0..INDEX_END_MAX + 1, &primes, &Control::default());
@@ -183,7 +193,7 @@ fn odd_stretches_of_pi_are_those_of_the_twin() {
 }
 
 #[test]
-fn a_cancelled_stretch_ends_between_dispatches_and_the_engine_stays_in_service() {
+fn a_cancelled_series_ends_between_dispatches_and_the_engine_stays_in_service() {
     let (series, primes) = (HypergeometricSeries::chudnovsky(), random_primes(b"cancelled", 4));
     for engine in engines() {
         let control = Control::default();

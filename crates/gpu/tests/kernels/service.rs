@@ -10,7 +10,7 @@ use job::{
     task::Task,
 };
 
-use crate::adapters::{engines, opened};
+use crate::adapters::{engines, open_engines};
 
 fn short_task() -> HexTerms {
     let series = HexConstant::Pi.fastest_series();
@@ -19,7 +19,7 @@ fn short_task() -> HexTerms {
 
 #[test]
 fn a_lost_device_leaves_service_with_a_remedy() {
-    for engine in opened() {
+    for engine in open_engines() {
         let task = Task::HexTerms(short_task());
         assert!(engine.in_service());
         engine.destroy();
@@ -42,7 +42,7 @@ fn an_adapter_whose_device_was_lost_can_be_opened_again_and_passes_its_known_ans
         let engine = GpuEngine::open(&adapter).expect("the known-answer tests pass");
         engine.destroy();
         let error = engine.run(&Task::HexTerms(task.clone()), &Control::default()).expect_err("it is gone");
-        assert!(error.may_pass(), "{error}");
+        assert!(error.is_transient(), "{error}");
         let again = GpuEngine::open(&adapter).expect("the known-answer tests pass");
         let sum = again.run(&Task::HexTerms(task.clone()), &Control::default());
         assert_eq!(sum, Ok(Outcome::HexSum(known.clone())));
@@ -61,10 +61,10 @@ fn a_task_without_a_kernel_is_left_to_the_cpu() {
 }
 
 #[test]
-fn a_turned_bit_is_one_bit_and_the_known_answers_would_see_it() {
+fn the_bit_flip_drill_changes_the_result_and_fails_the_known_answers() {
     let task = short_task();
     let known = reference_sum(&task).expect("in bounds");
-    for engine in opened() {
+    for engine in open_engines() {
         let engine = engine.with_bit_flip();
         let Ok(Outcome::HexSum(sum)) = engine.run(&Task::HexTerms(task.clone()), &Control::default()) else {
             panic!("the drill must still return a sum")
@@ -72,16 +72,16 @@ fn a_turned_bit_is_one_bit_and_the_known_answers_would_see_it() {
         assert_ne!(sum, known);
         let error = engine.check_known_answers().expect_err("a wrong answer");
         assert!(matches!(error, GpuError::WrongAnswer { kernel: "digit_extraction", .. }), "{error}");
-        assert!(!error.may_pass());
+        assert!(!error.is_transient());
         assert!(!engine.in_service());
     }
 }
 
 #[test]
-fn opening_is_given_up_when_its_time_is_over() {
+fn opening_times_out() {
     for adapter in GpuAdapter::all() {
         let error = GpuEngine::open_within(&adapter, adapter.variants()[0], std::time::Duration::ZERO)
             .expect_err("a zero timeout expires");
-        assert!(matches!(error, GpuError::SlowCompiler { .. }) && !error.may_pass(), "{error}");
+        assert!(matches!(error, GpuError::SlowCompiler { .. }) && !error.is_transient(), "{error}");
     }
 }

@@ -19,7 +19,7 @@ fn all() -> impl Iterator<Item = (Shader, Variant)> {
 }
 
 #[test]
-fn every_shader_is_valid_with_nothing_but_what_its_variant_asks_for() {
+fn every_shader_is_valid_with_only_the_capabilities_of_its_variant() {
     for (shader, variant) in all() {
         let capabilities = match variant {
             Variant::Base => Capabilities::empty(),
@@ -96,7 +96,7 @@ fn offsets(members: &[(&str, u32)]) -> Vec<(String, u32)> {
 }
 
 #[test]
-fn structs_lie_in_memory_as_the_engine_writes_and_reads_them() {
+fn struct_layouts_match_the_host() {
     for variant in Variant::ALL {
         let digits = parsed(Shader::DigitExtraction, variant);
         let stretch = [

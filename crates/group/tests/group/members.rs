@@ -13,7 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use group::{Group, GroupError, Setup, State, Untaken};
+use group::{Group, GroupError, MemberConfig, ReplicatedState, StateApplyError};
 use journal::{DirectFile, Journal, Recovered};
 use tempfile::TempDir;
 use tokio::{
@@ -30,15 +30,15 @@ use wire::{
 const HIGH: u64 = 1 << 63;
 /// The key that all members share.
 const KEY: [u8; 32] = [7; 32];
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 /// The number of log entries that a member retains.
-const KEPT: u64 = 50;
+const RETAINED: u64 = 50;
 
 /// The proposals that a member applied. The list survives a restart of the member.
 #[derive(Clone, Default)]
-struct Taken(Arc<Mutex<Vec<Bytes>>>, Arc<AtomicUsize>);
+struct AppliedProposals(Arc<Mutex<Vec<Bytes>>>, Arc<AtomicUsize>);
 
-impl Taken {
+impl AppliedProposals {
     /// Makes the member treat proposal `number` as written by a newer version. 0 turns this off.
     fn cannot_read(&self, number: usize) {
         self.1.store(number, Ordering::Relaxed);
@@ -51,23 +51,23 @@ impl Taken {
 
 /// A state that accepts only the next number in sequence. A lagging member copies from the member with the
 /// longest list.
-struct Numbers {
-    taken: Taken,
-    others: Vec<Taken>,
+struct SequenceState {
+    applied: AppliedProposals,
+    others: Vec<AppliedProposals>,
 }
 
-impl State for Numbers {
-    fn take(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, Untaken>> {
+impl ReplicatedState for SequenceState {
+    fn apply(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>> {
         Box::pin(async move {
-            let unread = self.taken.1.load(Ordering::Relaxed);
+            let unread = self.applied.1.load(Ordering::Relaxed);
             if unread > 0 && changes.iter().any(|change| **change == *unread.to_string().as_bytes()) {
-                return Err(Untaken::Newer("it is of a newer version".to_owned()));
+                return Err(StateApplyError::Newer("it is of a newer version".to_owned()));
             }
-            let mut taken = self.taken.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut applied = self.applied.0.lock().unwrap_or_else(PoisonError::into_inner);
             let take = |change: Bytes| {
-                let fits = *change == *taken.len().to_string().as_bytes();
+                let fits = *change == *applied.len().to_string().as_bytes();
                 if fits {
-                    taken.push(change);
+                    applied.push(change);
                 }
                 fits
             };
@@ -76,7 +76,7 @@ impl State for Numbers {
     }
 
     fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
-        Box::pin(async move { Ok(self.taken.all().len().to_string().into_bytes()) })
+        Box::pin(async move { Ok(self.applied.all().len().to_string().into_bytes()) })
     }
 
     fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> BoxFuture<'_, Result<(), String>> {
@@ -84,40 +84,46 @@ impl State for Numbers {
             assert!(!members.is_empty());
             let length = String::from_utf8(position).ok().and_then(|length| length.parse().ok());
             let length: usize = length.ok_or("no position")?;
-            let source = self.others.iter().map(Taken::all).max_by_key(Vec::len).unwrap_or_default();
-            let mut taken = self.taken.0.lock().unwrap_or_else(PoisonError::into_inner);
-            let here = taken.len();
-            taken.extend(source.into_iter().take(length).skip(here));
+            let source =
+                self.others.iter().map(AppliedProposals::all).max_by_key(Vec::len).unwrap_or_default();
+            let mut applied = self.applied.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let here = applied.len();
+            applied.extend(source.into_iter().take(length).skip(here));
             Ok(())
         })
     }
 }
 
-async fn open(folder: &Path, number: u64, address: &str, taken: &[Taken]) -> Result<Group, GroupError> {
+async fn open(
+    dir: &Path,
+    number: u64,
+    address: &str,
+    applied: &[AppliedProposals],
+) -> Result<Group, GroupError> {
     let own = usize::try_from(number).expect("small");
-    let state = Numbers { taken: taken[own].clone(), others: taken.to_vec() };
-    let file = DirectFile::open(&folder.join(format!("{number}.journal"))).expect("a file");
+    let state = SequenceState { applied: applied[own].clone(), others: applied.to_vec() };
+    let file = DirectFile::open(&dir.join(format!("{number}.journal"))).expect("a file");
     let recovered = Recovered::read(&file).expect("a valid journal");
-    let setup = Setup {
+    let setup = MemberConfig {
         journal: Journal::resume(Box::new(file), recovered).expect("a good disk"),
-        folder: folder.join(number.to_string()),
+        old_log_dir: dir.join(number.to_string()),
         member: HIGH + number,
         address: address.to_owned(),
         key: SecretKey::from_seed(&KEY),
         connection: ConnectionConfig::default(),
-        changes_kept: KEPT,
+        entries_retained: RETAINED,
     };
     Group::open(setup, Box::new(state)).await
 }
 
-struct Member {
+struct LoopbackMember {
     group: Group,
     address: String,
     serving: AbortHandle,
 }
 
-impl Member {
-    async fn start(folder: &Path, number: u64, address: &str, taken: &[Taken]) -> Self {
+impl LoopbackMember {
+    async fn start(dir: &Path, number: u64, address: &str, applied: &[AppliedProposals]) -> Self {
         let key = SecretKey::from_seed(&KEY);
         let address = address.parse().expect("an address");
         let listening = async {
@@ -129,9 +135,9 @@ impl Member {
                 }
             }
         };
-        let mut listener = timeout(PATIENCE, listening).await.expect("a port");
+        let mut listener = timeout(TIMEOUT, listening).await.expect("a port");
         let address = listener.local_address().to_string();
-        let group = open(folder, number, &address, taken).await.expect("a valid log");
+        let group = open(dir, number, &address, applied).await.expect("a valid log");
         let here = group.clone();
         let serving = tokio::spawn(async move {
             // Aborting this task also aborts the connections, which frees the port.
@@ -149,8 +155,10 @@ impl Member {
                                 // This is the control stream, which must stay open.
                                 return std::future::pending().await;
                             };
-                            let said = group::read(&mut stream.reader, length_bytes).await.expect("a message");
-                            let answer = match here.answer(&said).await {
+                            let message = group::read_message(&mut stream.reader, length_bytes)
+                                .await
+                                .expect("a message");
+                            let answer = match here.handle_message(&message).await {
                                 Ok(answer) => GroupResponse::Log(answer),
                                 Err(error) => GroupResponse::Refused(error.to_string()),
                             };
@@ -170,20 +178,20 @@ impl Member {
     }
 }
 
-/// Proposes through the current leader until `taken` has grown by `count`. Returns the last leader.
-async fn propose(members: &[Option<Member>], taken: &Taken, count: usize) -> usize {
-    let until = taken.all().len() + count;
+/// Proposes through the current leader until `applied` has grown by `count`. Returns the last leader.
+async fn propose(members: &[Option<LoopbackMember>], applied: &AppliedProposals, count: usize) -> usize {
+    let until = applied.all().len() + count;
     let mut leader = 0;
-    while taken.all().len() < until {
+    while applied.all().len() < until {
         for (number, member) in members.iter().enumerate() {
             let Some(member) = member else { continue };
-            if member.group.lead().await.is_err() {
+            if member.group.confirm_leadership().await.is_err() {
                 continue;
             }
             leader = number;
-            let next = taken.all().len();
-            match timeout(PATIENCE, member.group.propose(next.to_string().into_bytes())).await {
-                Ok(Ok(_) | Err(GroupError::NotLeading)) => {}
+            let next = applied.all().len();
+            match timeout(TIMEOUT, member.group.propose(next.to_string().into_bytes())).await {
+                Ok(Ok(_) | Err(GroupError::NotLeader)) => {}
                 other => panic!("{other:?}"),
             }
         }
@@ -193,13 +201,13 @@ async fn propose(members: &[Option<Member>], taken: &Taken, count: usize) -> usi
 }
 
 /// Starts a group of `size` members and commits ten proposals.
-async fn group_of(size: usize, folder: &TempDir) -> (Vec<Option<Member>>, Vec<Taken>) {
+async fn group_of(size: usize, dir: &TempDir) -> (Vec<Option<LoopbackMember>>, Vec<AppliedProposals>) {
     // `vec![..; size]` would make all members share one list.
-    let taken: Vec<Taken> = (0..size).map(|_| Taken::default()).collect();
+    let applied: Vec<AppliedProposals> = (0..size).map(|_| AppliedProposals::default()).collect();
     let listen = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).to_string();
     let mut members = Vec::new();
     for number in 0..size as u64 {
-        members.push(Some(Member::start(folder.path(), number, &listen, &taken).await));
+        members.push(Some(LoopbackMember::start(dir.path(), number, &listen, &applied).await));
     }
     let first = members[0].as_ref().expect("the member is running");
     first.group.found().await.expect("the group is founded");
@@ -209,81 +217,81 @@ async fn group_of(size: usize, folder: &TempDir) -> (Vec<Option<Member>>, Vec<Ta
             tokio::task::yield_now().await;
         }
     }
-    propose(&members, &taken[0], 10).await;
-    (members, taken)
+    propose(&members, &applied[0], 10).await;
+    (members, applied)
 }
 
-async fn until_alike(taken: &[Taken]) {
-    let alike = async {
-        while taken.iter().any(|other| other.all() != taken[0].all()) {
+async fn until_converged(applied: &[AppliedProposals]) {
+    let converged = async {
+        while applied.iter().any(|other| other.all() != applied[0].all()) {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, alike).await.expect("all members converge");
+    timeout(TIMEOUT, converged).await.expect("all members converge");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_leads_may_be_gone_and_comes_back_to_what_the_others_have_taken() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let (mut members, taken) = group_of(3, &folder).await;
-    until_alike(&taken).await;
-    let leader = propose(&members, &taken[0], 1).await;
-    let other = &taken[(leader + 1) % 3].clone();
+async fn a_stopped_leader_is_replaced_and_catches_up_after_its_restart() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (mut members, applied) = group_of(3, &dir).await;
+    until_converged(&applied).await;
+    let leader = propose(&members, &applied[0], 1).await;
+    let other = &applied[(leader + 1) % 3].clone();
     let gone = members[leader].take().expect("the member is running");
     let address = gone.address.clone();
     gone.stop().await;
     // More entries than the others retain, so the stopped member must install a snapshot.
-    propose(&members, other, 4 * usize::try_from(KEPT).expect("small")).await;
-    members[leader] = Some(Member::start(folder.path(), leader as u64, &address, &taken).await);
-    until_alike(&taken).await;
+    propose(&members, other, 4 * usize::try_from(RETAINED).expect("small")).await;
+    members[leader] = Some(LoopbackMember::start(dir.path(), leader as u64, &address, &applied).await);
+    until_converged(&applied).await;
     propose(&members, other, 5).await;
-    until_alike(&taken).await;
+    until_converged(&applied).await;
     for member in members.into_iter().flatten() {
         member.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_does_not_fit_what_was_decided_before_is_skipped_by_all_and_its_proposer_hears_so() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let (members, taken) = group_of(3, &folder).await;
-    let leader = propose(&members, &taken[0], 1).await;
+async fn all_members_skip_a_proposal_out_of_sequence_and_the_proposer_learns_it() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (members, applied) = group_of(3, &dir).await;
+    let leader = propose(&members, &applied[0], 1).await;
     let group = &members[leader].as_ref().expect("the member is running").group;
-    let next = taken[leader].all().len();
+    let next = applied[leader].all().len();
     for (change, fits) in [(next + 1, false), (next, true), (next, false), (next + 1, true)] {
         assert_eq!(group.propose(change.to_string().into_bytes()).await, Ok(fits), "{change} after {next}");
     }
-    until_alike(&taken).await;
-    assert_eq!(taken[0].all().len(), next + 2);
+    until_converged(&applied).await;
+    assert_eq!(applied[0].all().len(), next + 2);
     for member in members.into_iter().flatten() {
         member.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_harm() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let (mut members, taken) = group_of(3, &folder).await;
-    until_alike(&taken).await;
-    let leader = propose(&members, &taken[0], 1).await;
+async fn a_member_that_lost_synced_entries_refuses_to_start() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (mut members, applied) = group_of(3, &dir).await;
+    until_converged(&applied).await;
+    let leader = propose(&members, &applied[0], 1).await;
     let lost = (leader + 1) % 3;
     let gone = members[lost].take().expect("the member is running");
     let address = gone.address.clone();
     gone.stop().await;
-    let log = folder.path().join(lost.to_string());
+    let log = dir.path().join(lost.to_string());
     let file = OpenOptions::new().write(true).open(log.with_extension("journal")).expect("writable");
     for is_wiped in [false, true] {
         file.set_len(if is_wiped { 0 } else { 4096 }).expect("the file exists");
-        match open(folder.path(), lost as u64, &address, &taken).await.map(drop) {
+        match open(dir.path(), lost as u64, &address, &applied).await.map(drop) {
             Err(GroupError::Stopped(reason)) => assert!(reason.contains("has lost changes"), "{reason}"),
             other => panic!("{other:?}"),
         }
     }
     // If the mark is lost too, the loss is undetectable, and the leader replicates everything again.
     fs::remove_file(log.with_extension("mark")).expect("the file exists");
-    members[lost] = Some(Member::start(folder.path(), lost as u64, &address, &taken).await);
-    propose(&members, &taken[leader], 5).await;
-    until_alike(&taken).await;
+    members[lost] = Some(LoopbackMember::start(dir.path(), lost as u64, &address, &applied).await);
+    propose(&members, &applied[leader], 5).await;
+    until_converged(&applied).await;
     for member in members.into_iter().flatten() {
         assert_eq!(member.group.views().failed(), None);
         member.stop().await;
@@ -291,28 +299,28 @@ async fn one_whose_disk_lost_what_was_synced_is_told_so_and_does_the_others_no_h
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgraded() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let (mut members, taken) = group_of(3, &folder).await;
-    until_alike(&taken).await;
-    let leader = propose(&members, &taken[0], 1).await;
+async fn an_older_member_retains_unreadable_entries_until_it_is_upgraded() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (mut members, applied) = group_of(3, &dir).await;
+    until_converged(&applied).await;
+    let leader = propose(&members, &applied[0], 1).await;
     let (older, third) = ((leader + 1) % 3, (leader + 2) % 3);
-    let next = taken[leader].all().len();
-    taken[older].cannot_read(next);
-    propose(&members, &taken[leader], 1).await;
+    let next = applied[leader].all().len();
+    applied[older].cannot_read(next);
+    propose(&members, &applied[leader], 1).await;
     // With the third member stopped, every commit needs the older one.
     let gone = members[third].take().expect("the member is running");
     let address = gone.address.clone();
     gone.stop().await;
-    assert_eq!(propose(&members, &taken[leader], 20).await, leader);
-    assert_eq!(taken[older].all().len(), next);
-    members[third] = Some(Member::start(folder.path(), third as u64, &address, &taken).await);
+    assert_eq!(propose(&members, &applied[leader], 20).await, leader);
+    assert_eq!(applied[older].all().len(), next);
+    members[third] = Some(LoopbackMember::start(dir.path(), third as u64, &address, &applied).await);
     let upgraded = members[older].take().expect("the member is running");
     let address = upgraded.address.clone();
     upgraded.stop().await;
-    taken[older].cannot_read(0);
-    members[older] = Some(Member::start(folder.path(), older as u64, &address, &taken).await);
-    until_alike(&taken).await;
+    applied[older].cannot_read(0);
+    members[older] = Some(LoopbackMember::start(dir.path(), older as u64, &address, &applied).await);
+    until_converged(&applied).await;
     for member in members.into_iter().flatten() {
         member.stop().await;
     }
@@ -320,13 +328,13 @@ async fn a_member_of_an_older_version_keeps_what_it_cannot_read_until_it_is_upgr
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_successor_in_a_group_of_five_wins_its_first_election() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let (members, taken) = group_of(5, &folder).await;
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (members, applied) = group_of(5, &dir).await;
     let group = |number: usize| &members[number].as_ref().expect("the member is running").group;
     let handovers = async {
         // A busy machine can delay the successor until another member's timer fires, so the test retries.
         loop {
-            let leader = propose(&members, &taken[0], 1).await;
+            let leader = propose(&members, &applied[0], 1).await;
             let (successor, term) = (group((leader + 1) % 5), group(leader).views().now().term);
             group(leader).hand_over(successor.member(), successor.campaign(term)).await;
             let mut views = successor.views();
@@ -338,7 +346,7 @@ async fn a_successor_in_a_group_of_five_wins_its_first_election() {
             }
         }
     };
-    timeout(PATIENCE, handovers).await.expect("a handover that takes one term");
+    timeout(TIMEOUT, handovers).await.expect("a handover that takes one term");
     for member in members.into_iter().flatten() {
         member.stop().await;
     }

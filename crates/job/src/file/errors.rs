@@ -2,17 +2,17 @@
 
 use std::{fmt, path::Path};
 
-use super::{Faults, fault::JobFileFault};
-use crate::strict_toml::{Mistake, Mistakes};
+use super::{JobFaults, fault::JobFileFault};
+use crate::strict_toml::{FaultReport, PositionedFault};
 
 /// One error with its position.
-pub type JobFileError = Mistake<JobFileFault>;
+pub type JobFileError = PositionedFault<JobFileFault>;
 
-/// All errors in a job file or in its expression file. See [`Mistakes`].
+/// All errors in a job file or in its expression file. See [`FaultReport`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobFileErrors {
     expression_file: Option<String>,
-    mistakes: Mistakes<JobFileFault>,
+    mistakes: FaultReport<JobFileFault>,
 }
 
 impl JobFileErrors {
@@ -39,11 +39,11 @@ impl JobFileErrors {
     /// expression file are shown with that file's path.
     #[must_use]
     pub fn render(&self, path: &str) -> String {
-        let told = match &self.expression_file {
+        let shown_path = match &self.expression_file {
             None => path.to_owned(),
             Some(file) => Path::new(path).with_file_name(file).display().to_string(),
         };
-        self.mistakes.lines(&format!("{told}:"))
+        self.mistakes.lines(&format!("{shown_path}:"))
     }
 }
 
@@ -58,10 +58,10 @@ impl fmt::Display for JobFileErrors {
 
 impl std::error::Error for JobFileErrors {}
 
-impl Faults {
+impl JobFaults {
     /// Resolves the error offsets against `text`, the contents of the job file or of `expression_file`.
     pub(crate) fn into_errors(self, text: &str, expression_file: Option<&str>) -> JobFileErrors {
         let expression_file = expression_file.map(str::to_owned);
-        JobFileErrors { expression_file, mistakes: self.into_mistakes(text) }
+        JobFileErrors { expression_file, mistakes: self.into_report(text) }
     }
 }

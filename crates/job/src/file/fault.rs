@@ -16,7 +16,7 @@ pub enum JobFileFault {
     )]
     JobFileTooLong { bytes: usize },
     #[error(transparent)]
-    Toml(#[from] strict_toml::Fault),
+    Toml(#[from] strict_toml::TomlFault),
     /// A string that is not one of the allowed values.
     #[error("`{key}` is `{value}`; {help}")]
     UnknownWord {
@@ -44,29 +44,15 @@ pub enum JobFileFault {
     #[error(
         "`{key}` is `{value}`, which is not a duration; write a number with its unit, such as \"60s\" or \"5m\""
     )]
-    Duration {
-        key: &'static str,
-        value: String,
-    },
+    Duration { key: &'static str, value: String },
     #[error("`{key}` is {value}; it must be from {min} to {max}")]
-    DurationBounds {
-        key: &'static str,
-        value: String,
-        min: String,
-        max: String,
-    },
+    DurationBounds { key: &'static str, value: String, min: String, max: String },
     /// An error specific to one kind of job or to the policy.
     #[error("{message}{}", indented(excerpt.as_deref()))]
-    Own {
-        message: String,
-        excerpt: Option<String>,
-    },
+    Table { message: String, excerpt: Option<String> },
     /// A table that belongs to another kind of job.
     #[error("[{table}] does not belong to a job of kind `{kind}`; remove it, or write `kind = \"{table}\"`")]
-    MisplacedTable {
-        table: &'static str,
-        kind: &'static str,
-    },
+    MisplacedTable { table: &'static str, kind: &'static str },
 }
 
 /// Indents an excerpt for display under a message.
@@ -77,15 +63,15 @@ fn indented(excerpt: Option<&str>) -> String {
 }
 
 /// An error specific to the table of one kind of job or of the policy.
-pub(crate) trait OwnFault: std::error::Error {
+pub(crate) trait TableFault: std::error::Error {
     /// Lines to show under the message.
     fn excerpt(&self) -> Option<&str> {
         None
     }
 }
 
-impl<F: OwnFault> From<F> for JobFileFault {
+impl<F: TableFault> From<F> for JobFileFault {
     fn from(fault: F) -> Self {
-        Self::Own { message: fault.to_string(), excerpt: fault.excerpt().map(str::to_owned) }
+        Self::Table { message: fault.to_string(), excerpt: fault.excerpt().map(str::to_owned) }
     }
 }

@@ -3,7 +3,7 @@
 
 mod errors;
 mod fault;
-mod written;
+mod writer;
 
 use std::path::{Component, Path};
 
@@ -11,23 +11,25 @@ use wire::limits::TEXT_BYTES_MAX;
 
 use crate::strict_toml;
 
-pub(crate) use crate::strict_toml::{Field, Located, Section, Text, Texts, did_you_mean, nearest, quoted};
+pub(crate) use crate::strict_toml::{
+    AtOffset, Section, TomlField, TomlString, TomlStrings, did_you_mean, nearest, quoted,
+};
 pub use errors::{JobFileError, JobFileErrors};
 pub use fault::JobFileFault;
-pub(crate) use fault::OwnFault;
-pub(crate) use written::{TableText, list, string};
+pub(crate) use fault::TableFault;
+pub(crate) use writer::{TableWriter, list, string};
 
-pub(crate) type Faults = strict_toml::Faults<JobFileFault>;
-pub(crate) type Keys = strict_toml::Keys<'static>;
+pub(crate) type JobFaults = strict_toml::Faults<JobFileFault>;
+pub(crate) type JobKeys = strict_toml::TableKeys<'static>;
 
 impl Section<'_> {
     /// Reads the path of a file or directory, relative to the job file. Strips any leading `./`.
-    pub(crate) fn path_beside(
+    pub(crate) fn relative_path(
         &self,
         key: &'static str,
         example: &'static str,
-        faults: &mut Faults,
-    ) -> Field<String> {
+        faults: &mut JobFaults,
+    ) -> TomlField<String> {
         self.string(key, example, faults).and_then(|written, offset| {
             let value = written.trim_start_matches("./");
             let is_plain = !value.is_empty()

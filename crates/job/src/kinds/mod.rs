@@ -1,9 +1,9 @@
 //! Registers the kinds of job and defines the traits they implement. Each kind has its own module, and no
 //! other code matches on the kind.
 //!
-//! A kind defines its table in the job file ([`Table`]), the work that the table requests ([`Asked`]), the
-//! tasks that the work splits into ([`Tasks`]), the static properties of a task ([`Piece`]), and how outcomes
-//! combine into the job's value ([`Assembly`]).
+//! A kind defines its table in the job file ([`Table`]), the work that the table requests ([`WorkKind`]), the
+//! tasks that the work splits into ([`TaskList`]), the static properties of a task ([`TaskKind`]), and how outcomes
+//! combine into the job's value ([`Assembler`]).
 
 pub mod digits;
 pub mod expressions;
@@ -18,9 +18,9 @@ use wire::{domain::Engine, formula::Formula};
 
 use crate::{
     answers::Version,
-    file::{Faults, JobFileErrors, JobFileFault, Keys, Section, TableText},
-    policy::{Audits, Policy, Ways},
-    value::Value,
+    file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
+    policy::{AuditMethod, Policy, TaskCapabilities},
+    value::ValueWriter,
 };
 
 /// Defines an enum with one variant per kind, and a `kind` method that returns the variant as a trait object.
@@ -50,7 +50,7 @@ macro_rules! registry {
 registry! {
     /// The computation that a job requests.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    Work of Asked {
+    Work of WorkKind {
         /// Decimal digits of a constant.
         Digits(digits::Digits),
         /// A window of hexadecimal digits of a constant.
@@ -64,37 +64,37 @@ registry! {
 }
 
 /// The job file table of each kind.
-pub(crate) const KINDS: [Kind; 5] = [
-    Kind::of::<digits::Digits>(),
-    Kind::of::<hex_digits::HexDigits>(),
-    Kind::of::<series::SeriesDigits>(),
-    Kind::of::<expressions::Expressions>(),
-    Kind::of::<programs::Program>(),
+pub(crate) const KINDS: [KindEntry; 5] = [
+    KindEntry::of::<digits::Digits>(),
+    KindEntry::of::<hex_digits::HexDigits>(),
+    KindEntry::of::<series::SeriesDigits>(),
+    KindEntry::of::<expressions::Expressions>(),
+    KindEntry::of::<programs::Program>(),
 ];
 
 registry! {
     /// A unit of computation for a worker.
     #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-    Task of Piece {
+    Task of TaskKind {
         /// The first decimals of a constant, truncated.
         Digits(digits::Digits),
         /// A batch of independent expressions.
         Expressions(expressions::Batch),
         /// One expression for every integer of a range.
-        Range(expressions::RangePiece),
+        Range(expressions::RangeTask),
         /// A range of terms of a BBP-type series, summed modulo 1.
         HexTerms(hex_digits::HexTerms),
         /// The first decimals of a positive number defined by two formulas of the job, truncated.
         Series(series::SeriesDigits),
         /// Runs of a program that the job supplies.
-        Program(programs::ProgramPiece),
+        Program(programs::ProgramTask),
     }
 }
 
 registry! {
     /// The canonical result of a task.
     #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-    Outcome of Yield {
+    Outcome of OutcomeKind {
         /// The integer part, a point and the requested decimals, in ASCII.
         Digits(String),
         /// One answer per expression, in order.
@@ -109,46 +109,46 @@ registry! {
 
 /// The job file table of one kind. The table has the same name as the kind.
 pub(crate) trait Table: Into<Work> {
-    const KEYS: Keys;
+    const KEYS: JobKeys;
     /// The suggestion shown if the table is missing.
     const EXAMPLE: &'static str;
     /// The capabilities to assume for the tasks if the table does not determine them.
-    const WAYS: Ways;
+    const CAPABILITIES: TaskCapabilities;
 
     /// Parses the table and adds any errors to `faults`. `text` is the whole job file.
-    fn read(section: &Section<'_>, text: &str, faults: &mut Faults) -> Option<Self>;
+    fn read(section: &Section<'_>, text: &str, faults: &mut JobFaults) -> Option<Self>;
 
     /// Reports ambiguous input. Applies only to new jobs: an accepted job keeps its interpretation.
-    fn question(_section: &Section<'_>, _text: &str, _faults: &mut Faults) {}
+    fn check_ambiguity(_section: &Section<'_>, _text: &str, _faults: &mut JobFaults) {}
 
     /// Returns an error if the policy lacks a setting that this kind of job depends on.
-    fn policy_lacks(_policy: &Policy) -> Option<JobFileFault> {
+    fn policy_fault(_policy: &Policy) -> Option<JobFileFault> {
         None
     }
 }
 
 /// A type-erased [`Table`].
 #[derive(Clone, Copy)]
-pub(crate) struct Kind {
-    pub(crate) keys: Keys,
+pub(crate) struct KindEntry {
+    pub(crate) keys: JobKeys,
     pub(crate) example: &'static str,
-    pub(crate) ways: Ways,
-    pub(crate) read: fn(&Section<'_>, &str, &mut Faults) -> Option<Work>,
-    pub(crate) question: fn(&Section<'_>, &str, &mut Faults),
-    pub(crate) policy_lacks: fn(&Policy) -> Option<JobFileFault>,
+    pub(crate) capabilities: TaskCapabilities,
+    pub(crate) read: fn(&Section<'_>, &str, &mut JobFaults) -> Option<Work>,
+    pub(crate) check_ambiguity: fn(&Section<'_>, &str, &mut JobFaults),
+    pub(crate) policy_fault: fn(&Policy) -> Option<JobFileFault>,
 }
 
-impl Kind {
+impl KindEntry {
     const fn of<T: Table>() -> Self {
-        let read: fn(&Section<'_>, &str, &mut Faults) -> Option<Work> =
+        let read: fn(&Section<'_>, &str, &mut JobFaults) -> Option<Work> =
             |section, text, faults| T::read(section, text, faults).map(Into::into);
         Self {
             keys: T::KEYS,
             example: T::EXAMPLE,
-            ways: T::WAYS,
+            capabilities: T::CAPABILITIES,
             read,
-            question: T::question,
-            policy_lacks: T::policy_lacks,
+            check_ambiguity: T::check_ambiguity,
+            policy_fault: T::policy_fault,
         }
     }
 
@@ -159,35 +159,35 @@ impl Kind {
 
 /// A file that belongs to the job, given by its path relative to the job file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Beside<'s> {
+pub enum Attachment<'s> {
     /// A text file in any supported encoding.
     Text(&'s str),
     Bytes(&'s str),
     /// A directory. Its files are read as bytes, in name order.
-    Folder(&'s str),
+    Directory(&'s str),
 }
 
-/// The loaded contents of a [`Beside`].
+/// The loaded contents of a [`Attachment`].
 #[derive(Debug)]
-pub enum Contents {
+pub enum AttachmentData {
     Text(String),
     Bytes(Vec<u8>),
-    Folder(Vec<Vec<u8>>),
+    Directory(Vec<Vec<u8>>),
 }
 
-impl Contents {
+impl AttachmentData {
     #[must_use]
     pub fn into_text(self) -> Option<String> {
         match self {
             Self::Text(text) => Some(text),
-            Self::Bytes(_) | Self::Folder(_) => None,
+            Self::Bytes(_) | Self::Directory(_) => None,
         }
     }
 }
 
 /// A job's attachments after normalization, with warnings for the user.
 #[derive(Debug)]
-pub struct Typed {
+pub struct NormalizedInput {
     /// The attachments as one string, which is submitted and stored.
     pub file: Option<Arc<str>>,
     /// Sentences that point out where the job may not mean what its author intended.
@@ -195,21 +195,21 @@ pub struct Typed {
 }
 
 /// The work that one kind of job requests.
-pub(crate) trait Asked {
+pub(crate) trait WorkKind {
     /// The value of `kind` in the job file.
     fn name(&self) -> &'static str;
     /// The capabilities of the tasks, as far as the job file determines them.
-    fn ways(&self) -> Ways;
+    fn capabilities(&self) -> TaskCapabilities;
     /// Returns whether the job's value is the outcome of its only task, byte for byte.
     fn value_is_outcome(&self) -> bool {
         false
     }
-    fn beside(&self) -> Vec<Beside<'_>> {
+    fn attachments(&self) -> Vec<Attachment<'_>> {
         Vec::new()
     }
     /// Normalizes the attachments and collects warnings for the user.
-    fn typed(&self, _files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
-        Ok(Typed { file: None, notes: Vec::new() })
+    fn normalize(&self, _files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
+        Ok(NormalizedInput { file: None, notes: Vec::new() })
     }
     /// Describes a mistake that leaves the job valid but almost certainly makes it useless.
     fn flaw(&self) -> Option<String> {
@@ -217,17 +217,17 @@ pub(crate) trait Asked {
     }
 
     /// Writes the keys of this kind's table.
-    fn write(&self, table: &mut TableText);
+    fn write(&self, table: &mut TableWriter);
     /// The answer version for a new submission.
-    fn answers(&self) -> Version {
+    fn answer_version(&self) -> Version {
         Version::First
     }
-    /// Splits the work into tasks with the given answer version. `file` comes from [`Typed`].
-    fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn Tasks>, JobFileErrors>;
+    /// Splits the work into tasks with the given answer version. `file` comes from [`NormalizedInput`].
+    fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors>;
 }
 
 /// The tasks of a job, numbered from 0 and built on demand. Lookups past the last task return `None`.
-pub(crate) trait Tasks: fmt::Debug + Send + Sync {
+pub(crate) trait TaskList: fmt::Debug + Send + Sync {
     /// Always at least 1.
     fn count(&self) -> u64;
     fn task(&self, index: u64) -> Option<Task>;
@@ -240,11 +240,11 @@ pub(crate) trait Tasks: fmt::Debug + Send + Sync {
         self.task(index).map_or(0, |task| task.outcome_bytes_max())
     }
     /// The number of leading tasks that must be decided before task `index` can start.
-    fn after(&self, _index: u64) -> u64 {
+    fn prerequisites(&self, _index: u64) -> u64 {
         0
     }
     /// The program and its inputs, if the job supplies them.
-    fn files(&self) -> Option<&Arc<programs::Files>> {
+    fn files(&self) -> Option<&Arc<programs::ProgramFiles>> {
         None
     }
     /// Describes a task for display.
@@ -269,26 +269,26 @@ pub(crate) trait Tasks: fmt::Debug + Send + Sync {
     fn has_kernel(&self) -> bool {
         false
     }
-    fn assembly(&self) -> Box<dyn Assembly + Send + '_>;
+    fn assembler(&self) -> Box<dyn Assembler + Send + '_>;
 }
 
 /// Builds the value of a job from the outcomes of its tasks, in task order.
-pub(crate) trait Assembly: fmt::Debug {
+pub(crate) trait Assembler: fmt::Debug {
     /// Consumes the accepted outcome of the next task, or `None` if the task has none.
-    fn push(&mut self, outcome: Option<&Outcome>, value: &mut Value<'_>) -> io::Result<()>;
-    /// Like [`Assembly::push`] for a `Digits` outcome, given as a borrowed string.
-    fn push_digits(&mut self, digits: &str, value: &mut Value<'_>) -> io::Result<()> {
+    fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()>;
+    /// Like [`Assembler::push`] for a `Digits` outcome, given as a borrowed string.
+    fn push_digits(&mut self, digits: &str, value: &mut ValueWriter<'_>) -> io::Result<()> {
         self.push(Some(&Outcome::Digits(digits.to_owned())), value)
     }
     /// The next `absent` tasks have no outcome. Returns how many of them a single `push(None)` can stand for,
     /// and skips all but the last of those.
-    fn pass(&mut self, _absent: u64) -> u64 {
+    fn skip_missing(&mut self, _absent: u64) -> u64 {
         1
     }
 }
 
 /// The properties of a task that are known before it is computed.
-pub(crate) trait Piece {
+pub(crate) trait TaskKind {
     /// The formulas that can compute the task, fastest first.
     fn formulas(&self) -> &'static [Formula] {
         &[Formula::Direct]
@@ -297,18 +297,18 @@ pub(crate) trait Piece {
     fn engines(&self) -> &'static [Engine] {
         &[Engine::Cpu]
     }
-    fn audits(&self) -> Audits {
-        Audits::Nothing
+    fn audits(&self) -> AuditMethod {
+        AuditMethod::Nothing
     }
     /// The version of the sandbox rules, or 0 if the task runs no user program.
-    fn rules(&self) -> u32 {
+    fn sandbox_rules(&self) -> u32 {
         0
     }
-    fn answers(&self) -> Version {
+    fn answer_version(&self) -> Version {
         Version::First
     }
     /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
-    fn today(&self) -> Option<Task> {
+    fn upgraded(&self) -> Option<Task> {
         None
     }
     /// The number of decimals requested, or `None` if this is not a decimals task.
@@ -316,7 +316,7 @@ pub(crate) trait Piece {
         None
     }
     /// Returns the task for only the given number of leading decimals.
-    fn beginning(&self, _decimals: u64) -> Option<Task> {
+    fn prefix(&self, _decimals: u64) -> Option<Task> {
         None
     }
     /// The maximum size of a correct outcome.
@@ -328,7 +328,7 @@ pub(crate) trait Piece {
         Weight::Heavy
     }
     /// Returns whether the task is one of many and quick to recompute.
-    fn is_one_of_many(&self) -> bool {
+    fn is_cheap_to_recompute(&self) -> bool {
         false
     }
 }
@@ -346,13 +346,13 @@ pub enum Weight {
 }
 
 /// The behaviour common to all kinds of outcome.
-pub(crate) trait Yield {
+pub(crate) trait OutcomeKind {
     /// Describes this outcome for a task that expects another kind.
-    fn misplaced(&self) -> &'static str;
+    fn mismatch_message(&self) -> &'static str;
     /// Returns a well-formed outcome with different content, for drills.
     fn falsified(&self) -> Outcome;
     /// The initial buffer capacity for encoding.
-    fn room_bytes(&self) -> usize {
+    fn capacity_hint(&self) -> usize {
         0
     }
 }

@@ -11,9 +11,9 @@ use std::sync::Arc;
 use crate::{
     answers::Version,
     file::JobFileErrors,
-    kinds::{Assembly, Tasks},
+    kinds::{Assembler, TaskList},
     outcome::Outcome,
-    programs::{Files, RefusedRun},
+    programs::{ProgramFiles, RefusedRun},
     spec::JobSpec,
     task::Task,
 };
@@ -24,9 +24,9 @@ pub use result::ResultAssembler;
 /// The tasks of one job, numbered from 0. Cheap to clone, because the text is shared.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    tasks: Arc<dyn Tasks>,
+    tasks: Arc<dyn TaskList>,
     value_is_outcome: bool,
-    answers: Version,
+    answer_version: Version,
 }
 
 impl Plan {
@@ -37,25 +37,25 @@ impl Plan {
     /// [`JobFileErrors`] if the expression file has invalid lines, is missing, is too large or yields too
     /// many tasks. Never fails for a job from [`JobSpec::parse`] that names no file.
     pub fn new(spec: &JobSpec, expression_file: Option<Arc<str>>) -> Result<Self, JobFileErrors> {
-        Self::of_version(spec, expression_file, spec.work.kind().answers())
+        Self::with_version(spec, expression_file, spec.work.kind().answer_version())
     }
 
     /// Plans a job with the answer version that it was submitted under.
     ///
     /// # Errors
     /// As [`Plan::new`].
-    pub fn of_version(
+    pub fn with_version(
         spec: &JobSpec,
         expression_file: Option<Arc<str>>,
-        answers: Version,
+        answer_version: Version,
     ) -> Result<Self, JobFileErrors> {
-        let tasks = spec.work.kind().plan(expression_file, answers)?;
-        Ok(Self { tasks, value_is_outcome: spec.value_is_outcome(), answers })
+        let tasks = spec.work.kind().plan(expression_file, answer_version)?;
+        Ok(Self { tasks, value_is_outcome: spec.value_is_outcome(), answer_version })
     }
 
     #[must_use]
-    pub fn answers(&self) -> Version {
-        self.answers
+    pub fn answer_version(&self) -> Version {
+        self.answer_version
     }
 
     /// The number of tasks, at least 1.
@@ -96,13 +96,13 @@ impl Plan {
 
     /// The number of leading tasks that must be decided before task `index` can start.
     #[must_use]
-    pub fn after(&self, index: u64) -> u64 {
-        self.tasks.after(index)
+    pub fn prerequisites(&self, index: u64) -> u64 {
+        self.tasks.prerequisites(index)
     }
 
     /// The program and its inputs, if the job supplies them.
     #[must_use]
-    pub fn files(&self) -> Option<&Arc<Files>> {
+    pub fn files(&self) -> Option<&Arc<ProgramFiles>> {
         self.tasks.files()
     }
 
@@ -132,23 +132,23 @@ impl Plan {
         if accepted == other || index >= self.tasks() {
             return None;
         }
-        let place = self.tasks.difference(index, accepted, other);
-        Some(place.unwrap_or_else(|| other.kind().misplaced().to_owned()))
+        let location = self.tasks.difference(index, accepted, other);
+        Some(location.unwrap_or_else(|| other.kind().mismatch_message().to_owned()))
     }
 
     /// Describes where two disputed outcomes first differ and quotes both, such as "decimal 3: 1.414… and
     /// 1.415…". Returns `None` if the outcomes are equal or the task does not exist.
     #[must_use]
-    pub fn describe_parting(&self, index: u64, answers: [&Outcome; 2]) -> Option<String> {
+    pub fn describe_dispute(&self, index: u64, answers: [&Outcome; 2]) -> Option<String> {
         let [one, other] = answers;
-        let place = self.describe_difference(index, one, other)?;
+        let location = self.describe_difference(index, one, other)?;
         Some(match self.tasks.excerpts(one, other) {
-            Some([one, other]) => format!("{place}: {one} and {other}"),
-            None => place,
+            Some([one, other]) => format!("{location}: {one} and {other}"),
+            None => location,
         })
     }
 
-    pub(crate) fn assembly(&self) -> Box<dyn Assembly + Send + '_> {
-        self.tasks.assembly()
+    pub(crate) fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
+        self.tasks.assembler()
     }
 }

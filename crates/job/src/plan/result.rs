@@ -4,9 +4,9 @@ use std::io::{self, Write};
 
 use super::Plan;
 use crate::{
-    kinds::Assembly,
+    kinds::Assembler,
     outcome::Outcome,
-    value::{AnswerCounts, Value},
+    value::{AnswerCounts, ValueWriter},
 };
 
 /// Streams a job's result to a writer, one task at a time.
@@ -14,15 +14,15 @@ use crate::{
 pub struct ResultAssembler<'p> {
     tasks: u64,
     next_task: u64,
-    assembly: Box<dyn Assembly + Send + 'p>,
+    assembler: Box<dyn Assembler + Send + 'p>,
     counts: AnswerCounts,
 }
 
 impl<'p> ResultAssembler<'p> {
     #[must_use]
     pub fn new(plan: &'p Plan) -> Self {
-        let (tasks, assembly) = (plan.tasks(), plan.assembly());
-        Self { tasks, next_task: 0, assembly, counts: AnswerCounts::default() }
+        let (tasks, assembler) = (plan.tasks(), plan.assembler());
+        Self { tasks, next_task: 0, assembler, counts: AnswerCounts::default() }
     }
 
     /// The index of the task whose outcome must be pushed next.
@@ -41,7 +41,7 @@ impl<'p> ResultAssembler<'p> {
             return Ok(());
         }
         self.next_task += 1;
-        self.assembly.push(outcome, &mut Value { out, counts: &mut self.counts })
+        self.assembler.push(outcome, &mut ValueWriter { out, counts: &mut self.counts })
     }
 
     /// Like [`ResultAssembler::push`] for a `Digits` outcome, given as a borrowed string.
@@ -53,7 +53,7 @@ impl<'p> ResultAssembler<'p> {
             return Ok(());
         }
         self.next_task += 1;
-        self.assembly.push_digits(digits, &mut Value { out, counts: &mut self.counts })
+        self.assembler.push_digits(digits, &mut ValueWriter { out, counts: &mut self.counts })
     }
 
     /// Records that the next `count` tasks have no accepted outcome.
@@ -63,10 +63,10 @@ impl<'p> ResultAssembler<'p> {
     pub fn skip(&mut self, count: u64, out: &mut impl Write) -> io::Result<()> {
         let mut left = count.min(self.tasks - self.next_task);
         while left > 0 {
-            let together = self.assembly.pass(left);
-            self.next_task += together - 1;
+            let covered = self.assembler.skip_missing(left);
+            self.next_task += covered - 1;
             self.push(None, out)?;
-            left -= together;
+            left -= covered;
         }
         Ok(())
     }

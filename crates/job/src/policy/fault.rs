@@ -3,7 +3,7 @@
 
 use wire::domain::Axis;
 
-use crate::file::OwnFault;
+use crate::file::TableFault;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -14,10 +14,7 @@ pub enum PolicyFault {
          least {}",
         tolerate.saturating_add(1)
     )]
-    QuorumTolerated {
-        quorum: u32,
-        tolerate: u32,
-    },
+    QuorumTolerated { quorum: u32, tolerate: u32 },
     /// The initial replicas cannot reach the quorum.
     #[error(
         "`quorum` is {quorum}, which `replicas` = {replicas} cannot reach; set `replicas` to at least {quorum}, or \
@@ -34,21 +31,14 @@ pub enum PolicyFault {
         "`replicas` is {replicas}, which is more than `max_replicas` = {max_replicas}; set `max_replicas` to at \
          least {replicas}"
     )]
-    ReplicasOverMax {
-        replicas: u32,
-        max_replicas: u32,
-    },
+    ReplicasOverMax { replicas: u32, max_replicas: u32 },
     /// The tolerated faulty workers could keep every dispute undecided.
     #[error(
         "`max_replicas` is {max_replicas}, so `tolerate` = {tolerate} faulty workers can block a `quorum` of {quorum}; set \
          `max_replicas` to at least {}",
         quorum.saturating_add(*tolerate)
     )]
-    MaxReplicasTooFew {
-        max_replicas: u32,
-        quorum: u32,
-        tolerate: u32,
-    },
+    MaxReplicasTooFew { max_replicas: u32, quorum: u32, tolerate: u32 },
     #[error("`distinct` names `{axis}` twice; name it once")]
     DistinctTwice { axis: Axis },
     /// The tasks support only one value on this axis.
@@ -59,7 +49,7 @@ pub enum PolicyFault {
         "`distinct` asks winning ballots to differ, and `quorum` = 1 needs only one; set `quorum` to at least 2, \
          or remove `distinct`"
     )]
-    DistinctAlone,
+    DistinctWithQuorumOne,
     /// The tasks cannot be audited.
     #[error(
         "`{key}` asks for audits, but this job cannot be audited (decimals from series, expressions and \
@@ -73,17 +63,14 @@ pub enum PolicyFault {
     #[error(
         "`mode` is \"audited\" and `quorum` is 1, so no worker would audit; set `quorum` to at least 2, or `audit` to at least 1"
     )]
-    AuditedByNobody,
+    NoAuditor,
     /// The audits need more workers than a task may have.
     #[error(
         "`audit` is {audit}, and `max_replicas` = {max_replicas} leaves no spare worker for a failed audit; set `max_replicas` to at \
          least {}",
         audit.saturating_add(1)
     )]
-    AuditOverMax {
-        audit: u32,
-        max_replicas: u32,
-    },
+    AuditOverMax { audit: u32, max_replicas: u32 },
     /// Auditors have no engine or formula in which they could differ.
     #[error(
         "`distinct` names `{axis}` and `mode` is \"audited\": auditors do not compute, so they cannot differ in it; remove \
@@ -94,14 +81,14 @@ pub enum PolicyFault {
     #[error(
         "`electorate` and audits do not go together: an auditor must see what it tests; remove one of them"
     )]
-    AuditOfAll,
+    AuditWithFullElectorate,
     #[error("`adaptive` and `{key}` do not go together; remove one of them")]
     AdaptiveWith { key: &'static str },
     #[error("`{key}` must be above 0 and below {bound}, and needs `adaptive = true`")]
     AdaptiveBound { key: &'static str, bound: &'static str },
 }
 
-impl OwnFault for PolicyFault {}
+impl TableFault for PolicyFault {}
 
 impl PolicyFault {
     /// The keys involved, most relevant first.
@@ -114,13 +101,13 @@ impl PolicyFault {
             }
             Self::ReplicasOverMax { .. } => &["replicas", "max_replicas"],
             Self::MaxReplicasTooFew { .. } => &["max_replicas", "quorum", "tolerate"],
-            Self::DistinctTwice { .. } | Self::DistinctImpossible { .. } | Self::DistinctAlone => {
+            Self::DistinctTwice { .. } | Self::DistinctImpossible { .. } | Self::DistinctWithQuorumOne => {
                 &["distinct"]
             }
-            Self::AuditImpossible { .. } | Self::AuditedByNobody => &["mode", "audit"],
+            Self::AuditImpossible { .. } | Self::NoAuditor => &["mode", "audit"],
             Self::AuditOverMax { .. } => &["audit", "max_replicas"],
             Self::AuditedDistinct { .. } => &["distinct", "mode"],
-            Self::AuditOfAll => &["electorate"],
+            Self::AuditWithFullElectorate => &["electorate"],
             Self::AdaptiveWith { .. } | Self::AdaptiveBound { .. } => &["adaptive"],
         }
     }

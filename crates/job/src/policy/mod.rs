@@ -4,10 +4,10 @@
 //! Tolerating f faulty workers needs a quorum of f + 1, so that they cannot win, and 2f + 1 replicas, so that
 //! they cannot block a verdict. [`PolicyDraft::resolve`] derives the omitted settings from the given ones.
 
+mod capabilities;
 mod fault;
 mod keys;
 mod read;
-mod ways;
 
 use serde::{Deserialize, Serialize};
 use wire::{
@@ -16,11 +16,11 @@ use wire::{
     v1::{Adaptive, RetiredPolicy, SEALED_WARNING},
 };
 
+pub use capabilities::{AuditMethod, TaskCapabilities};
 pub use fault::PolicyFault;
 pub(crate) use keys::TABLE;
 pub use keys::{KEYS, PolicyKey};
 pub(crate) use read::read;
-pub use ways::{Audits, Ways};
 
 /// The voting rules of one job, validated by [`PolicyDraft::resolve`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,7 +62,7 @@ pub struct AuditRule {
     /// quorum, so faulty workers cannot reject a prover on their own.
     pub rejections: u32,
     /// Whether a single worker computes and the others only audit.
-    pub is_alone: bool,
+    pub is_single_prover: bool,
 }
 
 /// How the workers of a task divide the work.
@@ -138,12 +138,12 @@ impl Policy {
     /// lease and `max_replicas`.
     fn with_retired(self, retired: RetiredPolicy, max_replicas: Option<u32>) -> Self {
         let Some(lead) = retired.lead() else { return Self { retired, ..self } };
-        let spacious = lead.saturating_mul(4).clamp(MAX_REPLICAS_DEFAULT, REPLICAS_MAX);
+        let default_max = lead.saturating_mul(4).clamp(MAX_REPLICAS_DEFAULT, REPLICAS_MAX);
         Self {
             tolerate: 0,
             quorum: 1,
             replicas: 1,
-            max_replicas: max_replicas.unwrap_or(spacious),
+            max_replicas: max_replicas.unwrap_or(default_max),
             distinct: Vec::new(),
             electorate: Electorate::Sample,
             lease_ms: self.lease_ms,
@@ -156,7 +156,7 @@ impl Policy {
     /// `adaptive`, every task gets as many replicas as a worker with no history would have needed, and a
     /// dispute still needs the same lead.
     #[must_use]
-    pub fn as_run_today(&self) -> Self {
+    pub fn effective(&self) -> Self {
         let mut policy = self.clone();
         policy.retired.sealed = false;
         if let Some(adaptive) = self.retired.adaptive {
@@ -170,7 +170,7 @@ impl Policy {
     /// Returns whether a job whose file specifies this policy may be recorded with the policy `recorded`.
     #[must_use]
     pub fn allows(&self, recorded: &Self) -> bool {
-        self == recorded || self.as_run_today() == *recorded
+        self == recorded || self.effective() == *recorded
     }
 
     /// Returns a warning that explains what replaces the retired keys, if there are any.
@@ -179,7 +179,7 @@ impl Policy {
         let Some(lead) = self.retired.lead() else {
             return self.retired.sealed.then(|| SEALED_WARNING.to_owned());
         };
-        let workers = self.as_run_today().quorum;
+        let workers = self.effective().quorum;
         Some(format!(
             "adaptive replication is retired: {workers} workers must agree on every answer, and a dispute needs a lead of {lead}; \
              `mode = \"audited\"` costs less"
@@ -190,17 +190,17 @@ impl Policy {
     #[must_use]
     pub fn audit_rule(&self) -> Option<AuditRule> {
         let Auditing { mode, audit } = self.auditing;
-        let is_alone = mode == Mode::Audited;
-        let others = if is_alone { self.quorum.saturating_sub(1) } else { 0 };
+        let is_single_prover = mode == Mode::Audited;
+        let others = if is_single_prover { self.quorum.saturating_sub(1) } else { 0 };
         let passes = audit.max(others);
-        (passes > 0).then_some(AuditRule { passes, rejections: self.quorum, is_alone })
+        (passes > 0).then_some(AuditRule { passes, rejections: self.quorum, is_single_prover })
     }
 
-    /// Returns whether the requirements on winning ballots depend on the task's [`Ways`].
+    /// Returns whether the requirements on winning ballots depend on the task's [`TaskCapabilities`].
     #[must_use]
-    pub fn rests_on_ways(&self) -> bool {
-        let is_of_computing = |axis: &Axis| matches!(axis, Axis::Engine | Axis::Formula);
-        self.distinct.iter().any(is_of_computing)
+    pub fn depends_on_capabilities(&self) -> bool {
+        let is_compute_axis = |axis: &Axis| matches!(axis, Axis::Engine | Axis::Formula);
+        self.distinct.iter().any(is_compute_axis)
     }
 }
 
@@ -287,7 +287,7 @@ impl PolicyDraft {
     ///
     /// # Errors
     /// Every [`PolicyFault`] that applies.
-    pub fn resolve(self, ways: Ways) -> Result<Policy, Vec<PolicyFault>> {
+    pub fn resolve(self, capabilities: TaskCapabilities) -> Result<Policy, Vec<PolicyFault>> {
         let tolerate = match (self.tolerate, self.quorum, self.replicas) {
             (Some(tolerate), ..) => tolerate,
             (None, None, None) => 1,
@@ -314,15 +314,15 @@ impl PolicyDraft {
             auditing: Auditing { mode: self.mode.unwrap_or_default(), audit: self.audit.unwrap_or(0) },
             retired: RetiredPolicy::default(),
         };
-        let mut faults = policy.faults_of_numbers();
-        faults.extend(policy.faults_of_distinct(ways));
-        faults.extend(policy.faults_of_audits(ways));
+        let mut faults = policy.count_faults();
+        faults.extend(policy.distinct_faults(capabilities));
+        faults.extend(policy.audit_faults(capabilities));
         if faults.is_empty() { Ok(policy) } else { Err(faults) }
     }
 }
 
 impl Policy {
-    fn faults_of_numbers(&self) -> Vec<PolicyFault> {
+    fn count_faults(&self) -> Vec<PolicyFault> {
         let Self { tolerate, quorum, replicas, max_replicas, .. } = *self;
         let mut faults = Vec::new();
         if quorum <= tolerate {
@@ -344,33 +344,36 @@ impl Policy {
         faults
     }
 
-    fn faults_of_audits(&self, ways: Ways) -> Vec<PolicyFault> {
+    fn audit_faults(&self, capabilities: TaskCapabilities) -> Vec<PolicyFault> {
         let Auditing { mode, audit } = self.auditing;
-        let is_alone = mode == Mode::Audited;
-        if audit == 0 && !is_alone {
+        let is_single_prover = mode == Mode::Audited;
+        if audit == 0 && !is_single_prover {
             return Vec::new();
         }
         let mut faults = Vec::new();
-        if ways.audited == 0 {
-            faults.push(PolicyFault::AuditImpossible { key: if is_alone { "mode" } else { "audit" } });
+        if capabilities.audited == 0 {
+            faults
+                .push(PolicyFault::AuditImpossible { key: if is_single_prover { "mode" } else { "audit" } });
         }
         if self.audit_rule().is_none() {
-            faults.push(PolicyFault::AuditedByNobody);
+            faults.push(PolicyFault::NoAuditor);
         }
         if audit >= self.max_replicas {
             faults.push(PolicyFault::AuditOverMax { audit, max_replicas: self.max_replicas });
         }
         let compute_only = self.distinct.iter().filter(|axis| matches!(axis, Axis::Engine | Axis::Formula));
         faults.extend(
-            compute_only.filter(|_| is_alone).map(|axis| PolicyFault::AuditedDistinct { axis: *axis }),
+            compute_only
+                .filter(|_| is_single_prover)
+                .map(|axis| PolicyFault::AuditedDistinct { axis: *axis }),
         );
         if self.electorate == Electorate::All {
-            faults.push(PolicyFault::AuditOfAll);
+            faults.push(PolicyFault::AuditWithFullElectorate);
         }
         faults
     }
 
-    fn faults_of_distinct(&self, ways: Ways) -> Vec<PolicyFault> {
+    fn distinct_faults(&self, capabilities: TaskCapabilities) -> Vec<PolicyFault> {
         let mut faults = Vec::new();
         for axis in Axis::ALL {
             let named = self.distinct.iter().filter(|other| **other == axis).count();
@@ -378,8 +381,8 @@ impl Policy {
                 faults.push(PolicyFault::DistinctTwice { axis });
             }
             let values = match axis {
-                Axis::Formula => ways.formulas,
-                Axis::Engine => ways.engines,
+                Axis::Formula => capabilities.formulas,
+                Axis::Engine => capabilities.engines,
                 Axis::Operator | Axis::Device => usize::MAX,
             };
             if named > 0 && values < 2 {
@@ -387,7 +390,7 @@ impl Policy {
             }
         }
         if !self.distinct.is_empty() && self.quorum == 1 {
-            faults.push(PolicyFault::DistinctAlone);
+            faults.push(PolicyFault::DistinctWithQuorumOne);
         }
         faults
     }

@@ -9,7 +9,7 @@ mod write;
 
 use crate::{
     file::JobFileErrors,
-    kinds::{Beside, Contents, Typed, Work},
+    kinds::{Attachment, AttachmentData, NormalizedInput, Work},
     policy::Policy,
 };
 
@@ -32,16 +32,16 @@ pub struct JobSpec {
 impl JobSpec {
     /// The other files that belong to the job.
     #[must_use]
-    pub fn beside(&self) -> Vec<Beside<'_>> {
-        self.work.kind().beside()
+    pub fn attachments(&self) -> Vec<Attachment<'_>> {
+        self.work.kind().attachments()
     }
 
-    /// Normalizes the contents of the files in [`JobSpec::beside`], and collects warnings for the user.
+    /// Normalizes the contents of the files in [`JobSpec::attachments`], and collects warnings for the user.
     ///
     /// # Errors
     /// [`JobFileErrors`] if a file is invalid or ambiguous.
-    pub fn typed(&self, files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
-        self.work.kind().typed(files)
+    pub fn normalize(&self, files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
+        self.work.kind().normalize(files)
     }
 
     /// Describes a mistake that leaves the job valid but almost certainly makes it useless.

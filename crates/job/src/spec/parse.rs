@@ -7,12 +7,14 @@ use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
 use super::{JobSpec, Priority};
 use crate::{
-    file::{Faults, Field, JobFileErrors, JobFileFault, Keys, Located, Section, did_you_mean, quoted},
-    kinds::{KINDS, Kind},
+    file::{
+        AtOffset, JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TomlField, did_you_mean, quoted,
+    },
+    kinds::{KINDS, KindEntry},
     policy, strict_toml,
 };
 
-const TOP: Keys = Keys { table: "", known: &TOP_KEYS };
+const TOP: JobKeys = JobKeys { table: "", known: &TOP_KEYS };
 
 /// The top-level keys and table names.
 const TOP_KEYS: [&str; KINDS.len() + 5] = {
@@ -55,7 +57,7 @@ impl JobSpec {
     }
 
     fn read(text: &str, is_recorded: bool) -> Result<Self, JobFileErrors> {
-        let mut faults = Faults::default();
+        let mut faults = JobFaults::default();
         if text.len() > JOB_FILE_BYTES_MAX {
             faults.push(0, JobFileFault::JobFileTooLong { bytes: text.len() });
             return Err(faults.into_errors(text, None));
@@ -70,7 +72,7 @@ impl JobSpec {
     }
 }
 
-fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) -> Option<JobSpec> {
+fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut JobFaults) -> Option<JobSpec> {
     let top = Section::unchecked_top(TOP, table);
     top.check_keys(faults);
     let name = name(&top, faults);
@@ -78,38 +80,38 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut Faults) 
     let priority = priority(&top, faults);
     let kind = kind(&top, faults);
     if let Some(kind) = &kind {
-        tables_of_kind(&top, kind, faults);
+        check_kind_tables(&top, kind, faults);
     }
     // Parse the tables of all kinds, including misplaced ones, so that their errors are reported too.
     let works = KINDS.map(|kind| {
-        let section = top.table(kind.keys, faults).good();
+        let section = top.table(kind.keys, faults).valid();
         section.and_then(|section| {
             if !is_recorded {
-                (kind.question)(&section.value, text, faults);
+                (kind.check_ambiguity)(&section.value, text, faults);
             }
             (kind.read)(&section.value, text, faults)
         })
     });
     // If the kind is unknown, check the policy against the first kind.
-    let meant = kind.unwrap_or(KINDS[0]);
+    let assumed = kind.unwrap_or(KINDS[0]);
     let work =
-        KINDS.iter().zip(works).find(|(kind, _)| kind.name() == meant.name()).and_then(|(_, work)| work);
-    let ways = work.as_ref().map_or(meant.ways, |work| work.kind().ways());
+        KINDS.iter().zip(works).find(|(kind, _)| kind.name() == assumed.name()).and_then(|(_, work)| work);
+    let capabilities = work.as_ref().map_or(assumed.capabilities, |work| work.kind().capabilities());
     let section = match top.unchecked_table(policy::TABLE, faults) {
-        Field::Bad => return None,
-        Field::Absent => None,
-        Field::Good(section) => Some(section.value),
+        TomlField::Invalid => return None,
+        TomlField::Absent => None,
+        TomlField::Valid(section) => Some(section.value),
     };
-    let policy = policy::read(section.as_ref(), ways, is_recorded, faults)?;
-    if let Some(lack) = (meant.policy_lacks)(&policy) {
-        let place = section.as_ref().map_or(top.offset_of(meant.name()), Section::offset);
-        faults.push(place, lack);
+    let policy = policy::read(section.as_ref(), capabilities, is_recorded, faults)?;
+    if let Some(fault) = (assumed.policy_fault)(&policy) {
+        let place = section.as_ref().map_or(top.offset_of(assumed.name()), Section::offset);
+        faults.push(place, fault);
     }
     Some(JobSpec { name: name?, description: description?, priority: priority?, work: work?, policy })
 }
 
 /// Reports a missing table for the job's kind, and any table of another kind.
-fn tables_of_kind(top: &Section<'_>, kind: &Kind, faults: &mut Faults) {
+fn check_kind_tables(top: &Section<'_>, kind: &KindEntry, faults: &mut JobFaults) {
     if !top.has(kind.name()) {
         top.missing(kind.name(), kind.example, faults);
     }
@@ -119,9 +121,9 @@ fn tables_of_kind(top: &Section<'_>, kind: &Kind, faults: &mut Faults) {
     }
 }
 
-fn name(top: &Section<'_>, faults: &mut Faults) -> Option<String> {
+fn name(top: &Section<'_>, faults: &mut JobFaults) -> Option<String> {
     let example = "`name = \"pi-digits\"`";
-    let Located { value, offset } = top.needed("name", example, faults, Section::string)?;
+    let AtOffset { value, offset } = top.required("name", example, faults, Section::string)?;
     let is_valid = (1..=NAME_BYTES_MAX).contains(&value.len())
         && value.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
         && !value.starts_with('-');
@@ -131,7 +133,7 @@ fn name(top: &Section<'_>, faults: &mut Faults) -> Option<String> {
     is_valid.then(|| value.to_owned())
 }
 
-fn description(top: &Section<'_>, faults: &mut Faults) -> Option<String> {
+fn description(top: &Section<'_>, faults: &mut JobFaults) -> Option<String> {
     let field = top.string("description", "`description = \"One line for people.\"`", faults);
     let read = field.and_then(|value, offset| {
         // Tabs become spaces.
@@ -145,8 +147,8 @@ fn description(top: &Section<'_>, faults: &mut Faults) -> Option<String> {
     read.or(String::new())
 }
 
-fn kind(top: &Section<'_>, faults: &mut Faults) -> Option<Kind> {
-    let Located { value, offset } = top.needed("kind", &KIND_EXAMPLE, faults, Section::string)?;
+fn kind(top: &Section<'_>, faults: &mut JobFaults) -> Option<KindEntry> {
+    let AtOffset { value, offset } = top.required("kind", &KIND_EXAMPLE, faults, Section::string)?;
     let known = KINDS.into_iter().find(|known| known.name() == value);
     if known.is_none() {
         let help = did_you_mean(value, &KINDS.map(|kind| kind.name()));
@@ -155,7 +157,7 @@ fn kind(top: &Section<'_>, faults: &mut Faults) -> Option<Kind> {
     known
 }
 
-fn priority(top: &Section<'_>, faults: &mut Faults) -> Option<Priority> {
+fn priority(top: &Section<'_>, faults: &mut JobFaults) -> Option<Priority> {
     let read = top.string(Priority::KEY, "`priority = \"high\"`", faults).and_then(|value, offset| {
         let known = value.parse().ok();
         if known.is_none() {

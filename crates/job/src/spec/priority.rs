@@ -32,7 +32,7 @@ impl Priority {
     pub fn set_in(self, text: &mut String) {
         let value = format!("\"{}\"", self.name());
         match DeTable::parse(text).ok().and_then(|table| Some(table.get_ref().get(Self::KEY)?.span())) {
-            Some(written) => text.replace_range(written, &value),
+            Some(span) => text.replace_range(span, &value),
             None => text.insert_str(0, &format!("{} = {value}\n", Self::KEY)),
         }
     }

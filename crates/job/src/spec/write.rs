@@ -2,7 +2,7 @@
 
 use super::{JobSpec, Priority};
 use crate::{
-    file::{TableText, string},
+    file::{TableWriter, string},
     policy::KEYS,
 };
 
@@ -11,7 +11,7 @@ impl JobSpec {
     /// for it.
     #[must_use]
     pub fn to_toml(&self) -> String {
-        let mut table = TableText::default();
+        let mut table = TableWriter::default();
         table.text("name", &self.name);
         if !self.description.is_empty() {
             table.text("description", &self.description);
@@ -25,25 +25,25 @@ impl JobSpec {
         work.write(&mut table);
         table.heading("[policy]");
         for key in &KEYS {
-            table.plain(key.name, (key.written)(&self.policy));
+            table.plain(key.name, (key.format)(&self.policy));
         }
         table.into_text()
     }
 }
 
 /// The start of every job file that [`ask_job_text`] writes.
-const QUESTION: &str = "name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [";
+const QUESTION_PREFIX: &str = "name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [";
 
 /// Returns whether `text` is a question, as written by [`ask_job_text`]. The client of a question waits for
 /// the answer and never fetches it later.
 #[must_use]
 pub fn is_question(text: &str) -> bool {
-    text.starts_with(QUESTION)
+    text.starts_with(QUESTION_PREFIX)
 }
 
 /// Builds a job file named `ask` that checks one expression with the default policy. The result is valid TOML
 /// for any input. [`JobSpec::parse`] then validates the expression.
 #[must_use]
 pub fn ask_job_text(expression: &str) -> String {
-    format!("{QUESTION}{}]\n", string(expression))
+    format!("{QUESTION_PREFIX}{}]\n", string(expression))
 }

@@ -10,7 +10,7 @@ use wire::limits::NAME_BYTES_MAX;
 const QUOTED_CHARS_MAX: usize = NAME_BYTES_MAX;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
+pub enum TomlFault {
     /// A syntax error.
     #[error("not valid TOML: {message}")]
     Toml {
@@ -43,12 +43,7 @@ pub enum Fault {
         example: String,
     },
     #[error("`{key}` is {value}; it must be from {min} to {max}")]
-    OutOfBounds {
-        key: String,
-        value: String,
-        min: u64,
-        max: u64,
-    },
+    OutOfBounds { key: String, value: String, min: u64, max: u64 },
 }
 
 /// Prepares a value for use in a message: truncates it and replaces control characters with spaces.

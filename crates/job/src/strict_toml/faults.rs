@@ -11,11 +11,11 @@ use std::{
 
 use wire::limits::FILE_ERRORS_MAX;
 
-use super::Fault;
+use super::TomlFault;
 
 /// An error with its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mistake<F> {
+pub struct PositionedFault<F> {
     /// Starts at 1.
     pub line: usize,
     /// Counts characters, starting at 1.
@@ -25,17 +25,17 @@ pub struct Mistake<F> {
 
 /// The first [`FILE_ERRORS_MAX`] errors in file order, and the number of further errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mistakes<F> {
-    pub first: Vec<Mistake<F>>,
+pub struct FaultReport<F> {
+    pub first: Vec<PositionedFault<F>>,
     pub more: usize,
 }
 
-impl<F: Display> Mistakes<F> {
+impl<F: Display> FaultReport<F> {
     /// Renders one `line:column: message` line per error, each preceded by `prefix`.
     #[must_use]
     pub fn lines(&self, prefix: &str) -> String {
         let mut text = String::new();
-        for (number, Mistake { line, column, fault }) in self.first.iter().enumerate() {
+        for (number, PositionedFault { line, column, fault }) in self.first.iter().enumerate() {
             if number > 0 {
                 text.push('\n');
             }
@@ -73,7 +73,7 @@ impl<F> Faults<F> {
     /// then only a guess.
     pub fn push(&mut self, offset: usize, fault: impl Into<F>) {
         if !self.is_on_broken_line(offset) {
-            self.keep(offset, fault.into());
+            self.insert(offset, fault.into());
         }
     }
 
@@ -85,7 +85,7 @@ impl<F> Faults<F> {
         errors: impl Iterator<Item = (usize, E)>,
         message: impl Fn(E, &str) -> String,
     ) where
-        F: From<Fault>,
+        F: From<TomlFault>,
     {
         for (offset, error) in errors {
             let offset = text.floor_char_boundary(offset.min(text.len()));
@@ -93,14 +93,14 @@ impl<F> Faults<F> {
                 let line = line_around(text, offset);
                 self.broken_lines.insert(line.start, line.end);
                 let message = message(error, &text[line]);
-                self.keep(offset, Fault::Toml { message }.into());
+                self.insert(offset, TomlFault::Toml { message }.into());
             }
         }
     }
 
     /// Returns whether the file has a syntax error, which can make keys appear to be missing.
     #[must_use]
-    pub fn is_broken(&self) -> bool {
+    pub fn has_syntax_errors(&self) -> bool {
         !self.broken_lines.is_empty()
     }
 
@@ -132,15 +132,15 @@ impl<F> Faults<F> {
 
     /// Converts the byte offsets to lines and columns in `text`.
     #[must_use]
-    pub fn into_mistakes(self, text: &str) -> Mistakes<F> {
+    pub fn into_report(self, text: &str) -> FaultReport<F> {
         let placed = |(offset, fault)| {
             let (line, column) = position(text, offset);
-            Mistake { line, column, fault }
+            PositionedFault { line, column, fault }
         };
-        Mistakes { first: self.first.into_iter().map(placed).collect(), more: self.more }
+        FaultReport { first: self.first.into_iter().map(placed).collect(), more: self.more }
     }
 
-    fn keep(&mut self, offset: usize, fault: F) {
+    fn insert(&mut self, offset: usize, fault: F) {
         let place = self.first.partition_point(|(other, _)| *other <= offset);
         self.first.insert(place, (offset, fault));
         if self.first.len() > FILE_ERRORS_MAX {

@@ -2,7 +2,7 @@
 //! column and remedy. Used for job files and for the configuration file.
 //!
 //! [`parse`] returns the valid parts of a document, a [`Section`] reads one table, and [`Faults`] collects
-//! the errors. Its parameter `F` is the caller's error type, which wraps this module's [`Fault`].
+//! the errors. Its parameter `F` is the caller's error type, which wraps this module's [`TomlFault`].
 
 mod fault;
 mod faults;
@@ -13,12 +13,12 @@ use toml::de::DeTable;
 use wire::limits::FILE_RECOVERY_BYTES_MAX;
 
 pub use expression::hints::{did_you_mean, nearest};
-pub use fault::{Fault, quoted};
-pub use faults::{Faults, Mistake, Mistakes, position};
-pub use section::{Field, Keys, Located, Section, Text, Texts};
+pub use fault::{TomlFault, quoted};
+pub use faults::{FaultReport, Faults, PositionedFault, position};
+pub use section::{AtOffset, Section, TableKeys, TomlField, TomlString, TomlStrings};
 
 /// Parses as much of `text` as possible, and adds any syntax errors to `faults`.
-pub fn parse<'t, F: From<Fault>>(text: &'t str, faults: &mut Faults<F>) -> DeTable<'t> {
+pub fn parse<'t, F: From<TomlFault>>(text: &'t str, faults: &mut Faults<F>) -> DeTable<'t> {
     // The first pass stops at the first error. Only a small file is parsed again to collect all errors,
     // because each error takes about a hundred times the memory of the byte that caused it.
     let first = match DeTable::parse(text) {

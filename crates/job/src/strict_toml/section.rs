@@ -8,17 +8,17 @@ use toml::{
     de::{DeTable, DeValue},
 };
 
-use super::{Fault, Faults, did_you_mean, quoted};
+use super::{Faults, TomlFault, did_you_mean, quoted};
 
 /// The keys that a table may have.
 #[derive(Debug, Clone, Copy)]
-pub struct Keys<'k> {
+pub struct TableKeys<'k> {
     /// The dotted name of the table. Empty at the top level.
     pub table: &'k str,
     pub known: &'k [&'k str],
 }
 
-impl<'k> Keys<'k> {
+impl<'k> TableKeys<'k> {
     /// The last component of the table's name.
     fn key(&self) -> &'k str {
         self.table.rsplit('.').next().unwrap_or(self.table)
@@ -27,34 +27,34 @@ impl<'k> Keys<'k> {
 
 /// A value and its byte offset in the file.
 #[derive(Debug, Clone, Copy)]
-pub struct Located<T> {
+pub struct AtOffset<T> {
     pub value: T,
     pub offset: usize,
 }
 
 /// The result of reading one key.
 #[derive(Debug, Clone, Copy)]
-pub enum Field<T> {
+pub enum TomlField<T> {
     Absent,
     /// The value is invalid, and the error has already been reported.
-    Bad,
-    Good(Located<T>),
+    Invalid,
+    Valid(AtOffset<T>),
 }
 
-impl<T> Field<T> {
-    pub fn good(self) -> Option<Located<T>> {
+impl<T> TomlField<T> {
+    pub fn valid(self) -> Option<AtOffset<T>> {
         match self {
-            Self::Good(located) => Some(located),
-            Self::Absent | Self::Bad => None,
+            Self::Valid(located) => Some(located),
+            Self::Absent | Self::Invalid => None,
         }
     }
 
-    /// Returns the value, `absent` if the key is missing, or `None` if the value is invalid.
-    pub fn or(self, absent: T) -> Option<T> {
+    /// Returns the value, `default` if the key is missing, or `None` if the value is invalid.
+    pub fn or(self, default: T) -> Option<T> {
         match self {
-            Self::Absent => Some(absent),
-            Self::Bad => None,
-            Self::Good(located) => Some(located.value),
+            Self::Absent => Some(default),
+            Self::Invalid => None,
+            Self::Valid(located) => Some(located.value),
         }
     }
 
@@ -63,36 +63,35 @@ impl<T> Field<T> {
     }
 
     /// Converts a valid value with `read`, which must report an error whenever it returns `None`.
-    pub fn and_then<U>(self, read: impl FnOnce(T, usize) -> Option<U>) -> Field<U> {
+    pub fn and_then<U>(self, read: impl FnOnce(T, usize) -> Option<U>) -> TomlField<U> {
         match self {
-            Self::Absent => Field::Absent,
-            Self::Bad => Field::Bad,
-            Self::Good(Located { value, offset }) => {
-                read(value, offset).map_or(Field::Bad, |value| Field::Good(Located { value, offset }))
-            }
+            Self::Absent => TomlField::Absent,
+            Self::Invalid => TomlField::Invalid,
+            Self::Valid(AtOffset { value, offset }) => read(value, offset)
+                .map_or(TomlField::Invalid, |value| TomlField::Valid(AtOffset { value, offset })),
         }
     }
 }
 
 /// The string elements of a list.
 #[derive(Debug)]
-pub struct Texts<'t> {
-    pub texts: Vec<Text<'t>>,
+pub struct TomlStrings<'t> {
+    pub texts: Vec<TomlString<'t>>,
     /// Whether every element was a string. Other elements have already been reported.
-    pub are_all: bool,
+    pub all_strings: bool,
 }
 
 /// A string and its byte range in the file, including the quotes.
 #[derive(Debug, Clone)]
-pub struct Text<'t> {
+pub struct TomlString<'t> {
     pub value: &'t str,
-    pub written: Range<usize>,
+    pub span: Range<usize>,
 }
 
 /// A TOML table with its allowed keys.
 #[derive(Debug)]
 pub struct Section<'t> {
-    keys: Keys<'t>,
+    keys: TableKeys<'t>,
     table: &'t DeTable<'t>,
     offset: usize,
 }
@@ -100,12 +99,12 @@ pub struct Section<'t> {
 impl<'t> Section<'t> {
     /// Wraps the whole document. The caller must handle unknown keys, as with [`Self::unchecked_table`].
     #[must_use]
-    pub fn unchecked_top(keys: Keys<'t>, document: &'t DeTable<'t>) -> Self {
+    pub fn unchecked_top(keys: TableKeys<'t>, document: &'t DeTable<'t>) -> Self {
         Self { keys, table: document, offset: 0 }
     }
 
     /// Reports every unknown key.
-    pub fn check_keys<F: From<Fault>>(&self, faults: &mut Faults<F>) {
+    pub fn check_keys<F: From<TomlFault>>(&self, faults: &mut Faults<F>) {
         for (name, offset, _) in self.unknown_keys() {
             faults.push(offset, self.unknown(name));
         }
@@ -119,8 +118,8 @@ impl<'t> Section<'t> {
     }
 
     /// Builds the error for an unknown key.
-    pub fn unknown(&self, name: &str) -> Fault {
-        Fault::UnknownKey {
+    pub fn unknown(&self, name: &str) -> TomlFault {
+        TomlFault::UnknownKey {
             key: quoted(name),
             place: self.place(),
             help: did_you_mean(name, self.keys.known),
@@ -151,59 +150,69 @@ impl<'t> Section<'t> {
     }
 
     /// Reports a missing key, unless a syntax error may have hidden it.
-    pub fn missing<F: From<Fault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) {
-        if !faults.is_broken() {
+    pub fn missing<F: From<TomlFault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) {
+        if !faults.has_syntax_errors() {
             faults.push(
                 self.offset,
-                Fault::Missing { key: key.to_owned(), place: self.place(), example: example.to_owned() },
+                TomlFault::Missing { key: key.to_owned(), place: self.place(), example: example.to_owned() },
             );
         }
     }
 
     /// Reads a required key with `read`, and reports it if it is missing.
-    pub fn needed<T, F: From<Fault>>(
+    pub fn required<T, F: From<TomlFault>>(
         &self,
         key: &'static str,
         example: &'static str,
         faults: &mut Faults<F>,
-        read: impl FnOnce(&Self, &'static str, &'static str, &mut Faults<F>) -> Field<T>,
-    ) -> Option<Located<T>> {
+        read: impl FnOnce(&Self, &'static str, &'static str, &mut Faults<F>) -> TomlField<T>,
+    ) -> Option<AtOffset<T>> {
         let field = read(self, key, example, faults);
         if field.is_absent() {
             self.missing(key, example, faults);
         }
-        field.good()
+        field.valid()
     }
 
     /// Reads a nested table and reports its unknown keys.
-    pub fn table<F: From<Fault>>(&self, keys: Keys<'t>, faults: &mut Faults<F>) -> Field<Section<'t>> {
+    pub fn table<F: From<TomlFault>>(
+        &self,
+        keys: TableKeys<'t>,
+        faults: &mut Faults<F>,
+    ) -> TomlField<Section<'t>> {
         let field = self.unchecked_table(keys, faults);
-        if let Field::Good(table) = &field {
+        if let TomlField::Valid(table) = &field {
             table.value.check_keys(faults);
         }
         field
     }
 
     /// Like [`Self::table`], but the caller must handle unknown keys.
-    pub fn unchecked_table<F: From<Fault>>(
+    pub fn unchecked_table<F: From<TomlFault>>(
         &self,
-        keys: Keys<'t>,
+        keys: TableKeys<'t>,
         faults: &mut Faults<F>,
-    ) -> Field<Section<'t>> {
-        let Some(value) = self.table.get(keys.key()) else { return Field::Absent };
+    ) -> TomlField<Section<'t>> {
+        let Some(value) = self.table.get(keys.key()) else { return TomlField::Absent };
         let offset = self.offset_of(keys.key());
         match value.get_ref() {
-            DeValue::Table(table) => Field::Good(Located { value: Section { keys, table, offset }, offset }),
+            DeValue::Table(table) => {
+                TomlField::Valid(AtOffset { value: Section { keys, table, offset }, offset })
+            }
             other => {
                 let example = "a table: its name in brackets, then one key a line";
                 faults.push(offset, wrong_type(keys.key(), "a table", type_of(other), example));
-                Field::Bad
+                TomlField::Invalid
             }
         }
     }
 
     /// Reads an array of tables. The field is invalid if any element is not a table.
-    pub fn tables<F: From<Fault>>(&self, keys: Keys<'t>, faults: &mut Faults<F>) -> Field<Vec<Section<'t>>> {
+    pub fn tables<F: From<TomlFault>>(
+        &self,
+        keys: TableKeys<'t>,
+        faults: &mut Faults<F>,
+    ) -> TomlField<Vec<Section<'t>>> {
         let example = "its name in double brackets, then one key a line";
         let read = self.read(keys.key(), "a list of tables", example, faults, |value| match value {
             DeValue::Array(elements) => {
@@ -225,14 +234,24 @@ impl<'t> Section<'t> {
         })
     }
 
-    pub fn string<F: From<Fault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) -> Field<&'t str> {
+    pub fn string<F: From<TomlFault>>(
+        &self,
+        key: &str,
+        example: &str,
+        faults: &mut Faults<F>,
+    ) -> TomlField<&'t str> {
         self.read(key, "a string", example, faults, |value| match value {
             DeValue::String(text) => Some(&**text),
             _ => None,
         })
     }
 
-    pub fn boolean<F: From<Fault>>(&self, key: &str, example: &str, faults: &mut Faults<F>) -> Field<bool> {
+    pub fn boolean<F: From<TomlFault>>(
+        &self,
+        key: &str,
+        example: &str,
+        faults: &mut Faults<F>,
+    ) -> TomlField<bool> {
         self.read(key, "true or false", example, faults, |value| match value {
             DeValue::Boolean(value) => Some(*value),
             _ => None,
@@ -240,45 +259,45 @@ impl<'t> Section<'t> {
     }
 
     /// Reads an integer of any size as its digits and radix.
-    pub fn digits<F: From<Fault>>(
+    pub fn digits<F: From<TomlFault>>(
         &self,
         key: &str,
         example: &str,
         faults: &mut Faults<F>,
-    ) -> Field<(&'t str, u32)> {
+    ) -> TomlField<(&'t str, u32)> {
         self.read(key, "an integer", example, faults, |value| match value {
             DeValue::Integer(number) => Some((number.as_str(), number.radix())),
             _ => None,
         })
     }
 
-    pub fn integer<F: From<Fault>>(
+    pub fn integer<F: From<TomlFault>>(
         &self,
         key: &str,
         bounds: RangeInclusive<u64>,
         example: &str,
         faults: &mut Faults<F>,
-    ) -> Field<u64> {
+    ) -> TomlField<u64> {
         self.digits(key, example, faults).and_then(|(digits, radix), offset| {
             let number = u64::from_str_radix(digits, radix).ok().filter(|number| bounds.contains(number));
             if number.is_none() {
                 let value =
                     if radix == 10 { quoted(digits) } else { format!("{} (base {radix})", quoted(digits)) };
                 let (min, max) = (*bounds.start(), *bounds.end());
-                faults.push(offset, Fault::OutOfBounds { key: key.to_owned(), value, min, max });
+                faults.push(offset, TomlFault::OutOfBounds { key: key.to_owned(), value, min, max });
             }
             number
         })
     }
 
     /// Like [`Section::integer`], for a `u32`.
-    pub fn number<F: From<Fault>>(
+    pub fn number<F: From<TomlFault>>(
         &self,
         key: &str,
         bounds: RangeInclusive<u32>,
         example: &str,
         faults: &mut Faults<F>,
-    ) -> Field<u32> {
+    ) -> TomlField<u32> {
         let bounds = u64::from(*bounds.start())..=u64::from(*bounds.end());
         self.integer(key, bounds, example, faults).and_then(|number, _| u32::try_from(number).ok())
     }
@@ -288,29 +307,25 @@ impl<'t> Section<'t> {
         matches!(self.table.get(key).map(Spanned::get_ref), Some(DeValue::Boolean(false)))
     }
 
-    /// Reads a number from 0 to 1, multiplies it by `whole` and rounds the product.
-    pub fn parts(&self, key: &str, whole: f64) -> Option<u64> {
+    /// Reads a number from 0 to 1, multiplies it by `scale` and rounds the product.
+    pub fn scaled_fraction(&self, key: &str, scale: f64) -> Option<u64> {
         let digits = match self.table.get(key)?.get_ref() {
             DeValue::Float(number) => number.as_str(),
             DeValue::Integer(number) => number.as_str(),
             _ => return None,
         };
         let number = digits.parse::<f64>().ok().filter(|number| (0.0..=1.0).contains(number))?;
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "between 0 and 10^12"
-        )]
-        let parts = (number * whole).round() as u64;
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between 0 and 10^12")]
+        let parts = (number * scale).round() as u64;
         Some(parts)
     }
 
-    pub fn signed_integer<F: From<Fault>>(
+    pub fn signed_integer<F: From<TomlFault>>(
         &self,
         key: &str,
         example: &str,
         faults: &mut Faults<F>,
-    ) -> Field<i64> {
+    ) -> TomlField<i64> {
         self.read(key, "an integer of at most 63 bits", example, faults, |value| match value {
             DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix()).ok(),
             _ => None,
@@ -318,12 +333,12 @@ impl<'t> Section<'t> {
     }
 
     /// Reads a list of strings, and reports each element of another type.
-    pub fn strings<F: From<Fault>>(
+    pub fn strings<F: From<TomlFault>>(
         &self,
         key: &str,
         example: &str,
         faults: &mut Faults<F>,
-    ) -> Field<Texts<'t>> {
+    ) -> TomlField<TomlStrings<'t>> {
         let read = self.read(key, "a list of strings", example, faults, |value| match value {
             DeValue::Array(elements) => Some(elements),
             _ => None,
@@ -332,38 +347,38 @@ impl<'t> Section<'t> {
             let mut texts = Vec::with_capacity(elements.len());
             for element in elements {
                 match element.get_ref() {
-                    DeValue::String(value) => texts.push(Text { value, written: element.span() }),
+                    DeValue::String(value) => texts.push(TomlString { value, span: element.span() }),
                     other => {
                         let fault = wrong_type(key, "a list of strings", list_with(other), example);
                         faults.push(element.span().start, fault);
                     }
                 }
             }
-            let are_all = texts.len() == elements.len();
-            Some(Texts { texts, are_all })
+            let all_strings = texts.len() == elements.len();
+            Some(TomlStrings { texts, all_strings })
         })
     }
 
-    fn read<T, F: From<Fault>>(
+    fn read<T, F: From<TomlFault>>(
         &self,
         key: &str,
         expected: &'static str,
         example: &str,
         faults: &mut Faults<F>,
         get: impl FnOnce(&'t DeValue<'t>) -> Option<T>,
-    ) -> Field<T> {
-        let Some(value) = self.table.get(key) else { return Field::Absent };
+    ) -> TomlField<T> {
+        let Some(value) = self.table.get(key) else { return TomlField::Absent };
         let offset = value.span().start;
         let Some(value) = get(Spanned::get_ref(value)) else {
             faults.push(offset, wrong_type(key, expected, type_of(value.get_ref()), example));
-            return Field::Bad;
+            return TomlField::Invalid;
         };
-        Field::Good(Located { value, offset })
+        TomlField::Valid(AtOffset { value, offset })
     }
 }
 
-fn wrong_type(key: &str, expected: &'static str, found: &'static str, example: &str) -> Fault {
-    Fault::WrongType { key: key.to_owned(), expected, found, example: example.to_owned() }
+fn wrong_type(key: &str, expected: &'static str, found: &'static str, example: &str) -> TomlFault {
+    TomlFault::WrongType { key: key.to_owned(), expected, found, example: example.to_owned() }
 }
 
 fn type_of(value: &DeValue<'_>) -> &'static str {

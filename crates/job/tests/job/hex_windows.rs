@@ -44,7 +44,7 @@ fn partial_sums_add_up_modulo_1_to_the_digits() {
 }
 
 #[test]
-fn a_sum_beside_a_carry_proves_no_digits_and_says_what_to_do() {
+fn a_sum_near_a_carry_is_undecided_and_suggests_a_remedy() {
     let plan = plan(0, 8);
     for limbs in [[5, 0x1234_5678_0000_0000], [u64::MAX - 5, 0x1234_5678_FFFF_FFFF]] {
         let Some(Task::HexTerms(task)) = plan.task(0) else { panic!("expected a range of terms") };
@@ -68,12 +68,14 @@ fn a_missing_or_misshapen_partial_sum_leaves_the_digits_undecided() {
 }
 
 #[test]
-fn a_wrong_partial_sum_is_told_by_its_terms() {
+fn a_wrong_partial_sum_is_described_by_its_terms() {
     let plan = plan(30_000_000, 8);
     let (Some(accepted), Some(other)) = (sum(&[0, 1]), sum(&[0, 2])) else { panic!("sums") };
-    let told = plan.describe_difference(0, &accepted, &other);
-    let Some(Task::HexTerms(HexTerms { end_term, .. })) = plan.task(0) else { panic!("expected a range of terms") };
-    assert_eq!(told, Some(format!("the sum of terms 0 to {}", end_term - 1)));
+    let description = plan.describe_difference(0, &accepted, &other);
+    let Some(Task::HexTerms(HexTerms { end_term, .. })) = plan.task(0) else {
+        panic!("expected a range of terms")
+    };
+    assert_eq!(description, Some(format!("the sum of terms 0 to {}", end_term - 1)));
 }
 
 proptest! {

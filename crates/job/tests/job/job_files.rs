@@ -128,7 +128,7 @@ fn retired_keys_give_an_ordinary_vote() {
 }
 
 #[test]
-fn an_empty_file_is_told_what_it_lacks() {
+fn an_empty_file_reports_the_missing_keys() {
     let expected = [
         "j:1:1: missing key `name`; add `name = \"pi-digits\"`",
         "j:1:1: missing key `kind`; add `kind = \"digits\"`, `\"hex-digits\"`, `\"series\"`, `\"expressions\"` or `\"program\"`",
@@ -145,7 +145,7 @@ fn a_file_that_is_too_large_is_not_read() {
 }
 
 #[test]
-fn a_syntax_error_is_shown_under_its_place() {
+fn a_syntax_error_is_marked_with_a_caret() {
     let text = expressions_with("check = [\n    \"1 == 1\",\n    \"2 * * 2\",\n]\n");
     let expected = "jobs/x.toml:6:10: not an expression: expected a number, a name, `(` or `-`, found `*`\n      \
                     | 2 * * 2\n      |     ^";
@@ -153,7 +153,7 @@ fn a_syntax_error_is_shown_under_its_place() {
 }
 
 #[test]
-fn the_place_of_a_syntax_error_is_exact_in_every_string_without_escapes() {
+fn syntax_error_positions_are_exact_in_strings_without_escapes() {
     for (written, column) in [("'1 +'", 14), ("\"\"\"1 +\"\"\"", 16), ("\"\\u0031 +\"", 10)] {
         let error = &refused(&expressions_with(&format!("check = [{written}]\n"))).errors()[0].clone();
         assert_eq!((error.line, error.column), (4, column), "in {written}");
@@ -170,7 +170,7 @@ fn columns_count_characters() {
 }
 
 #[test]
-fn expressions_over_a_bound_are_no_mistake_because_their_refusal_is_voted_on() {
+fn expressions_over_a_limit_are_accepted_because_their_refusal_is_voted_on() {
     let deep = format!("{}1{}", "(".repeat(100_000), ")".repeat(100_000));
     let long = format!("1{}", " + 1".repeat(50_000));
     for expression in ["9^9^9^9", "(10^9)!", "1/0", "(1 < 2) + 3", &deep, &long] {
@@ -181,7 +181,7 @@ fn expressions_over_a_bound_are_no_mistake_because_their_refusal_is_voted_on() {
 }
 
 #[test]
-fn broken_toml_hides_no_other_mistake_and_invents_none() {
+fn toml_syntax_errors_neither_hide_nor_cause_other_errors() {
     let text = "name = \"x\"\nkind = \"digits\"\n[digits]\nconstant = pi\ndecimals = 0\n[policy]\nquorum =\nadaptive = 1\n";
     assert_eq!(
         messages(text),
@@ -224,7 +224,7 @@ fn values_in_messages_are_short_and_carry_no_control_characters() {
 }
 
 #[test]
-fn what_a_policy_leaves_out_follows_from_what_it_says() {
+fn omitted_policy_keys_are_derived_from_the_given_ones() {
     for (policy, expected) in [
         ("", (1, 2, 3, 9)),
         ("tolerate = 0", (0, 1, 1, 9)),

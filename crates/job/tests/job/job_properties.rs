@@ -8,7 +8,7 @@ use job::{
     hex_digits::{HexConstant, HexDigits},
     plan::Plan,
     policy::{Electorate, Mode, PolicyDraft},
-    programs::{Bounds, Inputs, Numbers, Program},
+    programs::{Bounds, Inputs, IntegerRange, Program},
 };
 use proptest::prelude::*;
 use wire::{
@@ -28,7 +28,7 @@ fn check(text: &str) -> Result<(), TestCaseError> {
     match JobSpec::parse(text) {
         Ok(spec) => {
             prop_assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec.clone()));
-            if spec.beside().is_empty() {
+            if spec.attachments().is_empty() {
                 prop_assert!(Plan::new(&spec, None).is_ok());
             }
         }
@@ -108,13 +108,13 @@ fn work() -> impl Strategy<Value = Work> {
 fn program() -> impl Strategy<Value = Work> {
     let path = || "[a-zé\"' ]{1,9}(/[a-z0-9.]{0,2}[a-z])?";
     let numbers = (-9..9_i64, 0..99_u64, 1..=u64::MAX).prop_map(|(first, more, step)| {
-        Inputs::Numbers(Numbers { first, last: first + more.cast_signed(), step })
+        Inputs::Numbers(IntegerRange { first, last: first + more.cast_signed(), step })
     });
     let inputs = prop_oneof![
         Just(Inputs::None),
         numbers,
         path().prop_map(Inputs::Lines),
-        path().prop_map(Inputs::Folder)
+        path().prop_map(Inputs::Directory)
     ];
     let given = (path(), prop::option::of(path()), prop::collection::vec("[^\0]{0,9}", 0..3), inputs);
     let bounds = (1..=100_000_000_000_000_u64, 1..=4096_u32, 1..=256_u32);
@@ -131,10 +131,11 @@ fn program() -> impl Strategy<Value = Work> {
 }
 
 /// One formula and one engine, as for expressions.
-const WAYS: job::policy::Ways = job::policy::Ways { formulas: 1, engines: 1, audited: 1 };
+const CAPABILITIES: job::policy::TaskCapabilities =
+    job::policy::TaskCapabilities { formulas: 1, engines: 1, audited: 1 };
 
-/// Like `WAYS`, with the number of auditable formulas of `work`.
-fn ways(work: &Work) -> job::policy::Ways {
+/// Like `CAPABILITIES`, with the number of auditable formulas of `work`.
+fn capabilities(work: &Work) -> job::policy::TaskCapabilities {
     let audited = match work {
         Work::HexDigits(_) => 0,
         Work::Digits(Digits { constant, .. }) => {
@@ -143,7 +144,7 @@ fn ways(work: &Work) -> job::policy::Ways {
         Work::Expressions(_) | Work::Series(_) => 1,
         Work::Program(program) => usize::from(program.check.is_some()),
     };
-    job::policy::Ways { audited, ..WAYS }
+    job::policy::TaskCapabilities { audited, ..CAPABILITIES }
 }
 
 proptest! {
@@ -156,7 +157,7 @@ proptest! {
         work in work(),
         draft in draft(),
     ) {
-        if let Ok(policy) = draft.resolve(ways(&work)) {
+        if let Ok(policy) = draft.resolve(capabilities(&work)) {
             let spec = JobSpec { priority: job::Priority::Normal, name, description, work, policy };
             prop_assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec));
         }
@@ -164,7 +165,7 @@ proptest! {
 
     #[test]
     fn a_policy_that_is_accepted_is_safe_and_can_be_met(draft in draft()) {
-        if let Ok(policy) = draft.clone().resolve(WAYS) {
+        if let Ok(policy) = draft.clone().resolve(CAPABILITIES) {
             prop_assert!(policy.quorum > policy.tolerate, "faulty workers cannot decide alone");
             prop_assert!(policy.quorum <= policy.replicas && policy.replicas <= policy.max_replicas);
             prop_assert!(2 * policy.quorum > policy.replicas, "two quorums of the first replicas share a worker");
@@ -184,7 +185,7 @@ proptest! {
             1 => draft.quorum = Some(number),
             _ => draft.replicas = Some(number),
         }
-        prop_assert!(draft.clone().resolve(WAYS).is_ok(), "{draft:?}");
+        prop_assert!(draft.clone().resolve(CAPABILITIES).is_ok(), "{draft:?}");
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Tests job files, their error messages, and the plans and results derived from them.
 
+mod bundled_jobs;
 mod hex_windows;
 mod job_files;
-mod job_menu;
 mod job_messages;
 mod job_properties;
 mod plan_results;

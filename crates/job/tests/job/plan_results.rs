@@ -68,7 +68,7 @@ fn refused(value: i128) -> Option<Outcome> {
 }
 
 #[test]
-fn digits_are_written_as_they_are() {
+fn digits_are_written_verbatim() {
     let digits = Outcome::Digits("3.14159265".to_owned());
     let counts = AnswerCounts { values: 1, ..AnswerCounts::default() };
     assert_eq!(result(&plan_of_digits(), &[Some(digits)]), ("3.14159265".to_owned(), counts));
@@ -77,7 +77,7 @@ fn digits_are_written_as_they_are() {
 }
 
 #[test]
-fn digits_that_are_handed_in_as_text_are_taken_as_the_outcome_that_they_are() {
+fn push_text_matches_push_of_a_digits_outcome() {
     let digits = "3.14159265";
     for plan in [plan_of_digits(), plan_of_lines("1 < 2\n3 < 4\n"), plan_of_range(2)] {
         let mut text = Vec::new();
@@ -199,39 +199,39 @@ fn no_text_of_an_answer_or_an_expression_breaks_a_line() {
 }
 
 #[test]
-fn the_place_of_a_wrong_digit_is_named() {
+fn the_position_of_a_wrong_digit_is_reported() {
     let plan = plan_of_digits();
     let digits = |text: &str| Outcome::Digits(text.to_owned());
-    let place = |other: &str| plan.describe_difference(0, &digits("3.14159265"), &digits(other));
-    assert_eq!(place("3.14159265"), None);
-    assert_eq!(place("3.24159265").as_deref(), Some("decimal 1"));
-    assert_eq!(place("3.14159266").as_deref(), Some("decimal 8"));
-    assert_eq!(place("4.14159265").as_deref(), Some("the integer part"));
-    assert_eq!(place("3,14159265").as_deref(), Some("the integer part"));
-    assert_eq!(place("3.1415").as_deref(), Some("6 characters instead of 10"));
-    assert_eq!(place("").as_deref(), Some("0 characters instead of 10"));
+    let difference = |other: &str| plan.describe_difference(0, &digits("3.14159265"), &digits(other));
+    assert_eq!(difference("3.14159265"), None);
+    assert_eq!(difference("3.24159265").as_deref(), Some("decimal 1"));
+    assert_eq!(difference("3.14159266").as_deref(), Some("decimal 8"));
+    assert_eq!(difference("4.14159265").as_deref(), Some("the integer part"));
+    assert_eq!(difference("3,14159265").as_deref(), Some("the integer part"));
+    assert_eq!(difference("3.1415").as_deref(), Some("6 characters instead of 10"));
+    assert_eq!(difference("").as_deref(), Some("0 characters instead of 10"));
     let other = plan.describe_difference(0, &digits("3.1"), &Outcome::Answers(Vec::new()));
     assert_eq!(other.as_deref(), Some("a list of answers where none was asked for"));
     assert_eq!(plan.describe_difference(1, &digits("3.1"), &digits("3.2")), None, "there is no such task");
 }
 
 #[test]
-fn two_numbers_that_differ_are_quoted_where_they_part() {
+fn disputed_numbers_are_quoted_around_their_first_difference() {
     let plan = plan_of_digits();
     let digits = |text: &str| Outcome::Digits(text.to_owned());
-    let parting = |one: &str, other: &str| plan.describe_parting(0, [&digits(one), &digits(other)]);
-    for (one, other, told) in [
+    let dispute = |one: &str, other: &str| plan.describe_dispute(0, [&digits(one), &digits(other)]);
+    for (one, other, expected) in [
         ("1.23456789012345", "1.33456789012345", "decimal 1: 1.2345678901… and 1.3345678901…"),
         ("1.2345678901234567", "1.2345678901234568", "decimal 16: …78901234567 and …78901234568"),
         ("12.345", "120.345", "the integer part: 12.345 and 120.345"),
         ("12.345", "1.234", "the integer part: 12.345 and 1.234"),
         ("3.14159265", "3.14159266", "decimal 8: 3.14159265 and 3.14159266"),
     ] {
-        assert_eq!(parting(one, other).as_deref(), Some(told));
+        assert_eq!(dispute(one, other).as_deref(), Some(expected));
     }
-    assert_eq!(parting("3.14", "3.14"), None);
+    assert_eq!(dispute("3.14", "3.14"), None);
     let answers = Outcome::Answers(Vec::new());
-    let other = plan.describe_parting(0, [&digits("3.14"), &answers]);
+    let other = plan.describe_dispute(0, [&digits("3.14"), &answers]);
     assert_eq!(other.as_deref(), Some("a list of answers where none was asked for"));
 }
 
@@ -248,30 +248,30 @@ fn a_wrong_answer_is_named_by_the_number_of_its_expression_in_the_job() {
         };
         Outcome::Answers((0..3).map(answer).collect())
     };
-    let place = |other: &Outcome| plan.describe_difference(1, &answers(&[]), other);
-    assert_eq!(place(&answers(&[1, 2])).as_deref(), Some("expression 3: `2 == 2`"));
-    assert_eq!(place(&Outcome::Answers(vec![true_answer()])).as_deref(), Some("1 answers instead of 3"));
+    let difference = |other: &Outcome| plan.describe_difference(1, &answers(&[]), other);
+    assert_eq!(difference(&answers(&[1, 2])).as_deref(), Some("expression 3: `2 == 2`"));
+    assert_eq!(difference(&Outcome::Answers(vec![true_answer()])).as_deref(), Some("1 answers instead of 3"));
     let mut other = vec![true_answer(); 3];
     other[2] = Answer::True { checksum: Checksum([8; 16]) };
-    assert_eq!(place(&Outcome::Answers(other)).as_deref(), Some("expression 4: `3 == 3`"));
+    assert_eq!(difference(&Outcome::Answers(other)).as_deref(), Some("expression 4: `3 == 3`"));
 }
 
 #[test]
 fn a_wrong_value_of_a_range_is_named() {
     let plan = plan_of_lines("1 == 1\nfor n in 1..=9: n > 0");
-    let place = |accepted: Option<Outcome>, other: Option<Outcome>| {
+    let difference = |accepted: Option<Outcome>, other: Option<Outcome>| {
         plan.describe_difference(1, &accepted.expect("given"), &other.expect("given"))
     };
-    assert_eq!(place(all_true(), counterexample(4)).as_deref(), Some("n = 4 of `n > 0`"));
-    assert_eq!(place(counterexample(6), all_true()).as_deref(), Some("n = 6 of `n > 0`"));
-    assert_eq!(place(counterexample(6), counterexample(5)).as_deref(), Some("n = 5 of `n > 0`"));
-    assert_eq!(place(counterexample(6), unsettled(6)).as_deref(), Some("n = 6 of `n > 0`"));
+    assert_eq!(difference(all_true(), counterexample(4)).as_deref(), Some("n = 4 of `n > 0`"));
+    assert_eq!(difference(counterexample(6), all_true()).as_deref(), Some("n = 6 of `n > 0`"));
+    assert_eq!(difference(counterexample(6), counterexample(5)).as_deref(), Some("n = 5 of `n > 0`"));
+    assert_eq!(difference(counterexample(6), unsettled(6)).as_deref(), Some("n = 6 of `n > 0`"));
     let other_values = Some(Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([8; 16]) }));
-    assert_eq!(place(all_true(), other_values).as_deref(), Some("the values of expression 2: `n > 0`"));
+    assert_eq!(difference(all_true(), other_values).as_deref(), Some("the values of expression 2: `n > 0`"));
 }
 
 /// A reference implementation that derives a range's answer class from the outcomes of its subranges.
-fn plain_answer(pieces: &[Option<Outcome>]) -> &'static str {
+fn reference_answer(pieces: &[Option<Outcome>]) -> &'static str {
     let is_counterexample =
         |piece: &&Option<Outcome>| matches!(piece, Some(Outcome::Range(RangeAnswer::Counterexample { .. })));
     if pieces.iter().any(|piece| is_counterexample(&piece)) {
@@ -302,7 +302,7 @@ proptest! {
             }
         }).collect();
         let (text, counts) = result(&plan_of_range(4), &pieces);
-        prop_assert!(text.starts_with(plain_answer(&pieces)), "{text} of {pieces:?}");
+        prop_assert!(text.starts_with(reference_answer(&pieces)), "{text} of {pieces:?}");
         prop_assert_eq!(counts.total(), 1);
         prop_assert_eq!(text.contains("smallest"), kinds.iter().find(|kind| **kind < 4) == Some(&1));
     }
@@ -334,7 +334,7 @@ proptest! {
 }
 
 #[test]
-fn a_billion_tasks_without_outcomes_make_a_result_at_once() {
+fn a_billion_missing_outcomes_are_skipped_in_one_step() {
     let plan = plan_of_range(wire::limits::TASKS_MAX);
     let (text, counts) = result(&plan, &[all_true()]);
     assert!(text.starts_with("undecided\t"), "{text}");

@@ -7,17 +7,17 @@ use job::{
     JobFileErrors, JobSpec,
     answers::Version,
     ask_job_text,
-    expressions::{Batch, RangeBody, RangePiece},
+    expressions::{Batch, RangeBody, RangeTask},
     plan::Plan,
     task::Task,
 };
 use proptest::prelude::*;
 use wire::{
+    ids::TaskId,
     limits::{
         QUICK_EXPRESSION_BYTES_MAX, TASK_BYTES_MAX, TASK_KERNEL_RANGE_VALUES_MAX, TASK_RANGE_VALUES_MAX,
         TASK_TEXT_BYTES_MAX,
     },
-    names::TaskId,
 };
 
 /// The maximum number of expressions per task, as a `usize`.
@@ -66,17 +66,17 @@ fn digits_are_one_task() {
 }
 
 #[test]
-fn other_bytes_for_a_task_have_another_id_and_are_read_only_where_that_is_known() {
+fn a_non_canonical_task_has_another_id_and_needs_the_lenient_decoder() {
     let task = batch(&["1 == 1", "2 == 2"]);
     let canonical = task.to_bytes();
     // Encode the list's length in three bytes instead of one.
     let list = canonical.iter().position(|byte| *byte == 0x92).expect("the two texts");
     let other = [&canonical[..list], &[0xdc, 0, 2], &canonical[list + 1..]].concat();
     assert!(Task::from_bytes(&other).is_err());
-    assert_eq!(Task::from_bytes_with_their_id(&other), Ok(task.clone()));
-    assert_eq!(Task::from_bytes_with_their_id(&canonical), Ok(task));
+    assert_eq!(Task::from_hashed_bytes(&other), Ok(task.clone()));
+    assert_eq!(Task::from_hashed_bytes(&canonical), Ok(task));
     assert_ne!(TaskId::of_bytes(&other), TaskId::of_bytes(&canonical));
-    assert!(Task::from_bytes_with_their_id(&other[..other.len() - 1]).is_err());
+    assert!(Task::from_hashed_bytes(&other[..other.len() - 1]).is_err());
 }
 
 /// The expected ids come from an independent program that encodes `MessagePack` directly and uses the key
@@ -88,8 +88,8 @@ fn task_ids_are_the_same_on_every_machine_and_in_every_version() {
     assert_eq!(id(&digits, 0), "96f3a8f9bea58d6bf40b84e3bb5423343ce359b9d0f485799e8f0e924912839a");
     let mixed = "2 * 2 * 2 * 2 == 16\n2 + 2 == 5\nfor n in 1..=5000000: n^5 % 30 == n % 30\n1\n";
     let ids = |answers| -> Vec<String> {
-        let plan = Plan::of_version(&file_job(), Some(Arc::from(mixed)), answers).expect("valid");
-        assert_eq!(plan.answers(), answers);
+        let plan = Plan::with_version(&file_job(), Some(Arc::from(mixed)), answers).expect("valid");
+        assert_eq!(plan.answer_version(), answers);
         (0..plan.tasks()).map(|index| id(&plan, index)).collect()
     };
     assert_eq!(
@@ -127,7 +127,7 @@ fn a_range_whose_body_has_no_kernel_is_cut_into_shorter_pieces() {
         assert_eq!(plan.tasks(), pieces, "{body}");
         assert_eq!(plan.has_kernel(), pieces == 1, "{body}");
     }
-    let Some(Task::Range(RangePiece { first, last, .. })) =
+    let Some(Task::Range(RangeTask { first, last, .. })) =
         plan_of_file(&format!("for n in 0..={values}: sqrt(n^2) >= 0")).expect("valid").task(1)
     else {
         panic!("a piece")
@@ -141,7 +141,7 @@ fn a_range_is_cut_into_pieces_between_the_batches_around_it() {
     let text = format!("1 == 1\n2 == 2\nfor n in -5..={}: n^2 >= 0\n3 == 3\n", values - 5);
     let plan = plan_of_file(&text).expect("valid");
     let piece = |first, last| {
-        Task::Range(RangePiece {
+        Task::Range(RangeTask {
             agree_digits: 100,
             body: RangeBody::new("n", "n^2 >= 0"),
             first,
@@ -179,7 +179,7 @@ fn ranges_at_the_ends_of_the_integers_are_cut_without_overflow() {
         assert_eq!(plan.tasks(), pieces);
         let mut next = None;
         for task in tasks(&plan) {
-            let Task::Range(RangePiece { first, last, .. }) = task else { panic!("{task:?} is no range") };
+            let Task::Range(RangeTask { first, last, .. }) = task else { panic!("{task:?} is no range") };
             assert!(first <= last && next.is_none_or(|next| next == first));
             next = last.checked_add(1);
         }
@@ -204,7 +204,7 @@ fn the_body_of_a_range_is_an_expression_by_itself() {
 }
 
 #[test]
-fn batches_end_at_their_number_of_expressions_and_take_more_of_quick_ones() {
+fn batches_are_limited_by_count_and_hold_more_quick_expressions() {
     for (line, most) in [("1!=2\n", EXPRESSIONS_PER_TASK), ("1==1\n", QUICK_PER_TASK)] {
         for (lines, expected) in
             [(1, vec![1]), (most, vec![most]), (most + 1, vec![most, 1]), (2 * most, vec![most; 2])]
@@ -215,7 +215,7 @@ fn batches_end_at_their_number_of_expressions_and_take_more_of_quick_ones() {
 }
 
 #[test]
-fn quick_expressions_are_short_ones_of_numbers_and_signs_and_fill_a_part_of_a_batch() {
+fn only_short_arithmetic_counts_as_quick() {
     let sizes = |text: &str| batch_sizes(&plan_of_file(text).expect("valid"));
     let long = |bytes: usize| format!("{}1\n", "1+".repeat(bytes / 2));
     for (quick, text) in [
@@ -239,7 +239,7 @@ fn quick_expressions_are_short_ones_of_numbers_and_signs_and_fill_a_part_of_a_ba
 }
 
 #[test]
-fn quick_expressions_fill_a_part_of_a_batchs_bytes() {
+fn quick_expressions_use_a_fraction_of_the_byte_limit() {
     let long = format!("{}\n", "1".repeat(QUICK_EXPRESSION_BYTES_MAX));
     let most = QUICK_PER_TASK * TASK_TEXT_BYTES_MAX / EXPRESSIONS_PER_TASK / QUICK_EXPRESSION_BYTES_MAX;
     assert!(most < QUICK_PER_TASK);
@@ -248,7 +248,7 @@ fn quick_expressions_fill_a_part_of_a_batchs_bytes() {
 }
 
 #[test]
-fn batches_end_at_their_bytes_of_text() {
+fn batches_are_limited_by_bytes() {
     let half = format!("{}\n", "1".repeat(TASK_TEXT_BYTES_MAX / 2));
     let over_half = format!("1{half}");
     let over_all = format!("{}\n", "1".repeat(TASK_TEXT_BYTES_MAX + 1));
@@ -261,7 +261,7 @@ fn batches_end_at_their_bytes_of_text() {
 }
 
 #[test]
-fn an_expression_that_no_task_can_hold_is_told_by_line() {
+fn an_oversized_expression_is_reported_by_line() {
     let long = "1".repeat(TASK_BYTES_MAX);
     let errors = plan_of_file(&format!("1\n{long}\n")).expect_err("too long");
     assert_eq!(
@@ -275,7 +275,7 @@ fn an_expression_that_no_task_can_hold_is_told_by_line() {
 }
 
 #[test]
-fn syntax_errors_are_told_by_line_with_a_caret() {
+fn syntax_errors_are_reported_by_line_with_a_caret() {
     let errors = plan_of_file("# squares\n\n  2 * * 2\n1 == 1\n3 +\n").expect_err("not all are expressions");
     let expected = "sub/lines.txt:3:7: not an expression: expected a number, a name, `(` or `-`, found `*`\n      \
                     | 2 * * 2\n      |     ^\n\
@@ -368,7 +368,7 @@ proptest! {
                     prop_assert!(expressions.len() == 1 || bytes <= 8 * TASK_TEXT_BYTES_MAX);
                     seen.extend(expressions.iter().map(str::to_owned));
                 }
-                Task::Range(RangePiece { body, first, last, .. }) => {
+                Task::Range(RangeTask { body, first, last, .. }) => {
                     prop_assert!(last - first < i128::from(TASK_KERNEL_RANGE_VALUES_MAX));
                     let begin = match open_range.take() {
                         Some((begin, end)) if end == first => begin,
@@ -400,7 +400,7 @@ proptest! {
 }
 
 #[test]
-fn a_job_says_how_many_expressions_a_task_holds_at_most() {
+fn batch_limits_the_expressions_per_task() {
     for (batch, sizes) in [(1, vec![1; 5]), (2, vec![2, 2, 1]), (5, vec![5]), (1024, vec![5])] {
         let text = format!(
             "name = \"j\"\nkind = \"expressions\"\n[expressions]\nbatch = {batch}\ncheck = {:?}\n",

@@ -4,7 +4,8 @@ use job::{
     JobSpec, Work,
     plan::Plan,
     series::{
-        Convergence, Hypergeometric, Polynomial, Ratio, SeriesDigits, SeriesFault, SeriesFormula, Summand,
+        Convergence, Hypergeometric, Polynomial, SeriesDigits, SeriesFault, SeriesFormula, SeriesRatio,
+        Summand,
     },
     task::Task,
 };
@@ -28,7 +29,7 @@ fn a_job_with_two_series_is_one_task_that_two_formulas_compute() {
     let spec = JobSpec::parse(&[HEAD, E, LN2, POLICY].concat()).unwrap();
     let Work::Series(SeriesDigits { formulas, decimals: 1000 }) = &spec.work else { panic!("{spec:?}") };
     let summand = &formulas[0].summands[0];
-    assert_eq!((summand.times, summand.series.first, summand.series.plus), (Ratio::ONE, 1, 1));
+    assert_eq!((summand.times, summand.series.first, summand.series.plus), (SeriesRatio::ONE, 1, 1));
     assert!(summand.series.a.is_one() && summand.series.b.is_one());
     let plan = Plan::new(&spec, None).unwrap();
     assert_eq!(plan.tasks(), 1);
@@ -39,10 +40,10 @@ fn a_job_with_two_series_is_one_task_that_two_formulas_compute() {
 }
 
 #[test]
-fn what_is_wrong_with_a_series_is_told_where_it_is_written() {
+fn series_errors_point_at_their_source() {
     let second =
         |sum: &str| faults(&[HEAD, E, "[series.second]\n[[series.second.sum]]\n", sum, POLICY].concat());
-    for (sum, told) in [
+    for (sum, message) in [
         (
             "p = \"1\"\nq = \"1\"\n",
             "j:11:1: `sum`: the series is not proven to converge by a quarter of a bit a term",
@@ -67,22 +68,22 @@ fn what_is_wrong_with_a_series_is_told_where_it_is_written() {
         ("p = \"1\"\n", "j:11:1: missing key `q` in [series.second.sum]; add `q = "),
     ] {
         let found = second(sum);
-        assert!(found.contains(told), "{sum}\n{found}");
+        assert!(found.contains(message), "{sum}\n{found}");
     }
 }
 
 #[test]
-fn a_job_of_two_equal_series_or_without_their_vote_is_refused() {
+fn invalid_formulas_and_a_policy_without_distinct_formulas_are_refused() {
     let same = E.replace("first", "second");
-    let told = faults(&[HEAD, E, &same, POLICY].concat());
-    assert!(told.contains("both formulas sum the same series"), "{told}");
-    let told = faults(&[HEAD, E, LN2].concat());
-    assert!(told.contains("write `distinct = [\"formula\"]` in [policy]"), "{told}");
-    let told = faults(&[HEAD, E, POLICY].concat());
-    assert!(told.contains("missing key `second` in [series]"), "{told}");
+    let message = faults(&[HEAD, E, &same, POLICY].concat());
+    assert!(message.contains("both formulas sum the same series"), "{message}");
+    let message = faults(&[HEAD, E, LN2].concat());
+    assert!(message.contains("write `distinct = [\"formula\"]` in [policy]"), "{message}");
+    let message = faults(&[HEAD, E, POLICY].concat());
+    assert!(message.contains("missing key `second` in [series]"), "{message}");
     let nine = format!("[series.second]\n{}", "[[series.second.sum]]\np = \"1\"\nq = \"2\"\n".repeat(9));
-    let told = faults(&[HEAD, E, &nine, POLICY].concat());
-    assert!(told.contains("a formula sums 9 series; write at least 1 and at most 8"), "{told}");
+    let message = faults(&[HEAD, E, &nine, POLICY].concat());
+    assert!(message.contains("a formula sums 9 series; write at least 1 and at most 8"), "{message}");
 }
 
 fn series(p: &str, q: &str, a: &str, b: &str) -> Hypergeometric {
@@ -91,7 +92,7 @@ fn series(p: &str, q: &str, a: &str, b: &str) -> Hypergeometric {
 }
 
 #[test]
-fn the_gain_of_a_series_is_proven_and_near_the_truth() {
+fn the_proven_gain_is_close_to_the_true_gain() {
     for (p, q, bits) in [
         ("-(6*k-5)*(2*k-1)*(6*k-1)", "10939058860032000*k^3", 47.11),
         ("-k^5*(2*k-1)^3", "24*(3*k+1)*(3*k+2)*(4*k+1)^3*(4*k+3)^3", 16.75),
@@ -164,7 +165,7 @@ proptest! {
     ) {
         let formula = |text: &str, more: u64| {
             let q = Polynomial { constant: 1 << 80, ..Polynomial::parse("k^8").unwrap() };
-            let times = Ratio { numerator: -numerator, denominator: denominator - 1 + more };
+            let times = SeriesRatio { numerator: -numerator, denominator: denominator - 1 + more };
             let p = Polynomial::parse(text).unwrap();
             let series = Hypergeometric { first: more, plus, p, q, a: Polynomial::constant(1), b: Polynomial::constant(7) };
             SeriesFormula { times, root, inverts, summands: vec![Summand { times, series: series.clone() }] }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use job::{Beside, Contents, JobSpec, plan::Plan};
+use job::{Attachment, AttachmentData, JobSpec, plan::Plan};
 use proptest::prelude::*;
 
 fn digits(constant: &str, decimals: &str) -> String {
@@ -17,8 +17,8 @@ fn checks(check: &str) -> String {
 const FILE: &str = "name = \"a\"\nkind = \"expressions\"\n[expressions]\nfile = \"./sub/list.txt\"\n";
 
 #[test]
-fn a_value_that_toml_does_not_know_is_answered_with_what_to_write() {
-    for (constant, decimals, says) in [
+fn invalid_toml_values_get_a_suggested_fix() {
+    for (constant, decimals, expected) in [
         ("\"pi\"", "1 000", "5:12: not valid TOML: write `1_000` for `1 000`"),
         ("\"pi\"", "1,000,000 # a million", "write `1_000_000` for `1,000,000`"),
         ("\"pi\"", "1'000", "write `1_000`"),
@@ -29,42 +29,43 @@ fn a_value_that_toml_does_not_know_is_answered_with_what_to_write() {
         ("“pi”", "50", "4:12: not valid TOML: write straight quotation marks"),
         ("sqrt(2)", "50", "write `\"sqrt(2)\"` for `sqrt(2)`"),
     ] {
-        let told = JobSpec::parse(&digits(constant, decimals)).expect_err(decimals).to_string();
-        assert!(told.contains(says), "{constant}, {decimals}: {told}");
+        let message = JobSpec::parse(&digits(constant, decimals)).expect_err(decimals).to_string();
+        assert!(message.contains(expected), "{constant}, {decimals}: {message}");
     }
     for line in ["name: \"a\"", "{ \"name\": \"a\" }"] {
-        let told = JobSpec::parse(line).expect_err("no TOML").to_string();
-        assert!(told.contains("write `=` between a key and its value"), "{told}");
+        let message = JobSpec::parse(line).expect_err("no TOML").to_string();
+        assert!(message.contains("write `=` between a key and its value"), "{message}");
     }
     let fenced = format!("```toml\n{}```\n", digits("\"pi\"", "50"));
     assert!(JobSpec::parse(&fenced).expect_err("no TOML").to_string().contains("remove this line"));
     let inverts = "name = \"a\"\nkind = \"series\"\n[series.first]\ninverts = True\n";
-    let told = JobSpec::parse(inverts).expect_err("no TOML").to_string();
-    assert!(told.contains("write `true` for `True`"), "{told}");
-    let told = JobSpec::parse(&checks("\n  “1 == 1”,\n")).expect_err("no TOML").to_string();
-    assert!(told.contains("write straight quotation marks"), "{told}");
+    let message = JobSpec::parse(inverts).expect_err("no TOML").to_string();
+    assert!(message.contains("write `true` for `True`"), "{message}");
+    let message = JobSpec::parse(&checks("\n  “1 == 1”,\n")).expect_err("no TOML").to_string();
+    assert!(message.contains("write straight quotation marks"), "{message}");
 }
 
 #[test]
-fn blanks_and_a_path_from_here_change_nothing() {
+fn whitespace_and_a_leading_dot_slash_are_ignored() {
     assert_eq!(JobSpec::parse(&digits("\"sqrt( 2 )\"", "50")), JobSpec::parse(&digits("\"sqrt(2)\"", "50")));
-    assert_eq!(JobSpec::parse(FILE).expect("a job").beside(), [Beside::Text("sub/list.txt")]);
+    assert_eq!(JobSpec::parse(FILE).expect("a job").attachments(), [Attachment::Text("sub/list.txt")]);
     let described = format!("description = \"one\ttwo\"\n{}", digits("\"pi\"", "50"));
     assert_eq!(JobSpec::parse(&described).expect("a job").description, "one two");
 }
 
 #[test]
-fn a_new_job_is_asked_what_it_means_and_one_that_was_taken_keeps_its_reading() {
+fn ambiguous_expressions_are_rejected_only_in_new_jobs() {
     let text = checks("\"1 == 1\", \"5!=121\", \"7!! > 105\"");
-    let told = JobSpec::parse(&text).expect_err("it can be read in two ways").to_string();
+    let message = JobSpec::parse(&text).expect_err("it can be read in two ways").to_string();
     assert!(
-        told.contains("4:21: `5!=121` can be read in two ways: write `5! == 121` or `5 != 121`"),
-        "{told}"
+        message.contains("4:21: `5!=121` can be read in two ways: write `5! == 121` or `5 != 121`"),
+        "{message}"
     );
-    assert!(told.contains("4:31: `7!!` can be read in two ways"), "{told}");
+    assert!(message.contains("4:31: `7!!` can be read in two ways"), "{message}");
 
-    let plan =
-        |text: &str| Plan::new(&JobSpec::parse_recorded(text).expect("a recorded job is accepted"), None).expect("a plan");
+    let plan = |text: &str| {
+        Plan::new(&JobSpec::parse_recorded(text).expect("a recorded job is accepted"), None).expect("a plan")
+    };
     let same = plan(&checks("\"1 == 1\", \"5 != 121\", \"(7!)! > 105\""));
     assert_eq!(plan(&text).tasks(), same.tasks());
     // A recorded expression file is not normalized, whatever its line endings.
@@ -74,28 +75,28 @@ fn a_new_job_is_asked_what_it_means_and_one_that_was_taken_keeps_its_reading() {
 }
 
 #[test]
-fn a_file_of_expressions_is_made_plain_and_its_author_is_told_what_it_may_not_mean() {
+fn an_expression_file_is_normalized_with_warnings() {
     let spec = JobSpec::parse(FILE).expect("a job");
     let text = "# page 1\u{c}2\u{a0}+\u{a0}2 == 4\n- 1 < 0\n- 2 < 0\n#DIV/0!\n# log(2)\nlog(2) < ln(2)\n";
-    let typed = spec.typed(vec![Contents::Text(text.to_owned())]).expect("nothing is ambiguous");
+    let typed = spec.normalize(vec![AttachmentData::Text(text.to_owned())]).expect("nothing is ambiguous");
     assert!(typed.file.expect("there is one").starts_with("# page 1\n2 + 2 == 4\n"));
     let [minus, logarithm, cell] = &typed.notes[..] else { panic!("{:?}", typed.notes) };
     assert!(minus.starts_with("sub/list.txt:3, and 1 more: the `- ` at its beginning is a minus"), "{minus}");
     assert!(logarithm.starts_with("sub/list.txt:7: `log(x)` is to base 10"), "{logarithm}");
     assert!(cell.starts_with("sub/list.txt:5: ") && cell.contains("spreadsheet"), "{cell}");
 
-    let columns = vec![Contents::Text("1 == 1\n  2 - 5\t-3\n".to_owned())];
-    let told = spec.typed(columns).expect_err("two columns").render("a/job.toml");
-    assert!(told.starts_with("a/sub/list.txt:2:8: a tab before `-3`"), "{told}");
+    let columns = vec![AttachmentData::Text("1 == 1\n  2 - 5\t-3\n".to_owned())];
+    let message = spec.normalize(columns).expect_err("two columns").render("a/job.toml");
+    assert!(message.starts_with("a/sub/list.txt:2:8: a tab before `-3`"), "{message}");
     let inline = JobSpec::parse(&checks("\"1 == 1\", \"log(10) == 1\"")).expect("a job");
-    let notes = inline.typed(Vec::new()).expect("nothing is ambiguous").notes;
+    let notes = inline.normalize(Vec::new()).expect("nothing is ambiguous").notes;
     assert!(matches!(&notes[..], [note] if note.starts_with("expression 2: `log(x)`")), "{notes:?}");
 }
 
 proptest! {
     #[test]
     fn a_number_in_groups_is_answered_with_the_number_that_is_read(number in 1_000_u64..=1_000_000_000) {
-        let grouped = wire::grouped::grouped(number);
+        let grouped = wire::thousands::with_commas(number);
         for separator in [" ", ",", "'", "."] {
             let written = grouped.replace(',', separator);
             let Err(told) = JobSpec::parse(&digits("\"pi\"", &written)) else { panic!("{written} is read") };

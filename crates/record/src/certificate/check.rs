@@ -9,16 +9,16 @@ use wire::{
     digest::Digest,
     domain::{Axis, FailureDomain},
     identity::{NodeId, Signature},
-    names::{JobId, TaskId},
+    ids::{JobId, TaskId},
     status::JobState,
 };
 
 use super::{
-    CertificateFault, Findings, Over, Preamble, Unaccepted,
-    findings::{AxisSpread, Cosigners, Trusted, WorkerFindings},
+    CertificateFault, Findings, JobEnding, Preamble, UnacceptedTask,
+    findings::{AxisSpread, Cosigners, TrustedKeys, WorkerFindings},
 };
 use crate::{
-    audit::{Hearing, error_log2},
+    audit::{AuditTally, error_log2},
     ledger::{Decided, Entry, Record, Submitted},
     rule::signers,
     verdict::Verdict,
@@ -31,7 +31,7 @@ const BUILD: &str = "build";
 
 /// A decided task.
 #[derive(Debug)]
-struct Voted {
+struct DecidedTask {
     accepted: Option<Digest>,
     /// Each voter's number and whether it agreed. Numbers replace keys to save memory, as there may be
     /// millions of tasks.
@@ -40,25 +40,25 @@ struct Voted {
 
 /// The state accumulated from the entries verified so far.
 #[derive(Debug)]
-pub(super) struct Checking {
+pub(super) struct EntryVerifier {
     job: JobId,
     pub(super) policy: Policy,
     plan: Plan,
     pub(super) trust: BTreeSet<NodeId>,
-    decided: BTreeMap<u64, Voted>,
+    decided: BTreeMap<u64, DecidedTask>,
     /// The task index and worker of each dissent or equivocation that has not been corrected yet.
-    wrong: BTreeSet<(u64, NodeId)>,
+    uncorrected: BTreeSet<(u64, NodeId)>,
     /// Numbers the workers in order of first appearance.
     numbers: BTreeMap<NodeId, u32>,
     /// A cache of verified bundle signatures, each of which may cover many ballots.
-    signed: BTreeSet<(NodeId, Digest, Signature)>,
+    verified_signatures: BTreeSet<(NodeId, Digest, Signature)>,
     workers: BTreeMap<NodeId, WorkerFindings>,
     spread: BTreeMap<&'static str, u32>,
     at_ms: u64,
     pub(super) findings: Findings,
 }
 
-impl Checking {
+impl EntryVerifier {
     /// Starts from the job's submission and the plan derived from its text.
     pub(super) fn new(
         Preamble { head, cosigned, .. }: &Preamble,
@@ -69,7 +69,7 @@ impl Checking {
         let Submitted { job, submitter, policy, .. } = submitted;
         let coordinator = head.head.coordinator;
         let trust: BTreeSet<NodeId> = trust.iter().copied().collect();
-        let trusted = Trusted {
+        let trusted = TrustedKeys {
             coordinator: trust.contains(&coordinator),
             workers: trust.iter().any(|key| *key != coordinator),
         };
@@ -116,9 +116,9 @@ impl Checking {
             plan,
             trust,
             decided: BTreeMap::new(),
-            wrong: BTreeSet::new(),
+            uncorrected: BTreeSet::new(),
             numbers: BTreeMap::new(),
-            signed: BTreeSet::new(),
+            verified_signatures: BTreeSet::new(),
             workers: BTreeMap::new(),
             spread: BTreeMap::new(),
             at_ms,
@@ -139,7 +139,7 @@ impl Checking {
     }
 
     /// Verifies the job's next entry.
-    pub(super) fn entry(&mut self, position: u64, entry: Entry) -> Result<(), CertificateFault> {
+    pub(super) fn check_entry(&mut self, position: u64, entry: Entry) -> Result<(), CertificateFault> {
         if entry.record.job() != Some(self.job) {
             return Err(CertificateFault::ForeignEntry { position, job: self.job });
         }
@@ -148,10 +148,12 @@ impl Checking {
         }
         self.at_ms = entry.at_ms;
         match entry.record {
-            Record::Decided(decided) => self.decided(&decided),
-            Record::Late(counted) => self.late(&counted),
-            Record::Corrected { index, worker, accepted, .. } => self.corrected(index, worker, accepted),
-            Record::Over { state, .. } => self.over(state),
+            Record::Decided(decided) => self.check_decided(&decided),
+            Record::Late(counted) => self.check_late(&counted),
+            Record::Corrected { index, worker, accepted, .. } => {
+                self.check_corrected(index, worker, accepted)
+            }
+            Record::Over { state, .. } => self.check_over(state),
             Record::Submitted(_) => Err(CertificateFault::Submission { position, first: false }),
             // These records concern a worker and only mention the job. No rule applies to them.
             Record::Quarantined(_) | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => Ok(()),
@@ -160,7 +162,7 @@ impl Checking {
         }
     }
 
-    fn decided(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
+    fn check_decided(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
         let (index, tasks) = (decided.index, self.plan.tasks());
         let task = self.plan.task(index).ok_or(CertificateFault::NoSuchTask { index, tasks })?;
         if decided.task != task.id() {
@@ -176,14 +178,14 @@ impl Checking {
             let (quorum, policy) = (decided.quorum, self.policy.quorum);
             return Err(CertificateFault::QuorumLowered { index, quorum, policy });
         }
-        self.ballots(decided)?;
-        self.equivocations(decided)?;
-        self.audits(decided)?;
+        self.check_ballots(decided)?;
+        self.check_equivocations(decided)?;
+        self.check_audits(decided)?;
         let digests: BTreeSet<Digest> = decided.ballots.iter().map(digest_of).collect();
-        let is_rejected = decided.audits.iter().any(|counted| !counted.ballot.ballot.is_for_its_outcome());
-        let is_seen =
+        let is_rejected = decided.audits.iter().any(|counted| !counted.ballot.ballot.supports_outcome());
+        let dispute_is_evident =
             digests.len() > 1 || is_rejected || decided.disputed && !decided.equivocations.is_empty();
-        if is_seen != decided.disputed {
+        if dispute_is_evident != decided.disputed {
             return Err(CertificateFault::Dispute { index, disputed: decided.disputed });
         }
         self.findings.disputed += u64::from(decided.disputed);
@@ -191,44 +193,44 @@ impl Checking {
             Verdict::Accepted(digest) => Some(*digest),
             Verdict::Undecided => {
                 self.findings.undecided += 1;
-                self.name_unaccepted(index, None);
+                self.list_unaccepted(index, None);
                 None
             }
             Verdict::Failed(reason) => {
                 self.findings.failed += 1;
-                self.name_unaccepted(index, Some(reason.clone()));
+                self.list_unaccepted(index, Some(reason.clone()));
                 None
             }
         };
         if let Some(accepted) = accepted {
-            self.accept(decided, accepted, &task)?;
+            self.check_accepted(decided, accepted, &task)?;
         }
         let mut voters = Vec::with_capacity(decided.ballots.len());
         for counted in &decided.ballots {
             let ballot = &counted.ballot.ballot;
-            self.note(ballot, accepted);
+            self.count_ballot(ballot, accepted);
             voters.push((self.number(ballot.worker), accepted == Some(ballot.digest)));
         }
-        self.decided.insert(index, Voted { accepted, voters: voters.into() });
+        self.decided.insert(index, DecidedTask { accepted, voters: voters.into() });
         Ok(())
     }
 
-    fn name_unaccepted(&mut self, index: u64, reason: Option<String>) {
+    fn list_unaccepted(&mut self, index: u64, reason: Option<String>) {
         if self.findings.unaccepted_first.len() < UNACCEPTED_NAMED_MAX {
-            self.findings.unaccepted_first.push(Unaccepted { index, reason });
+            self.findings.unaccepted_first.push(UnacceptedTask { index, reason });
         }
     }
 
     /// Checks that the counted ballots come from distinct workers and replicas, are about this task and are
     /// validly signed.
-    fn ballots(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
+    fn check_ballots(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
         let index = decided.index;
         let mut before: Option<NodeId> = None;
         let mut numbers = BTreeSet::new();
         for counted in &decided.ballots {
             let Ballot { worker, replica, audit, .. } = counted.ballot.ballot;
             if audit.is_some() {
-                return Err(CertificateFault::NoBallot { index, worker });
+                return Err(CertificateFault::AuditAsBallot { index, worker });
             }
             if before.is_some_and(|before| before >= worker) {
                 return Err(CertificateFault::WorkerTwice { index, worker });
@@ -237,14 +239,14 @@ impl Checking {
             if !numbers.insert(replica.number) {
                 return Err(CertificateFault::ReplicaTwice { index, number: replica.number });
             }
-            self.authentic(&counted.ballot, index, decided.task)?;
+            self.check_authentic(&counted.ballot, index, decided.task)?;
         }
         self.findings.ballots += decided.ballots.len() as u64;
         Ok(())
     }
 
     /// Checks that a ballot is about this task and was signed by the worker that it names.
-    pub(super) fn authentic(
+    pub(super) fn check_authentic(
         &mut self,
         signed: &SignedBallot,
         index: u64,
@@ -261,47 +263,52 @@ impl Checking {
             return if worker.has_signed(&digest, &signed.signature) { Ok(()) } else { Err(forged) };
         }
         let signature = (worker, digest, signed.signature);
-        if !self.signed.contains(&signature) {
+        if !self.verified_signatures.contains(&signature) {
             if !worker.has_signed(&digest, &signed.signature) {
                 return Err(forged);
             }
-            self.signed.insert(signature);
+            self.verified_signatures.insert(signature);
         }
         Ok(())
     }
 
     /// Checks that each accused worker signed two different digests for one replica, and that none of its
     /// ballots was counted.
-    fn equivocations(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
+    fn check_equivocations(&mut self, decided: &Decided) -> Result<(), CertificateFault> {
         let index = decided.index;
         let mut accused = BTreeSet::new();
         for [first, second] in &decided.equivocations {
             let worker = first.ballot.worker;
-            self.authentic(first, index, decided.task)?;
-            self.authentic(second, index, decided.task)?;
-            let is_one = second.ballot.worker == worker
+            self.check_authentic(first, index, decided.task)?;
+            self.check_authentic(second, index, decided.task)?;
+            let is_equivocation = second.ballot.worker == worker
                 && first.ballot.replica == second.ballot.replica
                 && first.ballot.digest != second.ballot.digest;
             let counts = decided.ballots.iter().any(|counted| counted.ballot.ballot.worker == worker);
-            if !is_one || counts || !accused.insert(worker) {
+            if !is_equivocation || counts || !accused.insert(worker) {
                 return Err(CertificateFault::NoEquivocation { index, worker });
             }
             self.worker(&first.ballot).equivocated += 1;
-            self.wrong.insert((index, worker));
+            self.uncorrected.insert((index, worker));
         }
         Ok(())
     }
 
     /// Checks an accepted verdict against the rule of the vote. If worker keys are trusted, the trusted
     /// workers alone must reach the quorum.
-    fn accept(&mut self, decided: &Decided, accepted: Digest, task: &Task) -> Result<(), CertificateFault> {
+    fn check_accepted(
+        &mut self,
+        decided: &Decided,
+        accepted: Digest,
+        task: &Task,
+    ) -> Result<(), CertificateFault> {
         let (index, quorum) = (decided.index, decided.quorum);
         let unproven = |shortfall| CertificateFault::Unproven { index, shortfall };
         let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = || decided.audits.iter().map(|counted| &counted.ballot.ballot);
-        let today = task.ways();
+        let today = task.capabilities();
         self.findings.fewer_ways += u64::from(decided.ways.is_some_and(|then| then.are_fewer_than(today)));
-        let bar = decided.bar(&self.policy, today);
+        let bar = decided.acceptance_rule(&self.policy, today);
         let winners = bar.winners(&accepted, ballots(), audits(), 0).map_err(unproven)?;
         if self.findings.trusted.workers {
             let mut trusted = winners.clone();
@@ -309,29 +316,30 @@ impl Checking {
             if signers(&trusted) < quorum {
                 return Err(CertificateFault::Untrusted { index, trusted: signers(&trusted), quorum });
             }
-            bar.differ(&trusted.into_iter()).map_err(unproven)?;
+            bar.check_diversity(&trusted.into_iter()).map_err(unproven)?;
         }
         if let Some(rule) = bar.audit {
-            let passed = Hearing::new(rule, ballots(), audits()).passes(&accepted);
+            let passed = AuditTally::new(rule, ballots(), audits()).passes(&accepted);
             self.findings.audits_min = Some(least(self.findings.audits_min, passed));
         } else {
             self.findings.alone += u64::from(decided.ballots.len() == 1);
         }
-        self.note_accepted(task, &winners, quorum);
+        self.count_accepted(task, &winners, quorum);
         Ok(())
     }
 
     /// Updates the findings' minimums over all accepted tasks.
-    fn note_accepted(&mut self, task: &Task, winners: &[&Ballot], quorum: u32) {
+    fn count_accepted(&mut self, task: &Task, winners: &[&Ballot], quorum: u32) {
         self.findings.accepted += 1;
         if let (Some(_), Some(decimals)) = (self.findings.audits_min, task.decimals()) {
             self.findings.audit_error_log2 = Some(error_log2(decimals));
         }
         self.findings.quorum_min = Some(least(self.findings.quorum_min, quorum));
         self.findings.wrong_together_min = Some(least(self.findings.wrong_together_min, signers(winners)));
-        let axes =
-            Axis::ALL.iter().map(|axis| (axis.name(), values(winners, |domain| axis.value_in(domain))));
-        let build = (BUILD, values(winners, |domain| domain.build.to_string()));
+        let axes = Axis::ALL
+            .iter()
+            .map(|axis| (axis.name(), distinct_values(winners, |domain| axis.value_in(domain))));
+        let build = (BUILD, distinct_values(winners, |domain| domain.build.to_string()));
         for (axis, shown) in axes.chain([build]) {
             let fewest = self.spread.entry(axis).or_insert(shown);
             *fewest = shown.min(*fewest);
@@ -340,7 +348,7 @@ impl Checking {
 
     /// Checks a ballot that arrived after the verdict. If its worker was already counted, the ballot must be
     /// an equivocation.
-    fn late(&mut self, counted: &CountedBallot) -> Result<(), CertificateFault> {
+    fn check_late(&mut self, counted: &CountedBallot) -> Result<(), CertificateFault> {
         let ballot = &counted.ballot.ballot;
         let (worker, index) = (ballot.worker, ballot.replica.index);
         let tasks = self.plan.tasks();
@@ -349,14 +357,14 @@ impl Checking {
         let voted = self.decided.get(&index).ok_or(CertificateFault::NotLate { index, worker })?;
         let accepted = voted.accepted;
         let first = voted.voters.iter().find(|(voter, _)| *voter == number).map(|(_, agreed)| *agreed);
-        self.authentic(&counted.ballot, index, task.id())?;
+        self.check_authentic(&counted.ballot, index, task.id())?;
         self.findings.ballots += 1;
         if ballot.audit.is_some() {
-            self.note_audit(ballot);
+            self.count_audit(ballot);
             return Ok(());
         }
         match (first, accepted == Some(ballot.digest)) {
-            (None, _) => self.note(ballot, accepted),
+            (None, _) => self.count_ballot(ballot, accepted),
             (Some(true), true) => return Err(CertificateFault::NoEquivocation { index, worker }),
             (Some(true), false) | (Some(false), true) => self.worker(ballot).equivocated += 1,
             // Both ballots dissent. The first digest is not retained, so an equivocation cannot be
@@ -372,10 +380,10 @@ impl Checking {
     }
 
     /// Adds a ballot to its worker's counts.
-    fn note(&mut self, ballot: &Ballot, accepted: Option<Digest>) {
+    fn count_ballot(&mut self, ballot: &Ballot, accepted: Option<Digest>) {
         let dissents = accepted.is_some_and(|accepted| accepted != ballot.digest);
         if dissents {
-            self.wrong.insert((ballot.replica.index, ballot.worker));
+            self.uncorrected.insert((ballot.replica.index, ballot.worker));
         }
         let worker = self.worker(ballot);
         match accepted {
@@ -404,9 +412,14 @@ impl Checking {
         worker
     }
 
-    fn corrected(&mut self, index: u64, worker: NodeId, accepted: Digest) -> Result<(), CertificateFault> {
+    fn check_corrected(
+        &mut self,
+        index: u64,
+        worker: NodeId,
+        accepted: Digest,
+    ) -> Result<(), CertificateFault> {
         // Removing the dissent prevents a correction from counting twice.
-        let was_wrong = self.accepted(index) == Some(accepted) && self.wrong.remove(&(index, worker));
+        let was_wrong = self.accepted(index) == Some(accepted) && self.uncorrected.remove(&(index, worker));
         match self.workers.get_mut(&worker).filter(|_| was_wrong) {
             Some(found) => found.corrected += 1,
             None => return Err(CertificateFault::NoDissent { index, worker }),
@@ -415,19 +428,19 @@ impl Checking {
         Ok(())
     }
 
-    fn over(&mut self, state: JobState) -> Result<(), CertificateFault> {
+    fn check_over(&mut self, state: JobState) -> Result<(), CertificateFault> {
         let all_accepted = self.findings.accepted == self.plan.tasks();
-        let is_true = match state {
+        let matches_entries = match state {
             JobState::Reconciled => all_accepted,
             // A job is also incomplete if the outcome of an accepted task was lost with its workers.
             JobState::Incomplete => self.decided.len() as u64 == self.plan.tasks(),
             JobState::Abandoned => true,
             JobState::Running | JobState::Correcting => false,
         };
-        if !is_true || self.findings.over.is_some() {
+        if !matches_entries || self.findings.over.is_some() {
             return Err(CertificateFault::State { state });
         }
-        self.findings.over = Some(Over { state, at_ms: self.at_ms });
+        self.findings.over = Some(JobEnding { state, at_ms: self.at_ms });
         Ok(())
     }
 
@@ -452,7 +465,7 @@ fn least(before: Option<u32>, now: u32) -> u32 {
 }
 
 /// Counts the distinct values among the ballots' failure domains.
-fn values(ballots: &[&Ballot], value: impl Fn(&FailureDomain) -> String) -> u32 {
+fn distinct_values(ballots: &[&Ballot], value: impl Fn(&FailureDomain) -> String) -> u32 {
     let values: BTreeSet<String> = ballots.iter().map(|ballot| value(&ballot.domain)).collect();
     u32::try_from(values.len()).unwrap_or(u32::MAX)
 }

@@ -8,12 +8,12 @@ use wire::identity::{NodeId, Signature};
 
 use super::{
     CERTIFICATE_MAGIC, PREAMBLE_BYTES_MAX,
-    hashed::{BuildError, Hashed},
+    hashing_writer::{BuildError, HashingWriter},
 };
 
 /// The size of the header before the preamble: magic, version and preamble length. The expression file is
 /// inserted after the preamble.
-pub const ABRIDGED_LEAD_BYTES: u64 = 16;
+pub const ABRIDGED_HEADER_BYTES: u64 = 16;
 /// The size of the final signature. The outcomes are inserted before it.
 pub const SIGNATURE_BYTES: u64 = 64;
 
@@ -27,11 +27,11 @@ pub enum CompletionError {
     Unsigned,
 }
 
-/// Reads the preamble's length from the first [`ABRIDGED_LEAD_BYTES`] of a certificate. Returns `None` if the
+/// Reads the preamble's length from the first [`ABRIDGED_HEADER_BYTES`] of a certificate. Returns `None` if the
 /// header is invalid.
 #[must_use]
-pub fn preamble_bytes(lead: &[u8]) -> Option<u64> {
-    let (before, length) = lead.split_last_chunk::<4>()?;
+pub fn preamble_bytes(header: &[u8]) -> Option<u64> {
+    let (before, length) = header.split_last_chunk::<4>()?;
     let length = u64::from(u32::from_be_bytes(*length));
     (before.starts_with(&CERTIFICATE_MAGIC) && length <= PREAMBLE_BYTES_MAX).then_some(length)
 }
@@ -39,13 +39,13 @@ pub fn preamble_bytes(lead: &[u8]) -> Option<u64> {
 /// Merges an abridged certificate with the omitted parts.
 #[derive(Debug)]
 pub struct Completion<W> {
-    out: Hashed<W>,
+    out: HashingWriter<W>,
 }
 
 impl<W: Write> Completion<W> {
     #[must_use]
     pub fn begin(out: W) -> Self {
-        Self { out: Hashed::new(out, false) }
+        Self { out: HashingWriter::new(out, false) }
     }
 
     /// Appends bytes of the abridged certificate or of the expression file.
@@ -75,7 +75,7 @@ impl<W: Write> Completion<W> {
     /// [`CompletionError::Unsigned`] if the signature does not match. The output is then not a valid
     /// certificate.
     pub fn finish(mut self, coordinator: NodeId, signature: Signature) -> Result<W, CompletionError> {
-        self.out.count_absent().map_err(BuildError::from)?;
+        self.out.flush_absent().map_err(BuildError::from)?;
         if !coordinator.has_signed(&self.out.digest(), &signature) {
             return Err(CompletionError::Unsigned);
         }

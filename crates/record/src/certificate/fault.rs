@@ -4,7 +4,7 @@
 use std::io;
 
 use job::JobFileErrors;
-use wire::{codec::DecodeError, digest::Digest, identity::NodeId, names::JobId, status::JobState};
+use wire::{codec::DecodeError, digest::Digest, identity::NodeId, ids::JobId, status::JobState};
 
 use super::CERTIFICATE_VERSION;
 use crate::rule::Shortfall;
@@ -20,80 +20,48 @@ pub enum CertificateFault {
     #[error(
         "the certificate has version {found} and this program knows versions up to {CERTIFICATE_VERSION}; use a newer program"
     )]
-    Version {
-        found: u32,
-    },
+    Version { found: u32 },
     #[error("the certificate ends inside {part}: it is cut short")]
-    CutShort {
-        part: &'static str,
-    },
+    CutShort { part: &'static str },
     #[error("{part} declares {bytes} bytes; the limit is {limit_bytes}")]
-    PartTooLong {
-        part: &'static str,
-        bytes: u64,
-        limit_bytes: u64,
-    },
+    PartTooLong { part: &'static str, bytes: u64, limit_bytes: u64 },
     /// A part cannot be decoded.
     #[error("{part}: {source}")]
-    Part {
-        part: &'static str,
-        source: DecodeError,
-    },
+    Part { part: &'static str, source: DecodeError },
     #[error("bytes trail the certificate's signature")]
     Trailing,
     /// The signature at the end of the file is invalid.
     #[error(
         "coordinator {coordinator} has not signed this certificate: it was changed, or made by somebody else"
     )]
-    Signature {
-        coordinator: NodeId,
-    },
+    Signature { coordinator: NodeId },
     #[error("coordinator {coordinator} has not signed the head of the ledger")]
-    HeadSignature {
-        coordinator: NodeId,
-    },
+    HeadSignature { coordinator: NodeId },
     /// The cosignatures are missing, invalid, duplicated or from a non-member, or do not match the format
     /// version.
     #[error("the coordinators' signatures on the head of the ledger are missing or invalid")]
     Cosignatures,
     #[error("the ledger of {size} entries that the head names does not hold these entries")]
-    NotInLedger {
-        size: u64,
-    },
+    NotInLedger { size: u64 },
     #[error(
         "the entry at position {position} does not come after the one before, or is beyond the ledger's {size} entries"
     )]
-    Position {
-        position: u64,
-        size: u64,
-    },
+    Position { position: u64, size: u64 },
     /// The inclusion proof has too many or too few digests before an entry.
     #[error("before entry {position} of the ledger {given} digests are given and {needed} are needed")]
-    Digests {
-        position: u64,
-        given: usize,
-        needed: usize,
-    },
+    Digests { position: u64, given: usize, needed: usize },
     /// An entry belongs to another job or to no job.
     #[error("the entry at position {position} does not belong to job {job}")]
-    ForeignEntry {
-        position: u64,
-        job: JobId,
-    },
+    ForeignEntry { position: u64, job: JobId },
     /// The first entry is not the submission, or a later entry is one.
     #[error("the entry at position {position} must{} be the job's submission", if *first { "" } else { " not" })]
-    Submission {
-        position: u64,
-        first: bool,
-    },
+    Submission { position: u64, first: bool },
     #[error("the entry at position {position} is earlier than the one before")]
     Time { position: u64 },
     #[error("the certificate holds no entry of the ledger")]
     Empty,
     #[error("the job id {job} does not match the job's text, expression file and nonce")]
-    JobId {
-        job: JobId,
-    },
+    JobId { job: JobId },
     /// The expression file is missing, unexpected or different.
     #[error(
         "the expression file is not the one that was submitted: the submission names {named}, the certificate holds {held}"
@@ -120,49 +88,33 @@ pub enum CertificateFault {
     #[error("task {index} is decided after the job was over")]
     DecidedAfterTheEnd { index: u64 },
     #[error("task {index} was decided with a quorum of {quorum}, but the policy asks for {policy}")]
-    QuorumLowered {
-        index: u64,
-        quorum: u32,
-        policy: u32,
-    },
+    QuorumLowered { index: u64, quorum: u32, policy: u32 },
     #[error("task {index}: worker {} is counted twice, or the ballots are not sorted by key", worker.short())]
     WorkerTwice { index: u64, worker: NodeId },
     #[error("task {index}: replica {number} has two counted ballots")]
-    ReplicaTwice {
-        index: u64,
-        number: u32,
-    },
+    ReplicaTwice { index: u64, number: u32 },
     #[error("task {index}: the ballot of worker {} is about another job or task", worker.short())]
     ForeignBallot { index: u64, worker: NodeId },
     /// An audit is listed among the ballots.
     #[error("task {index}: the ballot of worker {} is an audit but was counted as a computation", worker.short())]
-    NoBallot { index: u64, worker: NodeId },
+    AuditAsBallot { index: u64, worker: NodeId },
     /// An item among the audits is not an audit, tests no counted outcome, has an invalid digest or is a
     /// duplicate.
     #[error("task {index}: the audit by worker {} is not a valid audit of a counted outcome, or is a duplicate", worker.short())]
-    NoAudit { index: u64, worker: NodeId },
+    InvalidAudit { index: u64, worker: NodeId },
     #[error("task {index}: the ballot of worker {} does not carry its signature", worker.short())]
     Forged { index: u64, worker: NodeId },
     /// The accepted digest does not meet the rule of the vote.
     #[error("task {index}: {shortfall}")]
-    Unproven {
-        index: u64,
-        shortfall: Shortfall,
-    },
+    Unproven { index: u64, shortfall: Shortfall },
     #[error(
         "task {index} is recorded as {}, but its ballots show otherwise: one was left out or added",
         if *disputed { "disputed" } else { "undisputed" }
     )]
-    Dispute {
-        index: u64,
-        disputed: bool,
-    },
+    Dispute { index: u64, disputed: bool },
     /// Two ballots are presented as an equivocation, but they do not prove one or their worker was counted.
     #[error("task {index}: the two ballots of worker {} do not prove an equivocation", worker.short())]
-    NoEquivocation {
-        index: u64,
-        worker: NodeId,
-    },
+    NoEquivocation { index: u64, worker: NodeId },
     #[error("task {index}: the ballot of worker {} is recorded as late, but no verdict precedes it", worker.short())]
     NotLate { index: u64, worker: NodeId },
     /// The corrected worker did not dissent, or the correction names a digest that was not accepted.
@@ -170,34 +122,20 @@ pub enum CertificateFault {
     NoDissent { index: u64, worker: NodeId },
     /// The job's final state contradicts its verdicts, or is recorded twice.
     #[error("the ledger says that the job ended `{}`, but its entries contradict that", state_name(*state))]
-    State {
-        state: JobState,
-    },
+    State { state: JobState },
     /// A run of tasks without outcomes is empty or extends beyond the job's last task.
     #[error(
         "{count} tasks from task {index} on are marked as having no outcome, but the job has {left} left"
     )]
-    Absent {
-        index: u64,
-        count: u64,
-        left: u64,
-    },
+    Absent { index: u64, count: u64, left: u64 },
     #[error("task {index} has an outcome in the certificate, but none was accepted")]
     UnacceptedOutcome { index: u64 },
     #[error("the outcome of task {index} has the digest {found}, but {accepted} was accepted")]
-    OutcomeDiffers {
-        index: u64,
-        found: Digest,
-        accepted: Digest,
-    },
+    OutcomeDiffers { index: u64, found: Digest, accepted: Digest },
     #[error(
         "task {index}: {trusted} of the workers that agree are among the keys that you trust, and the quorum is {quorum}"
     )]
-    Untrusted {
-        index: u64,
-        trusted: u32,
-        quorum: u32,
-    },
+    Untrusted { index: u64, trusted: u32, quorum: u32 },
 }
 
 /// Returns the name used in reports and on the wire.

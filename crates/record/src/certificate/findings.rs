@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use job::policy::Policy;
 use serde::Serialize;
-use wire::{identity::NodeId, merkle::TreeRoot, names::JobId, status::JobState};
+use wire::{identity::NodeId, ids::JobId, merkle::TreeRoot, status::JobState};
 
 /// The facts that a valid certificate establishes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -25,7 +25,7 @@ pub struct Findings {
     /// The time of submission, on the same clock.
     pub submitted_ms: u64,
     /// `None` if the job had not finished.
-    pub over: Option<Over>,
+    pub over: Option<JobEnding>,
     pub policy: Policy,
     pub tasks: u64,
     /// The number of tasks with an accepted digest.
@@ -37,7 +37,7 @@ pub struct Findings {
     /// The number of tasks without a verdict.
     pub open: u64,
     /// The first few tasks that ended undecided or failed.
-    pub unaccepted_first: Vec<Unaccepted>,
+    pub unaccepted_first: Vec<UnacceptedTask>,
     /// The number of tasks that were disputed at any time.
     pub disputed: u64,
     /// The number of counted and late ballots. All their signatures were verified.
@@ -71,7 +71,7 @@ pub struct Findings {
     /// The number of accepted tasks whose outcome is not in the certificate. This includes the single task of
     /// a digits job, whose outcome is the value itself.
     pub outcomes_elsewhere: u64,
-    pub trusted: Trusted,
+    pub trusted: TrustedKeys,
 }
 
 /// The coordinators that share a ledger and cosigned its head.
@@ -88,7 +88,7 @@ pub struct Cosigners {
 
 /// How and when a job ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct Over {
+pub struct JobEnding {
     pub state: JobState,
     /// Milliseconds since the Unix epoch on the coordinator's clock.
     pub at_ms: u64,
@@ -96,7 +96,7 @@ pub struct Over {
 
 /// A task that was not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Unaccepted {
+pub struct UnacceptedTask {
     pub index: u64,
     /// The recorded reason for a failed task, or `None` for an undecided one.
     pub reason: Option<String>,
@@ -135,7 +135,7 @@ pub struct WorkerFindings {
 
 /// Which keys the caller supplied as trusted. All other keys come from the certificate alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct Trusted {
+pub struct TrustedKeys {
     pub coordinator: bool,
     /// Whether worker keys were supplied. If so, on every accepted task the trusted workers alone reach the
     /// quorum and the diversity that the policy requires.

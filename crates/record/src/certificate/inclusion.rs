@@ -14,7 +14,7 @@ use wire::{
 
 /// The state of a left-to-right pass over a tree's leaves.
 #[derive(Debug)]
-pub(super) struct Walk {
+pub(super) struct Multiproof {
     tree: TreeRoot,
     /// The number of leaves covered so far.
     done: u64,
@@ -23,7 +23,7 @@ pub(super) struct Walk {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stray {
+pub(super) enum MultiproofError {
     /// An entry does not follow the previous one, or lies beyond the end of the tree.
     Position,
     /// The number of digests between two entries is wrong.
@@ -32,7 +32,7 @@ pub(super) enum Stray {
     Root,
 }
 
-impl Walk {
+impl Multiproof {
     pub(super) fn new(tree: TreeRoot) -> Self {
         Self { tree, done: 0, peaks: Vec::new() }
     }
@@ -43,14 +43,14 @@ impl Walk {
     }
 
     /// Sets the final tree of a pass that was started with `growing`.
-    pub(super) fn under(self, tree: TreeRoot) -> Result<Self, Stray> {
-        if self.done > tree.size { Err(Stray::Position) } else { Ok(Self { tree, ..self }) }
+    pub(super) fn with_tree(self, tree: TreeRoot) -> Result<Self, MultiproofError> {
+        if self.done > tree.size { Err(MultiproofError::Position) } else { Ok(Self { tree, ..self }) }
     }
 
     /// Returns the leaf ranges of the subtrees between the previous entry and the one at `position`.
-    pub(super) fn before(&self, position: u64) -> Result<Vec<Range<u64>>, Stray> {
+    pub(super) fn before(&self, position: u64) -> Result<Vec<Range<u64>>, MultiproofError> {
         if position < self.done || position >= self.tree.size || self.tree.size > LEAVES_MAX {
-            return Err(Stray::Position);
+            return Err(MultiproofError::Position);
         }
         Ok(self.subtrees(position))
     }
@@ -61,7 +61,12 @@ impl Walk {
     }
 
     /// Consumes the digests before an entry, and then the entry.
-    pub(super) fn entry(&mut self, between: &[Digest], position: u64, leaf: &[u8]) -> Result<(), Stray> {
+    pub(super) fn entry(
+        &mut self,
+        between: &[Digest],
+        position: u64,
+        leaf: &[u8],
+    ) -> Result<(), MultiproofError> {
         let subtrees = self.before(position)?;
         self.skip(between, subtrees)?;
         self.push(1, leaf_digest(leaf));
@@ -69,18 +74,18 @@ impl Walk {
     }
 
     /// Consumes the remaining digests and checks the root.
-    pub(super) fn finish(&mut self, rest: &[Digest]) -> Result<(), Stray> {
+    pub(super) fn finish(&mut self, rest: &[Digest]) -> Result<(), MultiproofError> {
         self.skip(rest, self.rest())?;
         let mut peaks = self.peaks.iter().rev().map(|(_, digest)| *digest);
-        let last = peaks.next().ok_or(Stray::Root)?;
+        let last = peaks.next().ok_or(MultiproofError::Root)?;
         let root = peaks.fold(last, |right, left| node_digest(&left, &right));
-        if root == self.tree.root { Ok(()) } else { Err(Stray::Root) }
+        if root == self.tree.root { Ok(()) } else { Err(MultiproofError::Root) }
     }
 
     /// Consumes one digest for each subtree.
-    fn skip(&mut self, digests: &[Digest], subtrees: Vec<Range<u64>>) -> Result<(), Stray> {
+    fn skip(&mut self, digests: &[Digest], subtrees: Vec<Range<u64>>) -> Result<(), MultiproofError> {
         if subtrees.len() != digests.len() {
-            return Err(Stray::Digests { given: digests.len(), needed: subtrees.len() });
+            return Err(MultiproofError::Digests { given: digests.len(), needed: subtrees.len() });
         }
         for (leaves, digest) in subtrees.into_iter().zip(digests) {
             self.push(leaves.end - leaves.start, *digest);
@@ -127,9 +132,9 @@ mod tests {
     use wire::merkle::{Frontier, MerkleError, NodeStore, subtree_root};
 
     #[derive(Default)]
-    struct Nodes(RefCell<BTreeMap<u64, Digest>>);
+    struct TestTreeNodes(RefCell<BTreeMap<u64, Digest>>);
 
-    impl NodeStore for Nodes {
+    impl NodeStore for TestTreeNodes {
         type Error = MerkleError;
 
         fn node(&self, number: u64) -> Result<Digest, MerkleError> {
@@ -137,7 +142,7 @@ mod tests {
         }
     }
 
-    impl Nodes {
+    impl TestTreeNodes {
         fn roots(&self, subtrees: Vec<Range<u64>>) -> Vec<Digest> {
             let root = |leaves| subtree_root(leaves, self).expect("within the tree");
             subtrees.into_iter().map(root).collect()
@@ -148,8 +153,8 @@ mod tests {
         number.to_be_bytes().to_vec()
     }
 
-    fn tree(size: u64) -> (Nodes, TreeRoot) {
-        let (nodes, mut frontier) = (Nodes::default(), Frontier::default());
+    fn tree(size: u64) -> (TestTreeNodes, TreeRoot) {
+        let (nodes, mut frontier) = (TestTreeNodes::default(), Frontier::default());
         for number in 0..size {
             let write = |number, digest| {
                 nodes.0.borrow_mut().insert(number, digest);
@@ -188,7 +193,7 @@ mod tests {
             let entries: Vec<u64> = picks.into_iter().map(|pick| pick % size).collect();
             let entries: Vec<u64> = std::collections::BTreeSet::from_iter(entries).into_iter().collect();
             let (nodes, root) = tree(size);
-            let mut walk = Walk::new(root);
+            let mut walk = Multiproof::new(root);
             let mut all = Vec::new();
             for position in &entries {
                 let between = nodes.roots(walk.before(*position).expect("within the tree"));
@@ -207,23 +212,23 @@ mod tests {
     #[test]
     fn neighbours_need_no_more_digests_than_one_leaf() {
         let (nodes, root) = tree(1000);
-        let mut walk = Walk::new(root);
+        let mut proof = Multiproof::new(root);
         let mut digests = 0;
         for position in 300..700 {
-            let between = nodes.roots(walk.before(position).expect("within the tree"));
-            walk.entry(&between, position, &leaf(position)).expect("a valid entry");
+            let between = nodes.roots(proof.before(position).expect("within the tree"));
+            proof.entry(&between, position, &leaf(position)).expect("a valid entry");
             digests += between.len();
         }
-        assert!(digests + walk.rest().len() <= 2 * 10);
+        assert!(digests + proof.rest().len() <= 2 * 10);
     }
 
     #[test]
     fn an_entry_of_another_tree_or_out_of_order_is_refused() {
         let (nodes, root) = tree(10);
-        let mut walk = Walk::new(root);
-        assert_eq!(walk.before(10), Err(Stray::Position));
-        let between = nodes.roots(walk.before(5).expect("within the tree"));
-        walk.entry(&between, 5, &leaf(5)).expect("a valid entry");
-        assert_eq!(walk.before(5), Err(Stray::Position));
+        let mut proof = Multiproof::new(root);
+        assert_eq!(proof.before(10), Err(MultiproofError::Position));
+        let between = nodes.roots(proof.before(5).expect("within the tree"));
+        proof.entry(&between, 5, &leaf(5)).expect("a valid entry");
+        assert_eq!(proof.before(5), Err(MultiproofError::Position));
     }
 }

@@ -6,7 +6,7 @@
 //! which is stored next to the certificate. The file ends with the coordinator's signature over all preceding
 //! bytes. `docs/certificate.md` specifies the format and every check.
 //!
-//! A job may have a million tasks, so certificates are written ([`Builder`]) and verified ([`Examination`])
+//! A job may have a million tasks, so certificates are written ([`CertificateBuilder`]) and verified ([`CertificateReader`])
 //! as streams. A declared length allocates no memory before its bytes have been read.
 
 mod audits;
@@ -14,7 +14,7 @@ mod check;
 mod complete;
 mod fault;
 mod findings;
-mod hashed;
+mod hashing_writer;
 mod inclusion;
 mod read;
 mod value;
@@ -23,13 +23,13 @@ mod write;
 use serde::{Deserialize, Serialize};
 use wire::{cosigned::Cosigned, digest::Digest, head::SignedHead};
 
-pub use complete::{ABRIDGED_LEAD_BYTES, Completion, CompletionError, SIGNATURE_BYTES, preamble_bytes};
+pub use complete::{ABRIDGED_HEADER_BYTES, Completion, CompletionError, SIGNATURE_BYTES, preamble_bytes};
 pub use fault::CertificateFault;
-pub use findings::{AxisSpread, Cosigners, Findings, Over, Trusted, Unaccepted, WorkerFindings};
-pub use hashed::BuildError;
-pub use read::{Examination, heading, take_entries, verify};
+pub use findings::{AxisSpread, Cosigners, Findings, JobEnding, TrustedKeys, UnacceptedTask, WorkerFindings};
+pub use hashing_writer::BuildError;
+pub use read::{CertificateReader, read_head, take_entries, verify};
 pub use value::DigitsHasher;
-pub use write::{Beginning, Builder};
+pub use write::{CertificateBuilder, EntrySpool};
 
 /// The first bytes of every certificate.
 pub const CERTIFICATE_MAGIC: [u8; 8] = *b"QUORCERT";
@@ -37,7 +37,7 @@ pub const CERTIFICATE_MAGIC: [u8; 8] = *b"QUORCERT";
 pub const CERTIFICATE_VERSION: u32 = 2;
 /// The version of certificates without cosignatures, used if the coordinator is alone or no member could
 /// cosign.
-const VERSION_OF_ONE: u32 = 1;
+const VERSION_WITHOUT_COSIGNATURES: u32 = 1;
 /// The default file name in a job's result directory.
 pub const CERTIFICATE_FILE: &str = "certificate.quorate";
 
@@ -49,14 +49,14 @@ const PROOF_BYTES_MAX: u64 = 4096;
 
 /// The signed head of the ledger, with its cosignatures.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Heading {
+pub struct CertificateHead {
     /// Signed with the ledger's key, which all coordinators of a group share.
     pub head: SignedHead,
     /// The members' individual signatures. `None` for a single coordinator.
     pub cosigned: Option<Cosigned>,
 }
 
-impl From<SignedHead> for Heading {
+impl From<SignedHead> for CertificateHead {
     fn from(head: SignedHead) -> Self {
         Self { head, cosigned: None }
     }
@@ -77,7 +77,7 @@ struct Preamble {
 
 /// An entry with its share of the inclusion proof.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct ProvenEntry {
+struct EntryPart {
     /// The zero-based position in the ledger.
     position: u64,
     /// The digests of the maximal subtrees between the previous entry and this one, from left to right.

@@ -12,20 +12,20 @@ use wire::{
 };
 
 use super::{
-    CERTIFICATE_MAGIC, CERTIFICATE_VERSION, CertificateFault, Findings, Heading, NO_OUTCOME,
-    PREAMBLE_BYTES_MAX, PROOF_BYTES_MAX, Preamble, ProvenEntry, VERSION_OF_ONE,
-    check::Checking,
-    inclusion::{Stray, Walk},
+    CERTIFICATE_MAGIC, CERTIFICATE_VERSION, CertificateFault, CertificateHead, EntryPart, Findings,
+    NO_OUTCOME, PREAMBLE_BYTES_MAX, PROOF_BYTES_MAX, Preamble, VERSION_WITHOUT_COSIGNATURES,
+    check::EntryVerifier,
+    inclusion::{Multiproof, MultiproofError},
 };
 use crate::ledger::{Entry, Record, Submitted};
 
 /// A certificate that has been verified up to its outcomes, which are read next.
 #[derive(Debug)]
-pub struct Examination<R> {
-    input: Input<R>,
+pub struct CertificateReader<R> {
+    input: HashingReader<R>,
     coordinator: NodeId,
     spec: JobSpec,
-    checking: Checking,
+    verifier: EntryVerifier,
     next_outcome: u64,
     /// The number of tasks left in the current run without outcomes.
     absent: u64,
@@ -37,16 +37,16 @@ pub struct Examination<R> {
 /// # Errors
 /// [`CertificateFault`] names the check that failed.
 pub fn verify<R: Read>(input: R, trust: &[NodeId]) -> Result<Findings, CertificateFault> {
-    Examination::open(input, trust)?.finish()
+    CertificateReader::open(input, trust)?.finish()
 }
 
 /// Reads a certificate's ledger head and verifies its signatures. The rest of the certificate is not checked.
 ///
 /// # Errors
 /// [`CertificateFault`] names the check that failed.
-pub fn heading<R: Read>(input: R) -> Result<Heading, CertificateFault> {
-    let Preamble { head, cosigned, .. } = Input::new(input).preamble()?;
-    Ok(Heading { head, cosigned })
+pub fn read_head<R: Read>(input: R) -> Result<CertificateHead, CertificateFault> {
+    let Preamble { head, cosigned, .. } = HashingReader::new(input).preamble()?;
+    Ok(CertificateHead { head, cosigned })
 }
 
 /// Removes and decodes the complete entries at the front of `parts`, which is a section of a certificate's
@@ -64,7 +64,7 @@ pub fn take_entries(parts: &mut Vec<u8>) -> Result<Vec<Entry>, CertificateFault>
         }
         let Some((bytes, after)) = after.split_at_checked(length as usize) else { break };
         let entry = codec::decode(part, bytes, bytes.len())
-            .and_then(|ProvenEntry { entry, .. }| codec::decode(part, &entry, entry.len()));
+            .and_then(|EntryPart { entry, .. }| codec::decode(part, &entry, entry.len()));
         entries.push(entry.map_err(|source| CertificateFault::Part { part, source })?);
         rest = after;
     }
@@ -72,22 +72,22 @@ pub fn take_entries(parts: &mut Vec<u8>) -> Result<Vec<Entry>, CertificateFault>
     Ok(entries)
 }
 
-impl<R: Read> Examination<R> {
-    /// Reads and verifies a certificate up to its outcomes. Nothing is proven until [`Examination::finish`]
+impl<R: Read> CertificateReader<R> {
+    /// Reads and verifies a certificate up to its outcomes. Nothing is proven until [`CertificateReader::finish`]
     /// has checked the signature at the end.
     ///
     /// # Errors
     /// [`CertificateFault`] names the check that failed.
     pub fn open(input: R, trust: &[NodeId]) -> Result<Self, CertificateFault> {
-        let mut input = Input::new(input);
+        let mut input = HashingReader::new(input);
         let preamble = input.preamble()?;
         let coordinator = preamble.head.head.coordinator;
         let file = match preamble.file_bytes {
             Some(bytes) => Some(input.limited("the expression file", bytes, EXPRESSION_FILE_BYTES_MAX)?),
             None => None,
         };
-        let (spec, checking) = input.entries(&preamble, file, trust)?;
-        Ok(Self { input, coordinator, spec, checking, next_outcome: 0, absent: 0 })
+        let (spec, verifier) = input.entries(&preamble, file, trust)?;
+        Ok(Self { input, coordinator, spec, verifier, next_outcome: 0, absent: 0 })
     }
 
     pub fn spec(&self) -> &JobSpec {
@@ -96,12 +96,12 @@ impl<R: Read> Examination<R> {
 
     /// Returns the plan derived from the job's text.
     pub fn plan(&self) -> &Plan {
-        self.checking.plan()
+        self.verifier.plan()
     }
 
     /// Returns a task's accepted digest.
     pub fn accepted(&self, index: u64) -> Option<Digest> {
-        self.checking.accepted(index)
+        self.verifier.accepted(index)
     }
 
     /// Returns whether the certificate includes the outcomes. For digits it does not, because the outcome is
@@ -120,7 +120,7 @@ impl<R: Read> Examination<R> {
         if !self.holds_outcomes() {
             return Ok(None);
         }
-        if index >= self.checking.plan().tasks() {
+        if index >= self.verifier.plan().tasks() {
             return Ok(None);
         }
         let part = "an outcome";
@@ -128,7 +128,7 @@ impl<R: Read> Examination<R> {
         if self.absent == 0 {
             length = self.input.number(part)?;
             if length == NO_OUTCOME {
-                self.absent = self.count_absent(index)?;
+                self.absent = self.read_absent_count(index)?;
             }
         }
         self.next_outcome += 1;
@@ -136,21 +136,21 @@ impl<R: Read> Examination<R> {
             self.absent -= 1;
             return Ok(Some((index, None)));
         }
-        let Some(task) = self.checking.plan().task(index) else { return Ok(None) };
+        let Some(task) = self.verifier.plan().task(index) else { return Ok(None) };
         let bytes = self.input.limited(part, length.into(), task.outcome_bytes_max())?;
-        let accepted = self.checking.accepted(index).ok_or(CertificateFault::UnacceptedOutcome { index })?;
+        let accepted = self.verifier.accepted(index).ok_or(CertificateFault::UnacceptedOutcome { index })?;
         let found = Outcome::digest_of_bytes(&bytes);
         if found != accepted {
             return Err(CertificateFault::OutcomeDiffers { index, found, accepted });
         }
         let outcome = Outcome::from_bytes(&bytes, bytes.len())
             .map_err(|source| CertificateFault::Part { part, source })?;
-        self.checking.count_outcome();
+        self.verifier.count_outcome();
         Ok(Some((index, Some(outcome))))
     }
 
     /// Skips the rest of the current run of tasks without outcomes, and returns the number of tasks skipped.
-    pub fn pass_absent(&mut self) -> u64 {
+    pub fn skip_absent(&mut self) -> u64 {
         let absent = std::mem::take(&mut self.absent);
         self.next_outcome += absent;
         absent
@@ -158,10 +158,10 @@ impl<R: Read> Examination<R> {
 
     /// Reads the length of a run of tasks without outcomes that starts at `index`. The run must be non-empty
     /// and end within the job.
-    fn count_absent(&mut self, index: u64) -> Result<u64, CertificateFault> {
+    fn read_absent_count(&mut self, index: u64) -> Result<u64, CertificateFault> {
         let bytes = self.input.bytes("a count of outcomes", 8)?;
         let count = bytes.try_into().map_or(0, u64::from_be_bytes);
-        let left = self.checking.plan().tasks() - index;
+        let left = self.verifier.plan().tasks() - index;
         if (1..=left).contains(&count) {
             Ok(count)
         } else {
@@ -175,7 +175,7 @@ impl<R: Read> Examination<R> {
     /// [`CertificateFault`] names the check that failed.
     pub fn finish(mut self) -> Result<Findings, CertificateFault> {
         while self.next_outcome()?.is_some() {
-            self.pass_absent();
+            self.skip_absent();
         }
         let digest = self.input.hasher.finish();
         let bytes = self.input.bytes("the signature", 64)?;
@@ -185,7 +185,7 @@ impl<R: Read> Examination<R> {
             return Err(CertificateFault::Signature { coordinator: self.coordinator });
         }
         match self.input.bytes("the end", 1) {
-            Err(CertificateFault::CutShort { .. }) => Ok(self.checking.finish()),
+            Err(CertificateFault::CutShort { .. }) => Ok(self.verifier.finish()),
             Err(error) => Err(error),
             Ok(_) => Err(CertificateFault::Trailing),
         }
@@ -194,12 +194,12 @@ impl<R: Read> Examination<R> {
 
 /// Reads a certificate's bytes and hashes them for the final signature.
 #[derive(Debug)]
-struct Input<R> {
+struct HashingReader<R> {
     source: R,
     hasher: Hasher,
 }
 
-impl<R: Read> Input<R> {
+impl<R: Read> HashingReader<R> {
     fn new(source: R) -> Self {
         Self { source, hasher: Hasher::new(Domain::JobCertificate) }
     }
@@ -210,7 +210,7 @@ impl<R: Read> Input<R> {
             return Err(CertificateFault::NotACertificate);
         }
         let found = self.number("the version")?;
-        if !(VERSION_OF_ONE..=CERTIFICATE_VERSION).contains(&found) {
+        if !(VERSION_WITHOUT_COSIGNATURES..=CERTIFICATE_VERSION).contains(&found) {
             return Err(CertificateFault::Version { found });
         }
         let preamble: Preamble = self.value("the preamble", PREAMBLE_BYTES_MAX)?;
@@ -219,8 +219,10 @@ impl<R: Read> Input<R> {
             return Err(CertificateFault::HeadSignature { coordinator: head.coordinator });
         }
         let are_authentic = match &preamble.cosigned {
-            Some(cosigned) => found > VERSION_OF_ONE && cosigned.is_authentic(head.coordinator, head.tree),
-            None => found == VERSION_OF_ONE,
+            Some(cosigned) => {
+                found > VERSION_WITHOUT_COSIGNATURES && cosigned.is_authentic(head.coordinator, head.tree)
+            }
+            None => found == VERSION_WITHOUT_COSIGNATURES,
         };
         if are_authentic { Ok(preamble) } else { Err(CertificateFault::Cosignatures) }
     }
@@ -272,56 +274,59 @@ impl<R: Read> Input<R> {
         preamble: &Preamble,
         file: Option<Vec<u8>>,
         trust: &[NodeId],
-    ) -> Result<(JobSpec, Checking), CertificateFault> {
+    ) -> Result<(JobSpec, EntryVerifier), CertificateFault> {
         if preamble.entries == 0 {
             return Err(CertificateFault::Empty);
         }
         let part = "an entry of the ledger";
         let tree = preamble.head.head.tree;
         let size = tree.size;
-        let mut walk = Walk::new(tree);
+        let mut proof = Multiproof::new(tree);
         let mut file = file;
-        let mut checking: Option<(JobSpec, Checking)> = None;
+        let mut verifier: Option<(JobSpec, EntryVerifier)> = None;
         for _ in 0..preamble.entries {
             let limit_bytes = LEDGER_ENTRY_BYTES_MAX as u64 + PROOF_BYTES_MAX;
-            let ProvenEntry { position, between, entry } = self.value(part, limit_bytes)?;
-            walk.entry(&between, position, &entry).map_err(|stray| fault(stray, position, size))?;
+            let EntryPart { position, between, entry } = self.value(part, limit_bytes)?;
+            proof.entry(&between, position, &entry).map_err(|error| fault(error, position, size))?;
             let entry =
                 Entry::from_bytes(&entry).map_err(|source| CertificateFault::Part { part, source })?;
-            if let Some((_, checking)) = &mut checking {
-                checking.entry(position, entry)?;
+            if let Some((_, verifier)) = &mut verifier {
+                verifier.check_entry(position, entry)?;
                 continue;
             }
             let Record::Submitted(submitted) = entry.record else {
                 return Err(CertificateFault::Submission { position, first: true });
             };
-            let (spec, plan) = planned(&submitted, file.take())?;
+            let (spec, plan) = check_submission(&submitted, file.take())?;
             let named = (spec.name.clone(), plan);
-            checking = Some((spec, Checking::new(preamble, (submitted, entry.at_ms), named, trust)));
+            verifier = Some((spec, EntryVerifier::new(preamble, (submitted, entry.at_ms), named, trust)));
         }
         let rest: Vec<Digest> = self.value("the rest of the ledger", PROOF_BYTES_MAX)?;
-        walk.finish(&rest).map_err(|stray| fault(stray, size, size))?;
-        checking.ok_or(CertificateFault::Empty)
+        proof.finish(&rest).map_err(|error| fault(error, size, size))?;
+        verifier.ok_or(CertificateFault::Empty)
     }
 }
 
-fn fault(stray: Stray, position: u64, size: u64) -> CertificateFault {
-    match stray {
-        Stray::Position => CertificateFault::Position { position, size },
-        Stray::Digests { given, needed } => CertificateFault::Digests { position, given, needed },
-        Stray::Root => CertificateFault::NotInLedger { size },
+fn fault(error: MultiproofError, position: u64, size: u64) -> CertificateFault {
+    match error {
+        MultiproofError::Position => CertificateFault::Position { position, size },
+        MultiproofError::Digests { given, needed } => CertificateFault::Digests { position, given, needed },
+        MultiproofError::Root => CertificateFault::NotInLedger { size },
     }
 }
 
 /// Checks the submission's file digest, id and policy, and derives the job's plan from its text and file.
-fn planned(submitted: &Submitted, file: Option<Vec<u8>>) -> Result<(JobSpec, Plan), CertificateFault> {
+fn check_submission(
+    submitted: &Submitted,
+    file: Option<Vec<u8>>,
+) -> Result<(JobSpec, Plan), CertificateFault> {
     let held = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
     if held != submitted.file {
-        let told =
+        let describe =
             |digest: Option<Digest>| digest.map_or_else(|| "none".to_owned(), |digest| digest.to_string());
-        return Err(CertificateFault::File { named: told(submitted.file), held: told(held) });
+        return Err(CertificateFault::File { named: describe(submitted.file), held: describe(held) });
     }
-    if !submitted.is_sound() {
+    if !submitted.has_valid_id() {
         return Err(CertificateFault::JobId { job: submitted.job });
     }
     let file = match file {

@@ -41,7 +41,7 @@ mod tests {
     use job::outcome::Outcome;
 
     #[test]
-    fn digits_that_come_piece_by_piece_have_the_digest_of_their_outcome() {
+    fn hashing_in_chunks_gives_the_digest_of_the_outcome() {
         for length in [0_u32, 1, 31, 32, 255, 256, 65_535, 65_536, 100_000] {
             let text = "7".repeat(length as usize);
             let mut hasher = DigitsHasher::new(length);

@@ -8,22 +8,23 @@ use std::{
 use wire::{codec, digest::Digest, identity::SecretKey, merkle::TreeRoot};
 
 use super::{
-    CERTIFICATE_MAGIC, CERTIFICATE_VERSION, Heading, Preamble, ProvenEntry, VERSION_OF_ONE,
-    hashed::{BuildError, Hashed, length_of},
-    inclusion::Walk,
+    CERTIFICATE_MAGIC, CERTIFICATE_VERSION, CertificateHead, EntryPart, Preamble,
+    VERSION_WITHOUT_COSIGNATURES,
+    hashing_writer::{BuildError, HashingWriter, length_of},
+    inclusion::Multiproof,
 };
 
 /// The chunk size for writing and reading spooled entries.
-const PIECE_BYTES: usize = 256 * 1024;
+const CHUNK_BYTES: usize = 256 * 1024;
 
 /// Encodes entries together with their shares of the inclusion proof.
 #[derive(Debug)]
-struct Entries {
-    walk: Walk,
+struct EntryEncoder {
+    proof: Multiproof,
     given: u64,
 }
 
-impl Entries {
+impl EntryEncoder {
     /// Returns the length prefix and the encoded part of the next entry.
     fn part<E: From<BuildError>>(
         &mut self,
@@ -32,10 +33,10 @@ impl Entries {
         root_of: impl FnMut(Range<u64>) -> Result<Digest, E>,
     ) -> Result<([u8; 4], Vec<u8>), E> {
         self.given += 1;
-        let before = self.walk.before(position).map_err(|_| BuildError::Position { position })?;
+        let before = self.proof.before(position).map_err(|_| BuildError::Position { position })?;
         let between: Vec<Digest> = before.into_iter().map(root_of).collect::<Result<_, E>>()?;
-        self.walk.entry(&between, position, &entry).map_err(|_| BuildError::Position { position })?;
-        let part = codec::encode(&ProvenEntry { position, between, entry });
+        self.proof.entry(&between, position, &entry).map_err(|_| BuildError::Position { position })?;
+        let part = codec::encode(&EntryPart { position, between, entry });
         Ok((length_of(&part)?, part))
     }
 }
@@ -43,38 +44,38 @@ impl Entries {
 /// Spools a certificate's entries while the job is still running. The certificate itself can only be started
 /// once the final head is known.
 #[derive(Debug)]
-pub struct Beginning<W> {
+pub struct EntrySpool<W> {
     out: W,
     /// Encoded parts that are buffered before they are written to `out`.
     unwritten: Vec<u8>,
-    /// The number of bytes that `Beginning::give` has returned. The certificate hashes them but does not
+    /// The number of bytes that `EntrySpool::take_chunk` has returned. The certificate hashes them but does not
     /// write them again.
-    given_bytes: u64,
-    entries: Entries,
+    taken_bytes: u64,
+    entries: EntryEncoder,
 }
 
-impl<W: Read + Write + Seek> Beginning<W> {
+impl<W: Read + Write + Seek> EntrySpool<W> {
     /// `out` must be empty.
     #[must_use]
     pub fn new(out: W) -> Self {
         Self {
             out,
             unwritten: Vec::new(),
-            given_bytes: 0,
-            entries: Entries { walk: Walk::growing(), given: 0 },
+            taken_bytes: 0,
+            entries: EntryEncoder { proof: Multiproof::growing(), given: 0 },
         }
     }
 
     /// Returns the number of entries added so far.
     #[must_use]
-    pub fn given(&self) -> u64 {
+    pub fn entry_count(&self) -> u64 {
         self.entries.given
     }
 
-    /// Adds the job's next entry, like [`Builder::entry`].
+    /// Adds the job's next entry, like [`CertificateBuilder::entry`].
     ///
     /// # Errors
-    /// As [`Builder::entry`].
+    /// As [`CertificateBuilder::entry`].
     pub fn entry<E: From<BuildError>>(
         &mut self,
         position: u64,
@@ -84,7 +85,7 @@ impl<W: Read + Write + Seek> Beginning<W> {
         let (length, part) = self.entries.part(position, entry, root_of)?;
         self.unwritten.extend_from_slice(&length);
         self.unwritten.extend_from_slice(&part);
-        if self.unwritten.len() >= PIECE_BYTES {
+        if self.unwritten.len() >= CHUNK_BYTES {
             self.out.write_all(&self.unwritten).map_err(BuildError::from)?;
             self.unwritten.clear();
         }
@@ -97,34 +98,34 @@ impl<W: Read + Write + Seek> Beginning<W> {
     ///
     /// # Errors
     /// [`BuildError::Write`].
-    pub fn give(&mut self) -> Result<Vec<u8>, BuildError> {
+    pub fn take_chunk(&mut self) -> Result<Vec<u8>, BuildError> {
         self.out.write_all(&self.unwritten)?;
         self.unwritten.clear();
         let end = self.out.stream_position()?;
-        let left_bytes = usize::try_from(end - self.given_bytes).unwrap_or(usize::MAX);
-        let mut piece = vec![0; left_bytes.min(PIECE_BYTES)];
-        if !piece.is_empty() {
-            self.out.seek(SeekFrom::Start(self.given_bytes))?;
-            self.out.read_exact(&mut piece)?;
+        let left_bytes = usize::try_from(end - self.taken_bytes).unwrap_or(usize::MAX);
+        let mut chunk = vec![0; left_bytes.min(CHUNK_BYTES)];
+        if !chunk.is_empty() {
+            self.out.seek(SeekFrom::Start(self.taken_bytes))?;
+            self.out.read_exact(&mut chunk)?;
             self.out.seek(SeekFrom::Start(end))?;
-            self.given_bytes += piece.len() as u64;
+            self.taken_bytes += chunk.len() as u64;
         }
-        Ok(piece)
+        Ok(chunk)
     }
 }
 
-/// Writes a certificate. Add all entries, call [`Builder::end_entries`], add all outcomes, and then call
-/// [`Builder::finish`].
+/// Writes a certificate. Add all entries, call [`CertificateBuilder::end_entries`], add all outcomes, and then call
+/// [`CertificateBuilder::finish`].
 #[derive(Debug)]
-pub struct Builder<W> {
-    out: Hashed<W>,
+pub struct CertificateBuilder<W> {
+    out: HashingWriter<W>,
     tree: TreeRoot,
-    entries: Entries,
+    entries: EntryEncoder,
     announced: u64,
-    entries_are_over: bool,
+    entries_ended: bool,
 }
 
-impl<W: Write> Builder<W> {
+impl<W: Write> CertificateBuilder<W> {
     /// Starts the certificate of a job that has `entries` entries in the ledger with this head. `file` is the
     /// expression file, if the job has one.
     ///
@@ -132,11 +133,11 @@ impl<W: Write> Builder<W> {
     /// [`BuildError::Write`].
     pub fn begin(
         out: W,
-        heading: impl Into<Heading>,
+        heading: impl Into<CertificateHead>,
         entries: u64,
         file: Option<&[u8]>,
     ) -> Result<Self, BuildError> {
-        Self::begin_on(Hashed::new(out, false), heading.into(), entries, file)
+        Self::begin_on(HashingWriter::new(out, false), heading.into(), entries, file)
     }
 
     /// Starts an abridged certificate, which omits the expression file and the outcomes. The caller must
@@ -144,32 +145,32 @@ impl<W: Write> Builder<W> {
     /// again.
     ///
     /// # Errors
-    /// As [`Builder::begin`].
+    /// As [`CertificateBuilder::begin`].
     pub fn abridged(
         out: W,
-        heading: impl Into<Heading>,
+        heading: impl Into<CertificateHead>,
         entries: u64,
         file: Option<&[u8]>,
     ) -> Result<Self, BuildError> {
-        Self::begin_on(Hashed::new(out, true), heading.into(), entries, file)
+        Self::begin_on(HashingWriter::new(out, true), heading.into(), entries, file)
     }
 
     fn begin_on(
-        mut out: Hashed<W>,
-        Heading { head, cosigned }: Heading,
+        mut out: HashingWriter<W>,
+        CertificateHead { head, cosigned }: CertificateHead,
         entries: u64,
         file: Option<&[u8]>,
     ) -> Result<Self, BuildError> {
         let tree = head.head.tree;
-        let given = Entries { walk: Walk::new(tree), given: 0 };
+        let given = EntryEncoder { proof: Multiproof::new(tree), given: 0 };
         out.write(&CERTIFICATE_MAGIC)?;
-        let version = if cosigned.is_some() { CERTIFICATE_VERSION } else { VERSION_OF_ONE };
+        let version = if cosigned.is_some() { CERTIFICATE_VERSION } else { VERSION_WITHOUT_COSIGNATURES };
         out.write(&version.to_be_bytes())?;
         let file_bytes = file.map(|bytes| bytes.len() as u64);
-        let mut builder = Self { out, tree, entries: given, announced: entries, entries_are_over: false };
+        let mut builder = Self { out, tree, entries: given, announced: entries, entries_ended: false };
         builder.write_part(&codec::encode(&Preamble { head, file_bytes, entries, cosigned }))?;
         if let Some(file) = file {
-            builder.out.write_whole_only(file)?;
+            builder.out.write_unless_abridged(file)?;
         }
         Ok(builder)
     }
@@ -186,7 +187,7 @@ impl<W: Write> Builder<W> {
         entry: Vec<u8>,
         root_of: impl FnMut(Range<u64>) -> Result<Digest, E>,
     ) -> Result<(), E> {
-        if self.entries.given >= self.announced || self.entries_are_over {
+        if self.entries.given >= self.announced || self.entries_ended {
             return Err(self.miscounted(self.entries.given + 1).into());
         }
         let (length, part) = self.entries.part(position, entry, root_of)?;
@@ -199,23 +200,25 @@ impl<W: Write> Builder<W> {
     /// # Errors
     /// [`BuildError`] if the spool has more entries than were announced or extends beyond the ledger, or on
     /// an I/O error.
-    pub fn beginning<B: Read + Write + Seek>(&mut self, beginning: Beginning<B>) -> Result<(), BuildError> {
-        let Beginning { out: mut written, unwritten, given_bytes, entries } = beginning;
-        if entries.given > self.announced || self.entries.given > 0 || self.entries_are_over {
+    pub fn add_spool<B: Read + Write + Seek>(&mut self, spool: EntrySpool<B>) -> Result<(), BuildError> {
+        let EntrySpool { out: mut written, unwritten, taken_bytes, entries } = spool;
+        if entries.given > self.announced || self.entries.given > 0 || self.entries_ended {
             return Err(self.miscounted(entries.given));
         }
         let given = entries.given;
-        let walk =
-            entries.walk.under(self.tree).map_err(|_| BuildError::Position { position: self.tree.size })?;
-        self.entries = Entries { walk, given };
+        let proof = entries
+            .proof
+            .with_tree(self.tree)
+            .map_err(|_| BuildError::Position { position: self.tree.size })?;
+        self.entries = EntryEncoder { proof, given };
         if written.stream_position()? > 0 {
             written.rewind()?;
-            self.out.pass(&mut (&mut written).take(given_bytes))?;
-            let mut piece = vec![0; PIECE_BYTES];
+            self.out.hash_only(&mut (&mut written).take(taken_bytes))?;
+            let mut chunk = vec![0; CHUNK_BYTES];
             loop {
-                match written.read(&mut piece)? {
+                match written.read(&mut chunk)? {
                     0 => break,
-                    read => self.out.write(&piece[..read])?,
+                    read => self.out.write(&chunk[..read])?,
                 }
             }
         }
@@ -227,7 +230,7 @@ impl<W: Write> Builder<W> {
     }
 
     /// Writes the rest of the inclusion proof after the last entry. Returns whether the ledger with this head
-    /// includes all entries. `root_of` is as for [`Builder::entry`].
+    /// includes all entries. `root_of` is as for [`CertificateBuilder::entry`].
     ///
     /// # Errors
     /// [`BuildError`] if entries are missing or the write fails. Any error of `root_of`.
@@ -235,15 +238,15 @@ impl<W: Write> Builder<W> {
         &mut self,
         root_of: impl FnMut(Range<u64>) -> Result<Digest, E>,
     ) -> Result<bool, E> {
-        if self.entries.given != self.announced || self.entries_are_over {
+        if self.entries.given != self.announced || self.entries_ended {
             return Err(self.miscounted(self.entries.given).into());
         }
-        self.entries_are_over = true;
-        let walk = &mut self.entries.walk;
-        let rest: Vec<Digest> = walk.rest().into_iter().map(root_of).collect::<Result<_, E>>()?;
-        let is_whole = walk.finish(&rest).is_ok();
+        self.entries_ended = true;
+        let proof = &mut self.entries.proof;
+        let rest: Vec<Digest> = proof.rest().into_iter().map(root_of).collect::<Result<_, E>>()?;
+        let is_included = proof.finish(&rest).is_ok();
         self.write_part(&codec::encode(&rest))?;
-        Ok(is_whole)
+        Ok(is_included)
     }
 
     /// Adds the accepted outcome of the next task in plan order, or `None` if it has none. The certificate of
@@ -252,7 +255,7 @@ impl<W: Write> Builder<W> {
     /// # Errors
     /// [`BuildError`] if entries are missing or the write fails.
     pub fn outcome(&mut self, outcome: Option<&[u8]>) -> Result<(), BuildError> {
-        self.check_entries_are_over()?;
+        self.check_entries_ended()?;
         if let Some(bytes) = outcome {
             return self.out.outcome(bytes);
         }
@@ -268,16 +271,16 @@ impl<W: Write> Builder<W> {
     /// Appends the final signature. `key` must be the key of the coordinator that the head names.
     ///
     /// # Errors
-    /// As [`Builder::outcome`].
+    /// As [`CertificateBuilder::outcome`].
     pub fn finish(mut self, key: &SecretKey) -> Result<W, BuildError> {
-        self.check_entries_are_over()?;
-        self.out.count_absent()?;
+        self.check_entries_ended()?;
+        self.out.flush_absent()?;
         let signature = key.sign(&self.out.digest());
         Ok(self.out.end(&signature)?)
     }
 
-    fn check_entries_are_over(&self) -> Result<(), BuildError> {
-        if self.entries_are_over { Ok(()) } else { Err(self.miscounted(self.entries.given)) }
+    fn check_entries_ended(&self) -> Result<(), BuildError> {
+        if self.entries_ended { Ok(()) } else { Err(self.miscounted(self.entries.given)) }
     }
 
     fn write_part(&mut self, bytes: &[u8]) -> Result<(), BuildError> {

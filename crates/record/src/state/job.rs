@@ -12,13 +12,13 @@ use wire::{
 };
 
 use super::{
-    standings::{Finding, Standings},
+    standings::{EngineEvidence, Standings},
     task_set::TaskSet,
     violation::RuleViolation,
 };
 use crate::{
-    audit::Hearing,
-    ledger::{Decided, Submitted, Topic},
+    audit::AuditTally,
+    ledger::{Decided, NoteTopic, Submitted},
 };
 
 /// The maximum number of notes per job for each of: one dissenter's differences, failures and outvoted
@@ -42,16 +42,16 @@ pub struct JobFacts {
     pub disputes: u64,
     pub dissents: u64,
     pub corrections: u64,
-    pub notes: Notes,
+    pub notes: JobNotes,
     /// `None` once the job is no longer among the recently finished ones.
-    pub votes: Option<Box<Votes>>,
+    pub votes: Option<Box<JobVotes>>,
     pub end: Option<JobEnd>,
     pub removal: Option<Removal>,
 }
 
 /// The data that a leader needs to resume a job and to correct its dissenters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Votes {
+pub struct JobVotes {
     pub policy: Policy,
     pub decided: TaskSet,
     pub recent: BTreeMap<u64, RecentTask>,
@@ -86,9 +86,10 @@ pub struct Removal {
 
 /// The details for a report that cannot be derived from the ballots.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Notes {
+pub struct JobNotes {
     /// Where a dissenter's outcome differs from the accepted one, by worker and task.
-    pub places: BTreeMap<(NodeId, u64), String>,
+    #[serde(rename = "places")]
+    pub differences: BTreeMap<(NodeId, u64), String>,
     /// The engine and the reason, for each worker that a verdict of this job put in quarantine.
     pub quarantines: BTreeMap<NodeId, String>,
     /// Why a worker could not compute a task, by task.
@@ -98,12 +99,12 @@ pub struct Notes {
     pub outvoted: BTreeSet<NodeId>,
 }
 
-impl Notes {
-    pub(super) fn add(&mut self, index: u64, worker: NodeId, topic: Topic, text: String) {
+impl JobNotes {
+    pub(super) fn add(&mut self, index: u64, worker: NodeId, topic: NoteTopic, text: String) {
         match topic {
-            Topic::Difference => self.places.insert((worker, index), text),
-            Topic::Failure => self.failures.insert(index, text),
-            Topic::Stderr(run) => self.stderr.insert((index, run), text),
+            NoteTopic::Difference => self.differences.insert((worker, index), text),
+            NoteTopic::Failure => self.failures.insert(index, text),
+            NoteTopic::Stderr(run) => self.stderr.insert((index, run), text),
         };
     }
 }
@@ -122,17 +123,24 @@ impl RecentTask {
             .map(|(_, distance)| self.position + distance)
     }
 
-    /// Counts a ballot or an audit, and returns whether it dissents. `is_struck` is whether audits rejected
+    /// Counts a ballot or an audit, and returns whether it dissents. `is_disqualified` is whether audits rejected
     /// the worker's proof.
-    fn count(&mut self, ballot: &Ballot, position: u64, is_struck: bool, standings: &mut Standings) -> bool {
+    fn count(
+        &mut self,
+        ballot: &Ballot,
+        position: u64,
+        is_disqualified: bool,
+        standings: &mut Standings,
+    ) -> bool {
         self.ballots.push((ballot.replica.number, position - self.position));
         let agrees =
             self.accepted.filter(|_| ballot.audit.is_none()).map(|accepted| accepted == ballot.digest);
         if let Some(agrees) = agrees {
-            let finding = if agrees && !is_struck { Finding::Right } else { Finding::Wrong };
+            let finding =
+                if agrees && !is_disqualified { EngineEvidence::Right } else { EngineEvidence::Wrong };
             standings.note(ballot.worker, ballot.domain.engine, finding);
-            if is_struck {
-                standings.note(ballot.worker, ballot.domain.engine, Finding::FailedAudit);
+            if is_disqualified {
+                standings.note(ballot.worker, ballot.domain.engine, EngineEvidence::FailedAudit);
             }
         }
         let is_dissent = agrees == Some(false);
@@ -146,8 +154,11 @@ impl RecentTask {
 
 impl JobFacts {
     pub(super) fn new(submitted: &Submitted, position: u64, at_ms: u64) -> Self {
-        let votes =
-            Votes { policy: submitted.policy.clone(), decided: TaskSet::default(), recent: BTreeMap::new() };
+        let votes = JobVotes {
+            policy: submitted.policy.clone(),
+            decided: TaskSet::default(),
+            recent: BTreeMap::new(),
+        };
         Self {
             position,
             submitter: submitted.submitter,
@@ -161,7 +172,7 @@ impl JobFacts {
             disputes: 0,
             dissents: 0,
             corrections: 0,
-            notes: Notes::default(),
+            notes: JobNotes::default(),
             votes: Some(Box::new(votes)),
             end: None,
             removal: None,
@@ -173,13 +184,13 @@ impl JobFacts {
         decided: &Decided,
         position: u64,
         standings: &mut Standings,
-        broken: &mut Vec<RuleViolation>,
+        violations: &mut Vec<RuleViolation>,
     ) {
         if self.votes.as_ref().is_some_and(|votes| votes.decided.contains(decided.index)) {
-            broken.push(RuleViolation::DecidedAgain(decided.index));
+            violations.push(RuleViolation::DecidedAgain(decided.index));
         }
         if self.end.is_some() {
-            broken.push(RuleViolation::DecidedAfterEnd(decided.index));
+            violations.push(RuleViolation::DecidedAfterEnd(decided.index));
         }
         let accepted = decided.verdict.accepted();
         *(if accepted.is_some() { &mut self.accepted } else { &mut self.unaccepted }) += 1;
@@ -188,16 +199,17 @@ impl JobFacts {
         let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = || decided.audits.iter().map(|counted| &counted.ballot.ballot);
         let rule = self.votes.as_ref().and_then(|votes| votes.policy.audit_rule());
-        let hearing = rule.map(|rule| Hearing::new(rule, ballots(), audits()));
+        let audit_tally = rule.map(|rule| AuditTally::new(rule, ballots(), audits()));
         let mut task = RecentTask { position, accepted, ballots: Vec::new(), dissenters: BTreeMap::new() };
         for ballot in ballots().chain(audits()) {
-            let is_struck = hearing.as_ref().is_some_and(|hearing| hearing.is_struck(&ballot.worker));
-            if task.count(ballot, position, is_struck, standings) {
+            let is_disqualified =
+                audit_tally.as_ref().is_some_and(|audit_tally| audit_tally.is_disqualified(&ballot.worker));
+            if task.count(ballot, position, is_disqualified, standings) {
                 self.count_dissent(ballot.worker);
             }
         }
         for [first, _] in &decided.equivocations {
-            standings.note(first.ballot.worker, first.ballot.domain.engine, Finding::Equivocated);
+            standings.note(first.ballot.worker, first.ballot.domain.engine, EngineEvidence::Equivocated);
         }
         if let Some(votes) = &mut self.votes {
             votes.decided.insert(decided.index);
@@ -222,7 +234,7 @@ impl JobFacts {
         // A leader records no ballot twice, so a second one for a replica contradicts the first.
         if task.ballots.iter().any(|(number, _)| *number == ballot.replica.number) {
             if task.accepted.is_some() {
-                standings.note(ballot.worker, ballot.domain.engine, Finding::Equivocated);
+                standings.note(ballot.worker, ballot.domain.engine, EngineEvidence::Equivocated);
             }
         } else if task.count(ballot, position, false, standings) {
             self.count_dissent(ballot.worker);

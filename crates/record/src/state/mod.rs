@@ -19,11 +19,11 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use wire::{digest::Digest, identity::NodeId, names::JobId, status::JobState};
+use wire::{digest::Digest, identity::NodeId, ids::JobId, status::JobState};
 
 use self::standings::Standings;
 pub use self::{
-    job::{JobEnd, JobFacts, NOTES_MAX, Notes, RecentTask, Removal, Votes},
+    job::{JobEnd, JobFacts, JobNotes, JobVotes, NOTES_MAX, RecentTask, Removal},
     members::{EnrolledClient, Members},
     task_set::TaskSet,
     violation::RuleViolation,
@@ -31,14 +31,14 @@ pub use self::{
 use crate::{
     agreed::AgreedValues,
     ledger::{Entry, Record, Submitted, may_follow},
-    setting::Setting,
+    setting::ClusterSetting,
     standing::Quarantined,
 };
 
 /// Late ballots are evaluated for this many of the most recently decided tasks. The same number of older
 /// tasks is retained for dissenters that have not been corrected yet.
 pub const RECENT_TASKS_MAX: usize = 16 * 1024;
-/// This many finished questions, and the same number of other finished jobs, retain their [`Votes`]. Older
+/// This many finished questions, and the same number of other finished jobs, retain their [`JobVotes`]. Older
 /// questions are dropped from the state.
 pub const RECENT_JOBS_MAX: usize = 256;
 
@@ -52,7 +52,8 @@ pub struct State {
     agreed: AgreedValues,
     jobs: BTreeMap<JobId, Box<JobFacts>>,
     files: BTreeSet<Digest>,
-    removed_for_room: u64,
+    #[serde(rename = "removed_for_room")]
+    evicted_values: u64,
     /// These four queues bound the memory. The oldest item is first.
     recent_tasks: VecDeque<(JobId, u64)>,
     uncorrected_tasks: VecDeque<(JobId, u64)>,
@@ -70,32 +71,32 @@ impl State {
 
     /// Applies the next entry and returns the rules that it violates. A valid ledger violates none.
     pub fn apply(&mut self, entry: &Entry) -> Vec<RuleViolation> {
-        let (position, at_ms, mut broken) = (self.size, entry.at_ms, Vec::new());
+        let (position, at_ms, mut violations) = (self.size, entry.at_ms, Vec::new());
         if !may_follow(self.at_ms, at_ms) {
-            broken.push(RuleViolation::TimeGoesBack);
+            violations.push(RuleViolation::TimeGoesBack);
         }
         (self.size, self.at_ms) = (position + 1, at_ms);
 
         match &entry.record {
-            Record::Submitted(submitted) => broken.extend(self.submit(submitted, position, at_ms).err()),
+            Record::Submitted(submitted) => violations.extend(self.submit(submitted, position, at_ms).err()),
             Record::Decided(decided) => {
                 if let Some(job) = self.jobs.get_mut(&decided.job) {
-                    job.decide(decided, position, &mut self.standings, &mut broken);
+                    job.decide(decided, position, &mut self.standings, &mut violations);
                     self.retire_oldest_task((decided.job, decided.index));
                 }
             }
             Record::Late(counted) => {
                 let ballot = &counted.ballot.ballot;
                 if let Some(job) = self.jobs.get_mut(&ballot.replica.job) {
-                    broken.extend(job.count_late(ballot, position, &mut self.standings).err());
+                    violations.extend(job.count_late(ballot, position, &mut self.standings).err());
                 }
             }
             Record::Corrected { job, index, worker, accepted } => {
                 let job = self.jobs.get_mut(job);
-                broken.extend(job.and_then(|job| job.correct(*index, *worker, *accepted).err()));
+                violations.extend(job.and_then(|job| job.correct(*index, *worker, *accepted).err()));
             }
             Record::Over { job, state } => {
-                self.end(*job, JobEnd { state: *state, at_ms, position }, &mut broken);
+                self.end(*job, JobEnd { state: *state, at_ms, position }, &mut violations);
             }
             Record::Noted { job, index, worker, topic, text } => {
                 if let Some(job) = self.jobs.get_mut(job) {
@@ -103,21 +104,23 @@ impl State {
                 }
             }
             Record::Forgotten { job, by } => {
-                broken.extend(self.remove_value(*job, Removal { at_ms, by: *by }).err());
+                violations.extend(self.remove_value(*job, Removal { at_ms, by: *by }).err());
             }
-            Record::Quarantined(quarantined) => self.quarantine(quarantined, at_ms, &mut broken),
-            Record::Readmitted { worker, engine } if self.standings.shut(worker).has(*engine) => {
+            Record::Quarantined(quarantined) => self.quarantine(quarantined, at_ms, &mut violations),
+            Record::Readmitted { worker, engine }
+                if self.standings.quarantined_engines(worker).contains(*engine) =>
+            {
                 self.standings.readmit(*worker, *engine);
             }
-            Record::Readmitted { worker, .. } => broken.push(RuleViolation::NotQuarantined(*worker)),
+            Record::Readmitted { worker, .. } => violations.push(RuleViolation::NotQuarantined(*worker)),
             Record::Enrolled(_)
             | Record::ClientEnrolled { .. }
             | Record::Revoked { .. }
             | Record::Removed { .. } => {
-                broken.extend(Arc::make_mut(&mut self.members).apply(entry).err());
+                violations.extend(Arc::make_mut(&mut self.members).apply(entry).err());
             }
             Record::Agreed(agreed) => {
-                broken.extend(self.agreed.take(agreed, position, at_ms).err().map(Into::into));
+                violations.extend(self.agreed.apply(agreed, position, at_ms).err().map(Into::into));
             }
             // The last three occur only in old ledgers and do not affect the state.
             Record::Founded { .. } | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => {}
@@ -128,11 +131,11 @@ impl State {
             let needs_job = matches!(entry.record, Record::Decided(_) | Record::Over { .. });
             match self.jobs.get_mut(&id) {
                 Some(job) => (job.entries, job.last_entry_ms) = (job.entries + 1, at_ms),
-                None if needs_job || self.is_unbounded => broken.push(RuleViolation::UnknownJob(id)),
+                None if needs_job || self.is_unbounded => violations.push(RuleViolation::UnknownJob(id)),
                 None => {}
             }
         }
-        broken
+        violations
     }
 
     fn submit(&mut self, submitted: &Submitted, position: u64, at_ms: u64) -> Result<(), RuleViolation> {
@@ -144,13 +147,13 @@ impl State {
         Ok(())
     }
 
-    fn end(&mut self, id: JobId, end: JobEnd, broken: &mut Vec<RuleViolation>) {
+    fn end(&mut self, id: JobId, end: JobEnd, violations: &mut Vec<RuleViolation>) {
         let Some(job) = self.jobs.get_mut(&id) else { return };
         if !end.state.is_over() {
-            broken.push(RuleViolation::NoEnd);
+            violations.push(RuleViolation::NonFinalState);
         }
         if job.end.is_some() {
-            return broken.push(RuleViolation::EndedAgain);
+            return violations.push(RuleViolation::EndedAgain);
         }
         job.end = Some(end);
         if self.is_unbounded {
@@ -181,14 +184,14 @@ impl State {
     fn remove_value(&mut self, id: JobId, removal: Removal) -> Result<(), RuleViolation> {
         let job = self.jobs.get_mut(&id).filter(|job| job.end.is_some() && job.removal.is_none());
         job.ok_or(RuleViolation::NoValueToRemove(id))?.removal = Some(removal);
-        self.removed_for_room += u64::from(removal.by.is_none());
+        self.evicted_values += u64::from(removal.by.is_none());
         Ok(())
     }
 
-    fn quarantine(&mut self, quarantined: &Quarantined, at_ms: u64, broken: &mut Vec<RuleViolation>) {
+    fn quarantine(&mut self, quarantined: &Quarantined, at_ms: u64, violations: &mut Vec<RuleViolation>) {
         let Quarantined { worker, engine, reason, job } = *quarantined;
-        if self.standings.shut(&worker).has(engine) {
-            broken.push(RuleViolation::QuarantinedAgain(worker));
+        if self.standings.quarantined_engines(&worker).contains(engine) {
+            violations.push(RuleViolation::QuarantinedAgain(worker));
         }
         self.standings.quarantine(worker, engine, reason, at_ms);
         if let Some(job) = job.and_then(|job| self.jobs.get_mut(&job)) {
@@ -236,7 +239,7 @@ impl State {
     }
 
     /// Returns the value of a setting, or an empty string if it is not set.
-    pub fn setting(&self, setting: &Setting) -> &str {
+    pub fn setting(&self, setting: &ClusterSetting) -> &str {
         self.agreed.get(&setting.key()).map_or("", |agreed| &agreed.value)
     }
 
@@ -246,8 +249,8 @@ impl State {
     }
 
     /// Returns the number of values that were evicted to free disk space.
-    pub fn removed_for_room(&self) -> u64 {
-        self.removed_for_room
+    pub fn evicted_values(&self) -> u64 {
+        self.evicted_values
     }
 
     /// Returns a worker's name, or its short id if it is not enrolled.

@@ -12,7 +12,7 @@ use wire::{domain::Engine, identity::NodeId};
 /// This many consecutive wrong answers put an engine in quarantine, regardless of its earlier record.
 pub const WRONG_IN_A_ROW_MAX: u32 = 3;
 /// The duration of an engine's first quarantine. Each later one is twice as long as the previous one.
-pub const FIRST_PAUSE_MS: u64 = 10 * 60 * 1000;
+pub const FIRST_QUARANTINE_MS: u64 = 10 * 60 * 1000;
 /// Caps a quarantine at about four weeks.
 const DOUBLINGS_MAX: u32 = 12;
 /// The maximum number of workers with a standing. Beyond it, the least recently updated standings are
@@ -25,12 +25,12 @@ const ANSWERS_MAX: u64 = 1 << 40;
 
 /// The numbers of answers that did and did not match the accepted digest.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Answers {
+pub struct AnswerHistory {
     pub right: u64,
     pub wrong: u64,
 }
 
-impl Answers {
+impl AnswerHistory {
     /// Returns the posterior mean of the error rate, in parts per million. With a uniform prior the posterior
     /// is Beta(wrong + 1, right + 1), whose mean is (wrong + 1) / (wrong + right + 2) (Laplace's rule of
     /// succession).
@@ -42,7 +42,7 @@ impl Answers {
 
     /// Returns an upper bound on the error rate that holds with 95 % probability, in parts per million.
     #[must_use]
-    pub fn above_ppm(&self) -> u32 {
+    pub fn upper_bound_ppm(&self) -> u32 {
         let (wrong, all) = self.clamped();
         ppm(((2 * wrong + 3) * MILLION + self.root() + 1).div_ceil(2 * (all + 3)))
     }
@@ -76,7 +76,7 @@ fn ppm(parts: u128) -> u32 {
 /// The track record of one engine of a worker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngineRecord {
-    pub total: Answers,
+    pub total: AnswerHistory,
     /// The number of wrong answers since the last right one or the last readmission.
     pub wrong_in_a_row: u32,
     /// How often auditors disqualified its outcome.
@@ -100,8 +100,8 @@ pub struct Quarantine {
 impl EngineRecord {
     /// Returns the duration of the engine's latest quarantine.
     #[must_use]
-    pub fn pause_ms(&self) -> u64 {
-        FIRST_PAUSE_MS << self.quarantines.saturating_sub(1).min(DOUBLINGS_MAX)
+    pub fn quarantine_ms(&self) -> u64 {
+        FIRST_QUARANTINE_MS << self.quarantines.saturating_sub(1).min(DOUBLINGS_MAX)
     }
 
     /// Returns the reason if the engine must now be put in quarantine.
@@ -117,7 +117,7 @@ impl EngineRecord {
         }
     }
 
-    fn answered(&mut self, is_right: bool) {
+    fn count_answer(&mut self, is_right: bool) {
         self.total.add(is_right);
         // Answers that were in flight when the quarantine began are no new evidence, so they do not change
         // the run.
@@ -136,10 +136,11 @@ pub struct Standing {
     /// The number of its ballots against an accepted digest.
     pub dissents: u64,
     /// The value of the global update counter at this worker's last update, used for eviction.
-    noted: u64,
+    #[serde(rename = "noted")]
+    last_update: u64,
 }
 
-fn place(engine: Engine) -> usize {
+fn engine_index(engine: Engine) -> usize {
     match engine {
         Engine::Cpu => 0,
         Engine::Gpu => 1,
@@ -153,30 +154,30 @@ impl Standing {
     }
 
     #[must_use]
-    pub fn with(&self, engine: Engine) -> &EngineRecord {
-        &self.engines[place(engine)]
+    pub fn engine(&self, engine: Engine) -> &EngineRecord {
+        &self.engines[engine_index(engine)]
     }
 
     #[must_use]
-    pub fn shut(&self) -> Shut {
-        Shut(self.engines.map(|record| record.quarantine.is_some()))
+    pub fn quarantined_engines(&self) -> QuarantinedEngines {
+        QuarantinedEngines(self.engines.map(|record| record.quarantine.is_some()))
     }
 }
 
 /// The set of a worker's engines that are in quarantine.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Shut([bool; 2]);
+pub struct QuarantinedEngines([bool; 2]);
 
-impl Shut {
+impl QuarantinedEngines {
     #[must_use]
-    pub fn has(self, engine: Engine) -> bool {
-        self.0[place(engine)]
+    pub fn contains(self, engine: Engine) -> bool {
+        self.0[engine_index(engine)]
     }
 }
 
 /// The evidence about an engine from a verdict or a late ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Finding {
+pub enum EngineEvidence {
     /// The answer matched the accepted digest.
     Right,
     Wrong,
@@ -190,32 +191,34 @@ pub enum Finding {
 /// The standings of all workers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standings {
-    of: BTreeMap<NodeId, Standing>,
-    noted: u64,
+    #[serde(rename = "of")]
+    by_worker: BTreeMap<NodeId, Standing>,
+    #[serde(rename = "noted")]
+    updates: u64,
 }
 
 impl Standings {
     #[must_use]
     pub fn get(&self, worker: &NodeId) -> Option<&Standing> {
-        self.of.get(worker)
+        self.by_worker.get(worker)
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&NodeId, &Standing)> {
-        self.of.iter()
+        self.by_worker.iter()
     }
 
     #[must_use]
-    pub fn shut(&self, worker: &NodeId) -> Shut {
-        self.of.get(worker).map(Standing::shut).unwrap_or_default()
+    pub fn quarantined_engines(&self, worker: &NodeId) -> QuarantinedEngines {
+        self.by_worker.get(worker).map(Standing::quarantined_engines).unwrap_or_default()
     }
 
     /// Updates an engine's record with new evidence.
-    pub fn note(&mut self, worker: NodeId, engine: Engine, finding: Finding) {
+    pub fn note(&mut self, worker: NodeId, engine: Engine, finding: EngineEvidence) {
         match finding {
-            Finding::Right => self.engine_mut(worker, engine).answered(true),
-            Finding::Wrong => self.engine_mut(worker, engine).answered(false),
-            Finding::FailedAudit => self.engine_mut(worker, engine).failed_audits += 1,
-            Finding::Equivocated => {
+            EngineEvidence::Right => self.engine_mut(worker, engine).count_answer(true),
+            EngineEvidence::Wrong => self.engine_mut(worker, engine).count_answer(false),
+            EngineEvidence::FailedAudit => self.engine_mut(worker, engine).failed_audits += 1,
+            EngineEvidence::Equivocated => {
                 self.engine_mut(worker, engine).equivocations += 1;
                 for engine in [Engine::Cpu, Engine::Gpu] {
                     let record = self.engine_mut(worker, engine);
@@ -235,7 +238,7 @@ impl Standings {
     ) -> u64 {
         let record = self.engine_mut(worker, engine);
         record.quarantines = record.quarantines.saturating_add(1);
-        let until_ms = now_ms.saturating_add(record.pause_ms());
+        let until_ms = now_ms.saturating_add(record.quarantine_ms());
         record.has_equivocated = false;
         record.quarantine = Some(Quarantine { reason, until_ms });
         until_ms
@@ -257,27 +260,29 @@ impl Standings {
     }
 
     fn engine_mut(&mut self, worker: NodeId, engine: Engine) -> &mut EngineRecord {
-        &mut self.worker_mut(worker).engines[place(engine)]
+        &mut self.worker_mut(worker).engines[engine_index(engine)]
     }
 
     fn worker_mut(&mut self, worker: NodeId) -> &mut Standing {
-        if self.of.len() >= STANDINGS_MAX && !self.of.contains_key(&worker) {
-            self.forget_some();
+        if self.by_worker.len() >= STANDINGS_MAX && !self.by_worker.contains_key(&worker) {
+            self.evict_oldest();
         }
-        self.noted += 1;
-        let standing = self.of.entry(worker).or_default();
-        standing.noted = self.noted;
+        self.updates += 1;
+        let standing = self.by_worker.entry(worker).or_default();
+        standing.last_update = self.updates;
         standing
     }
 
     /// Evicts a sixteenth of the standings, least recently updated first. Workers with an engine in
     /// quarantine are evicted last.
-    fn forget_some(&mut self) {
-        let age = |standing: &Standing| (standing.shut() != Shut::default(), standing.noted);
-        let mut ages: Vec<_> = self.of.values().map(age).collect();
+    fn evict_oldest(&mut self) {
+        let age = |standing: &Standing| {
+            (standing.quarantined_engines() != QuarantinedEngines::default(), standing.last_update)
+        };
+        let mut ages: Vec<_> = self.by_worker.values().map(age).collect();
         ages.sort_unstable();
         let Some(last) = ages.get(STANDINGS_MAX / 16).copied() else { return };
-        self.of.retain(|_, standing| age(standing) > last);
+        self.by_worker.retain(|_, standing| age(standing) > last);
     }
 }
 
@@ -287,8 +292,8 @@ mod tests {
 
     use super::*;
 
-    fn answers(right: u64, wrong: u64) -> Answers {
-        Answers { right, wrong }
+    fn answers(right: u64, wrong: u64) -> AnswerHistory {
+        AnswerHistory { right, wrong }
     }
 
     #[test]
@@ -298,7 +303,7 @@ mod tests {
         {
             let found = answers(right, wrong);
             let near = |found: u32, exact: u32| found.abs_diff(exact) <= exact / 25 + 6_000;
-            assert!(near(found.above_ppm(), above), "{right} {wrong}: {}", found.above_ppm());
+            assert!(near(found.upper_bound_ppm(), above), "{right} {wrong}: {}", found.upper_bound_ppm());
         }
     }
 
@@ -308,8 +313,8 @@ mod tests {
             right in 0u64..=u64::MAX, wrong in 0u64..=u64::MAX, small in 0u64..1000,
         ) {
             for found in [answers(right, wrong), answers(small, wrong % 1000), answers(right, small)] {
-                prop_assert!(found.mean_ppm() <= found.above_ppm() + 1);
-                prop_assert!(found.above_ppm() <= 1_000_000);
+                prop_assert!(found.mean_ppm() <= found.upper_bound_ppm() + 1);
+                prop_assert!(found.upper_bound_ppm() <= 1_000_000);
             }
         }
 
@@ -319,13 +324,13 @@ mod tests {
         ) {
             let (found, better) = (answers(right, wrong), answers(right + 1, wrong));
             let worse = answers(right, wrong + 1);
-            prop_assert!(better.above_ppm() <= found.above_ppm());
-            prop_assert!(worse.above_ppm() >= found.above_ppm());
+            prop_assert!(better.upper_bound_ppm() <= found.upper_bound_ppm());
+            prop_assert!(worse.upper_bound_ppm() >= found.upper_bound_ppm());
         }
     }
 
     #[test]
-    fn beyond_the_bound_those_go_of_which_nothing_was_heard_for_longest_and_quarantines_last() {
+    fn eviction_drops_the_least_recently_updated_and_spares_quarantined_workers() {
         let id = |number: usize| {
             let mut bytes = [0; 32];
             bytes[..8].copy_from_slice(&number.to_be_bytes());
@@ -334,12 +339,12 @@ mod tests {
         let mut standings = Standings::default();
         standings.quarantine(id(0), Engine::Cpu, QuarantineReason::Equivocated, 0);
         for number in 1..STANDINGS_MAX {
-            standings.note(id(number), Engine::Cpu, Finding::Right);
+            standings.note(id(number), Engine::Cpu, EngineEvidence::Right);
         }
-        standings.note(id(1), Engine::Cpu, Finding::Right);
-        standings.note(id(STANDINGS_MAX), Engine::Cpu, Finding::Right);
+        standings.note(id(1), Engine::Cpu, EngineEvidence::Right);
+        standings.note(id(STANDINGS_MAX), Engine::Cpu, EngineEvidence::Right);
         let is_known = |number: usize| standings.get(&id(number)).is_some();
         assert!(is_known(0) && is_known(1) && !is_known(2) && is_known(STANDINGS_MAX));
-        assert!(standings.of.len() < STANDINGS_MAX);
+        assert!(standings.by_worker.len() < STANDINGS_MAX);
     }
 }

@@ -1,8 +1,8 @@
 //! Lists the ways in which a ledger entry can contradict the entries before it.
 
-use wire::{identity::NodeId, names::JobId};
+use wire::{identity::NodeId, ids::JobId};
 
-use crate::agreed::NotAgreed;
+use crate::agreed::ProposalError;
 
 /// Why an entry cannot follow the entries before it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -24,7 +24,7 @@ pub enum RuleViolation {
     #[error("worker {} is corrected on task {index} and did not dissent there", worker.short())]
     NoDissent { worker: NodeId, index: u64 },
     #[error("a job ends in a state that is not final")]
-    NoEnd,
+    NonFinalState,
     #[error("the job had already ended")]
     EndedAgain,
     #[error("the value of job {0} is removed, but the job had not ended or the value was already removed")]
@@ -38,7 +38,7 @@ pub enum RuleViolation {
     #[error("{role} {} is enrolled, but its key was revoked before", key.short())]
     Revoked { role: &'static str, key: NodeId },
     #[error("an agreed value is invalid: {0}")]
-    Agreed(#[from] NotAgreed),
+    Agreed(#[from] ProposalError),
 }
 
 impl RuleViolation {
@@ -52,7 +52,7 @@ impl RuleViolation {
                 | Self::DecidedAgain(_)
                 | Self::DecidedAfterEnd(_)
                 | Self::LateBeforeVerdict(_)
-                | Self::NoEnd
+                | Self::NonFinalState
                 | Self::EndedAgain
         )
     }

@@ -1,10 +1,10 @@
 //! Tests what a valid job certificate proves, and that the verifier detects every change to one.
 
 mod audits;
-mod lies;
+mod falsified;
 mod retired;
 mod retired_records;
-mod story;
+mod scenario;
 mod vectors;
 mod verifier;
 
@@ -15,23 +15,23 @@ use std::{
 
 use job::plan::ResultAssembler;
 use record::certificate::{
-    ABRIDGED_LEAD_BYTES, BuildError, Builder, CertificateFault, Completion, CompletionError, DigitsHasher,
-    Examination, Findings, SIGNATURE_BYTES, preamble_bytes, verify,
+    ABRIDGED_HEADER_BYTES, BuildError, CertificateBuilder, CertificateFault, CertificateReader, Completion,
+    CompletionError, DigitsHasher, Findings, SIGNATURE_BYTES, preamble_bytes, verify,
 };
 use wire::{
     identity::{NodeId, Signature},
     status::JobState,
 };
 
-use story::{coordinator, digits, expressions, node};
-use verifier::second_opinion;
+use scenario::{coordinator, digits, expressions, node};
+use verifier::verify_in_python;
 
 pub(crate) fn check(bytes: &[u8]) -> Result<Findings, CertificateFault> {
     verify(bytes, &[])
 }
 
 #[test]
-fn a_certificate_says_who_decided_what_and_what_they_have_in_common() {
+fn findings_report_verdicts_workers_and_their_diversity() {
     let found = check(&expressions().certificate()).expect("a good certificate");
     assert_eq!((found.tasks, found.accepted, found.undecided, found.failed, found.open), (4, 3, 1, 0, 0));
     assert_eq!((found.disputed, found.corrections, found.ballots), (2, 1, 11));
@@ -49,15 +49,15 @@ fn a_certificate_says_who_decided_what_and_what_they_have_in_common() {
 }
 
 #[test]
-fn digits_are_the_outcome_and_stand_beside_the_certificate() {
+fn the_outcome_of_a_digits_job_is_not_in_the_certificate() {
     let bytes = digits().certificate();
-    let examination = Examination::open(&bytes[..], &[]).expect("a good certificate");
-    assert!(!examination.holds_outcomes());
-    let accepted = examination.accepted(0);
-    let mut value = DigitsHasher::new(u32::try_from(story::DIGITS_VALUE.len()).expect("short"));
-    value.update(story::DIGITS_VALUE.as_bytes());
+    let reader = CertificateReader::open(&bytes[..], &[]).expect("a good certificate");
+    assert!(!reader.holds_outcomes());
+    let accepted = reader.accepted(0);
+    let mut value = DigitsHasher::new(u32::try_from(scenario::DIGITS_VALUE.len()).expect("short"));
+    value.update(scenario::DIGITS_VALUE.as_bytes());
     assert_eq!(accepted, Some(value.finish()));
-    let found = examination.finish().expect("signed");
+    let found = reader.finish().expect("signed");
     assert_eq!((found.accepted, found.outcomes, found.outcomes_elsewhere), (1, 0, 1));
     assert_eq!(
         found.spread.iter().find(|spread| spread.axis == "formula").map(|spread| spread.values_min),
@@ -71,7 +71,7 @@ fn completed(
     file: Option<&str>,
     outcomes: &[Option<Vec<u8>>],
 ) -> Result<Vec<u8>, CompletionError> {
-    let lead_bytes = usize::try_from(ABRIDGED_LEAD_BYTES).expect("small");
+    let lead_bytes = usize::try_from(ABRIDGED_HEADER_BYTES).expect("small");
     let preamble = preamble_bytes(&abridged[..lead_bytes]).expect("a certificate");
     let (front, rest) = abridged.split_at(lead_bytes + usize::try_from(preamble).expect("small"));
     let (entries, signature) = rest.split_at(rest.len() - usize::try_from(SIGNATURE_BYTES).expect("small"));
@@ -89,20 +89,23 @@ fn completed(
 }
 
 #[test]
-fn an_abridged_certificate_is_completed_with_what_its_coordinator_signed_and_with_nothing_else() {
-    let story = expressions();
-    let (abridged, file) = (story.abridged_certificate(), story.file.as_deref());
-    let left_out = file.map_or(0, str::len) + story.outcomes.iter().flatten().map(Vec::len).sum::<usize>();
-    assert!(left_out > 0 && abridged.len() + left_out < story.certificate().len());
-    assert_eq!(completed(&abridged, file, &story.outcomes).expect("no part is missing"), story.certificate());
+fn an_abridged_certificate_completes_only_with_the_signed_file_and_outcomes() {
+    let scenario = expressions();
+    let (abridged, file) = (scenario.abridged_certificate(), scenario.file.as_deref());
+    let left_out = file.map_or(0, str::len) + scenario.outcomes.iter().flatten().map(Vec::len).sum::<usize>();
+    assert!(left_out > 0 && abridged.len() + left_out < scenario.certificate().len());
+    assert_eq!(
+        completed(&abridged, file, &scenario.outcomes).expect("no part is missing"),
+        scenario.certificate()
+    );
     let other_file = file.map(|text| text.replace('1', "2"));
-    let mut other_outcome = story.outcomes.clone();
+    let mut other_outcome = scenario.outcomes.clone();
     other_outcome[0].as_mut().expect("it is accepted")[20] ^= 1;
-    let mut lost_outcome = story.outcomes.clone();
+    let mut lost_outcome = scenario.outcomes.clone();
     lost_outcome[0] = None;
     for (file, outcomes) in [
-        (other_file.as_deref(), &story.outcomes),
-        (None, &story.outcomes),
+        (other_file.as_deref(), &scenario.outcomes),
+        (None, &scenario.outcomes),
         (file, &other_outcome),
         (file, &lost_outcome),
     ] {
@@ -110,13 +113,16 @@ fn an_abridged_certificate_is_completed_with_what_its_coordinator_signed_and_wit
         assert!(matches!(wrong, CompletionError::Unsigned), "{wrong}");
     }
     // A digits job has neither a file nor outcomes to omit.
-    let story = digits();
-    assert_eq!(story.abridged_certificate(), story.certificate());
-    assert_eq!(completed(&story.certificate(), None, &[]).expect("nothing is missing"), story.certificate());
+    let scenario = digits();
+    assert_eq!(scenario.abridged_certificate(), scenario.certificate());
+    assert_eq!(
+        completed(&scenario.certificate(), None, &[]).expect("nothing is missing"),
+        scenario.certificate()
+    );
 }
 
 #[test]
-fn what_does_not_begin_as_a_certificate_does_has_no_preamble() {
+fn an_invalid_header_has_no_preamble_length() {
     let good = digits().certificate();
     assert_eq!(preamble_bytes(&good[..16]), Some(150));
     let too_long = [&good[..12], &[0, 0, 32, 1]].concat();
@@ -129,15 +135,15 @@ fn what_does_not_begin_as_a_certificate_does_has_no_preamble() {
 #[test]
 fn the_value_of_a_job_is_put_together_from_its_certificate() {
     let bytes = expressions().certificate();
-    let mut examination = Examination::open(&bytes[..], &[]).expect("a good certificate");
-    let plan = examination.plan().clone();
+    let mut reader = CertificateReader::open(&bytes[..], &[]).expect("a good certificate");
+    let plan = reader.plan().clone();
     let mut assembler = ResultAssembler::new(&plan);
     let mut value = Vec::new();
-    while let Some((_, outcome)) = examination.next_outcome().expect("good outcomes") {
+    while let Some((_, outcome)) = reader.next_outcome().expect("good outcomes") {
         assembler.push(outcome.as_ref(), &mut value).expect("writing to memory succeeds");
     }
     assembler.finish(&mut value).expect("writing to memory succeeds");
-    examination.finish().expect("signed");
+    reader.finish().expect("signed");
     let value = String::from_utf8(value).expect("text");
     assert_eq!(
         value,
@@ -164,7 +170,7 @@ fn trusted_workers_must_make_up_the_quorum_themselves() {
 }
 
 #[test]
-fn coordinators_that_share_the_ledger_sign_its_head_each_by_itself() {
+fn cosignatures_of_members_are_verified_and_counted() {
     let certificate = |signers: &[u8]| digits().cosigned_certificate(signers);
     for (signers, liars_needed) in [(&[50, 51, 52][..], 3), (&[50, 52], 1), (&[51], 0)] {
         let keys: BTreeSet<NodeId> = signers.iter().copied().map(node).collect();
@@ -172,13 +178,13 @@ fn coordinators_that_share_the_ledger_sign_its_head_each_by_itself() {
         let cosigned = found.cosigned.expect("it has signatures");
         assert_eq!((cosigned.coordinators, cosigned.liars_needed), (3, liars_needed));
         assert_eq!(BTreeSet::from_iter(cosigned.signed), keys);
-        second_opinion(&certificate(signers)).expect("a good certificate");
+        verify_in_python(&certificate(signers)).expect("a good certificate");
     }
     // A signer that is not a member, and no signer at all.
     for signers in [&[50, 53][..], &[]] {
         let fault = check(&certificate(signers)).expect_err("the cosignatures are invalid");
         assert!(matches!(fault, CertificateFault::Cosignatures), "{fault}");
-        second_opinion(&certificate(signers)).expect_err("the cosignatures are invalid");
+        verify_in_python(&certificate(signers)).expect_err("the cosignatures are invalid");
     }
     // A trusted key that only cosigned still counts as a trusted worker, so its ballots are required.
     let untrusted = verify(&certificate(&[50, 51])[..], &[node(50)]);
@@ -192,10 +198,10 @@ fn every_changed_byte_is_noticed() {
     let cosigned = digits().cosigned_certificate(&[50, 52]);
     for (bytes, step) in [(digits().certificate(), 1), (cosigned, 1), (expressions().certificate(), 11)] {
         check(&bytes).expect("a good certificate");
-        for place in (0..bytes.len()).step_by(step) {
+        for offset in (0..bytes.len()).step_by(step) {
             let mut changed = bytes.clone();
-            changed[place] ^= 1 << (place % 8);
-            let fault = check(&changed).err().unwrap_or_else(|| panic!("byte {place} may be changed"));
+            changed[offset] ^= 1 << (offset % 8);
+            let fault = check(&changed).err().unwrap_or_else(|| panic!("byte {offset} may be changed"));
             assert!(!fault.to_string().is_empty());
         }
     }
@@ -204,17 +210,17 @@ fn every_changed_byte_is_noticed() {
 #[test]
 fn every_changed_bit_of_the_ends_is_noticed() {
     let bytes = digits().certificate();
-    for place in (0..260).chain(bytes.len() - 80..bytes.len()) {
+    for offset in (0..260).chain(bytes.len() - 80..bytes.len()) {
         for bit in 0..8 {
             let mut changed = bytes.clone();
-            changed[place] ^= 1 << bit;
-            assert!(check(&changed).is_err(), "bit {bit} of byte {place} may be changed");
+            changed[offset] ^= 1 << bit;
+            assert!(check(&changed).is_err(), "bit {bit} of byte {offset} may be changed");
         }
     }
 }
 
 #[test]
-fn a_certificate_that_is_cut_short_anywhere_or_goes_on_is_refused() {
+fn a_truncated_or_extended_certificate_is_refused() {
     let bytes = digits().certificate();
     for length in 0..bytes.len() {
         let fault = check(&bytes[..length]).expect_err("it is cut short");
@@ -226,12 +232,12 @@ fn a_certificate_that_is_cut_short_anywhere_or_goes_on_is_refused() {
 }
 
 /// A reader that records the largest buffer that it was asked to fill.
-struct Watched<'b> {
+struct RecordingReader<'b> {
     bytes: &'b [u8],
     largest: usize,
 }
 
-impl Read for Watched<'_> {
+impl Read for RecordingReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.largest = self.largest.max(buffer.len());
         self.bytes.read(buffer)
@@ -239,18 +245,18 @@ impl Read for Watched<'_> {
 }
 
 #[test]
-fn a_claim_costs_no_memory_before_its_bytes_are_there() {
+fn a_false_length_allocates_no_memory() {
     let bytes = expressions().certificate();
     // Overwrite four bytes at every offset, which includes the length prefixes of the preamble and of the
     // following parts.
-    for place in 8..bytes.len().min(2000) {
+    for offset in 8..bytes.len().min(2000) {
         for claim in [[0xff; 4], [0, 0x7f, 0xff, 0xff], [0x0f, 0xff, 0xff, 0xff]] {
             let mut absurd = bytes.clone();
-            let end = (place + 4).min(absurd.len());
-            absurd[place..end].copy_from_slice(&claim[..end - place]);
-            let mut watched = Watched { bytes: &absurd, largest: 0 };
-            assert!(verify(&mut watched, &[]).is_err());
-            assert!(watched.largest <= 4 * bytes.len(), "asked for {} bytes at once", watched.largest);
+            let end = (offset + 4).min(absurd.len());
+            absurd[offset..end].copy_from_slice(&claim[..end - offset]);
+            let mut reader = RecordingReader { bytes: &absurd, largest: 0 };
+            assert!(verify(&mut reader, &[]).is_err());
+            assert!(reader.largest <= 4 * bytes.len(), "asked for {} bytes at once", reader.largest);
         }
     }
 }
@@ -258,8 +264,9 @@ fn a_claim_costs_no_memory_before_its_bytes_are_there() {
 #[test]
 fn a_builder_takes_as_many_entries_as_it_announced() {
     let (nodes, entries, head) = digits().ledger();
-    let begin = |count| Builder::begin(Vec::new(), head, count, None).expect("writing to memory succeeds");
-    let add = |builder: &mut Builder<Vec<u8>>, number: usize| {
+    let begin =
+        |count| CertificateBuilder::begin(Vec::new(), head, count, None).expect("writing to memory succeeds");
+    let add = |builder: &mut CertificateBuilder<Vec<u8>>, number: usize| {
         let (position, bytes) = &entries[number];
         builder.entry(*position, bytes.clone(), nodes.roots())
     };

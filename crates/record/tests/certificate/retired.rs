@@ -9,11 +9,11 @@ use record::{
 
 use crate::{
     check,
-    story::{Story, adaptive, decided_with, truth, worker},
+    scenario::{JobScenario, adaptive, decided_with, true_answer, worker},
 };
 
-fn decided(story: &mut Story, place: usize) -> &mut Decided {
-    match &mut story.records[1 + place] {
+fn decided(scenario: &mut JobScenario, index: usize) -> &mut Decided {
+    match &mut scenario.records[1 + index] {
         Record::Decided(decided) => decided,
         other => panic!("{other:?}"),
     }
@@ -28,12 +28,12 @@ fn values_that_rest_on_one_ballot_are_counted_and_need_no_other() {
 }
 
 #[test]
-fn a_dispute_that_is_not_led_by_enough_is_not_believed() {
-    let mut story = adaptive();
+fn a_dispute_with_too_small_a_lead_is_refused() {
+    let mut scenario = adaptive();
     let ballots = [(1, 3), (3, 3), (2, 9)]
-        .map(|(number, said)| story.ballot(2, number, &truth(said)).sign(&worker(number)));
-    *decided(&mut story, 2) = decided_with(&story, 2, &truth(3), ballots.to_vec());
-    let fault = check(&story.certificate()).expect_err("two against one");
+        .map(|(number, answer)| scenario.ballot(2, number, &true_answer(answer)).sign(&worker(number)));
+    *decided(&mut scenario, 2) = decided_with(&scenario, 2, &true_answer(3), ballots.to_vec());
+    let fault = check(&scenario.certificate()).expect_err("two against one");
     assert!(
         matches!(
             fault,
@@ -44,11 +44,11 @@ fn a_dispute_that_is_not_led_by_enough_is_not_believed() {
 }
 
 #[test]
-fn a_verdict_without_a_ballot_is_not_believed() {
-    let mut story = adaptive();
-    decided(&mut story, 0).ballots.clear();
-    decided(&mut story, 0).quorum = 1;
-    let fault = check(&story.certificate()).expect_err("the verdict has no ballots");
+fn a_verdict_without_a_ballot_is_refused() {
+    let mut scenario = adaptive();
+    decided(&mut scenario, 0).ballots.clear();
+    decided(&mut scenario, 0).quorum = 1;
+    let fault = check(&scenario.certificate()).expect_err("the verdict has no ballots");
     assert!(
         matches!(
             fault,

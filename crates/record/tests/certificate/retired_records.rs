@@ -11,8 +11,8 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::{NodeId, SecretKey},
-    names::{JobId, TaskId},
-    v1::{BrokenSeal, FaultClass, LocatedFault, Parting, Salt, Stretch, TracePlace},
+    ids::{JobId, TaskId},
+    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TracePlace},
 };
 
 const JOB: JobId = JobId([7; 16]);
@@ -37,7 +37,7 @@ fn fault() -> LocatedFault {
         task: TaskId(Digest([2; 32])),
         accepted: Digest([3; 32]),
         winner: NodeId([4; 32]),
-        parting: Parting::Node { place: PLACE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
+        parting: FaultLocation::Node { place: PLACE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
         class: Some(FaultClass::Deterministic),
         rounds: 9,
         bytes: 2_345,
@@ -67,7 +67,7 @@ fn vector(record: Record) -> (usize, String) {
 
 #[test]
 fn the_bytes_of_entries_are_those_that_ledgers_hold() {
-    let stretch = Stretch { formula: Formula::Chudnovsky, place: PLACE, trees: 1 };
+    let terms = FaultyTerms { formula: Formula::Chudnovsky, place: PLACE, trees: 1 };
     let quarantined = |reason| {
         Record::Quarantined(Quarantined {
             worker: NodeId([1; 32]),
@@ -79,8 +79,8 @@ fn the_bytes_of_entries_are_those_that_ledgers_hold() {
     let found = [
         vector(Record::Located(Box::new(fault()))),
         vector(Record::SealBroken(Box::new(broken_seal()))),
-        vector(quarantined(QuarantineReason::Lasting(stretch))),
-        vector(quarantined(QuarantineReason::Kind { worker: NodeId([4; 32]), stretch })),
+        vector(quarantined(QuarantineReason::Lasting(terms))),
+        vector(quarantined(QuarantineReason::Kind { worker: NodeId([4; 32]), stretch: terms })),
         vector(quarantined(QuarantineReason::BrokeSeal)),
         vector(Record::Forgotten { job: JOB, by: None }),
         vector(Record::Forgotten { job: JOB, by: Some(NodeId([4; 32])) }),

@@ -20,7 +20,9 @@ use wire::{
 
 use crate::{
     check,
-    story::{DIGITS_VALUE, Story, adaptive, coordinator, digits, expressions_answered, node, old_answer},
+    scenario::{
+        DIGITS_VALUE, JobScenario, adaptive, coordinator, digits, expressions_answered, node, old_answer,
+    },
 };
 
 fn root() -> PathBuf {
@@ -32,12 +34,12 @@ fn compare(name: &str, bytes: &[u8]) {
     if std::env::var_os("QUORATE_WRITE_VECTORS").is_some() {
         fs::write(&path, bytes).expect("the directory exists");
     }
-    let kept = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    assert!(kept == bytes, "{name} is not what this program writes; see the top of this file");
+    let committed = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    assert!(committed == bytes, "{name} is not what this program writes; see the top of this file");
 }
 
 /// Asserts that `docs/certificate.md` contains every quote, and lists all missing ones.
-fn quoted_on_the_page(quotes: &[(&str, String)]) {
+fn assert_documented(quotes: &[(&str, String)]) {
     let page = root().join("../../docs/certificate.md");
     let page = fs::read_to_string(&page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
     let missing = quotes.iter().filter(|(_, text)| !page.contains(text.as_str()));
@@ -45,9 +47,9 @@ fn quoted_on_the_page(quotes: &[(&str, String)]) {
     assert!(missing.is_empty(), "docs/certificate.md must quote\n{}", missing.join("\n"));
 }
 
-fn first_decided(story: &Story) -> &Decided {
+fn first_decided(scenario: &JobScenario) -> &Decided {
     let mut found = None;
-    for record in &story.records {
+    for record in &scenario.records {
         if let Record::Decided(decided) = record {
             found = found.or(Some(decided));
         }
@@ -68,19 +70,19 @@ fn the_committed_certificates_are_what_is_written_today() {
 
 #[test]
 fn the_page_quotes_the_digests_of_the_worked_example() {
-    let story = digits();
-    let bytes = story.certificate();
-    let (_, entries, head) = story.ledger();
+    let scenario = digits();
+    let bytes = scenario.certificate();
+    let (_, entries, head) = scenario.ledger();
     check(&bytes).expect("a good certificate");
-    let decided = first_decided(&story);
+    let decided = first_decided(&scenario);
     let ballot = &decided.ballots[0].ballot;
-    let task = story.plan.task(0).expect("a task");
-    quoted_on_the_page(&[
+    let task = scenario.plan.task(0).expect("a task");
+    assert_documented(&[
         ("the length", bytes.len().to_string()),
         ("the coordinator's key", coordinator().node_id().to_string()),
         ("the keys of workers", node(1).to_string()),
         ("the keys of workers", node(2).to_string()),
-        ("the job's id", story.job.to_string()),
+        ("the job's id", scenario.job.to_string()),
         ("the task", hex(&task.to_bytes())),
         ("the task's id", task.id().to_string()),
         ("the outcome", hex(&Outcome::Digits(DIGITS_VALUE.to_owned()).to_bytes())),
@@ -117,7 +119,7 @@ fn the_page_has_the_series_of_every_formula() {
             quotes.push(("a series", row));
         }
     }
-    quoted_on_the_page(&quotes);
+    assert_documented(&quotes);
 }
 
 /// Checks the bounds that `docs/certificate.md` states and `quorate.verifier` implements.
@@ -163,7 +165,7 @@ fn the_page_names_the_context_of_every_digest_in_a_certificate() {
         "quorate 2026 job",
         "quorate 2026 expression file",
     ];
-    quoted_on_the_page(&contexts.map(|context| ("a context", format!("`{context}`"))));
+    assert_documented(&contexts.map(|context| ("a context", format!("`{context}`"))));
     // The key's seed is 32 equal bytes, so that readers can reproduce the signatures.
     assert_eq!(coordinator().node_id(), SecretKey::from_seed(&[100; 32]).node_id());
 }

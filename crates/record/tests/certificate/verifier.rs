@@ -10,9 +10,9 @@ use std::{
     sync::{LazyLock, Mutex, PoisonError},
 };
 
-use job::{digits::Constant, hex_digits::HexConstant, outcome::Outcome, policy, programs::Files};
+use job::{digits::Constant, hex_digits::HexConstant, outcome::Outcome, policy, programs::ProgramFiles};
 use record::{
-    ledger::{Record, WaysThen},
+    ledger::{Record, RecordedWays},
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
 };
@@ -20,22 +20,22 @@ use wire::{
     domain::Engine,
     formula::Formula,
     status::JobState,
-    v1::{BrokenSeal, LocatedFault, Parting, Salt, Tested},
+    v1::{BrokenSeal, FaultLocation, LocatedFault, Salt, Tested},
 };
 
 use crate::{
     audits::{audited, computed_and_audited},
     check,
-    story::{Story, adaptive, counted, digits, expressions, node, truth, worker},
+    scenario::{JobScenario, adaptive, counted, digits, expressions, node, true_answer, worker},
 };
 
 /// A running `quorate.verifier`, which reads file names from standard input and prints one line for each.
-struct Verifier {
+struct PythonVerifier {
     python: Child,
-    said: BufReader<ChildStdout>,
+    stdout: BufReader<ChildStdout>,
 }
 
-impl Verifier {
+impl PythonVerifier {
     fn start() -> Self {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../clients/python/src");
         let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("pycache");
@@ -44,8 +44,8 @@ impl Verifier {
         python.stdin(Stdio::piped()).stdout(Stdio::piped());
         // The process exits when the tests end and its standard input closes.
         let mut python = python.spawn().expect("`scripts/setup test` installs Python for this verifier");
-        let said = BufReader::new(python.stdout.take().expect("piped"));
-        Self { python, said }
+        let output = BufReader::new(python.stdout.take().expect("piped"));
+        Self { python, stdout: output }
     }
 
     fn judge(&mut self, certificate: &[u8]) -> Result<String, String> {
@@ -55,62 +55,62 @@ impl Verifier {
         let names = self.python.stdin.as_mut().expect("piped");
         writeln!(names, "{}", path.display()).expect("the verifier reads its input");
         let mut line = String::new();
-        self.said.read_line(&mut line).expect("text");
+        self.stdout.read_line(&mut line).expect("text");
         fs::remove_file(&path).expect("the certificate is removed");
-        let Some(said) = line.strip_suffix('\n') else {
+        let Some(output) = line.strip_suffix('\n') else {
             panic!("quorate.verifier exited early; see its output above: {:?}", self.python.wait());
         };
-        match said.strip_prefix("refused: ") {
+        match output.strip_prefix("refused: ") {
             Some(reason) => Err(reason.to_owned()),
-            None => Ok(said.to_owned()),
+            None => Ok(output.to_owned()),
         }
     }
 }
 
 /// Returns the output of `quorate.verifier` for a valid certificate, or its reason for rejecting it.
-pub(crate) fn second_opinion(certificate: &[u8]) -> Result<String, String> {
-    static VERIFIER: LazyLock<Mutex<Verifier>> = LazyLock::new(|| Mutex::new(Verifier::start()));
+pub(crate) fn verify_in_python(certificate: &[u8]) -> Result<String, String> {
+    static VERIFIER: LazyLock<Mutex<PythonVerifier>> = LazyLock::new(|| Mutex::new(PythonVerifier::start()));
     VERIFIER.lock().unwrap_or_else(PoisonError::into_inner).judge(certificate)
 }
 
 /// Asserts that both verifiers accept the scenario's certificate.
-fn assert_accepted(what: &str, story: &Story) {
-    let certificate = story.certificate();
+fn assert_accepted(what: &str, scenario: &JobScenario) {
+    let certificate = scenario.certificate();
     check(&certificate).unwrap_or_else(|fault| panic!("{what}: {fault}"));
-    second_opinion(&certificate).unwrap_or_else(|fault| panic!("{what}: quorate.verifier says: {fault}"));
+    verify_in_python(&certificate).unwrap_or_else(|fault| panic!("{what}: quorate.verifier says: {fault}"));
 }
 
 /// Returns a job in which `workers` workers, as diverse as possible, agree on every task.
-fn agreed(text: &str, workers: u8) -> Story {
+fn agreed(text: &str, workers: u8) -> JobScenario {
     agreed_with(text, None, workers)
 }
 
 /// Like `agreed`, for a job with a file.
-fn agreed_with(text: &str, file: Option<&str>, workers: u8) -> Story {
-    let mut story = Story::begin(text, file);
-    let outcome = truth(1);
-    let quorum = match &story.records[0] {
+fn agreed_with(text: &str, file: Option<&str>, workers: u8) -> JobScenario {
+    let mut scenario = JobScenario::begin(text, file);
+    let outcome = true_answer(1);
+    let quorum = match &scenario.records[0] {
         Record::Submitted(submitted) => submitted.policy.quorum,
         other => panic!("{other:?}"),
     };
-    for index in 0..story.plan.tasks() {
-        let engines = story.plan.task(index).expect("a task").engines();
+    for index in 0..scenario.plan.tasks() {
+        let engines = scenario.plan.task(index).expect("a task").engines();
         let ballots = (1..=workers).map(|number| {
-            let mut ballot = story.ballot(index, number, &outcome);
+            let mut ballot = scenario.ballot(index, number, &outcome);
             ballot.domain.engine = engines[usize::from(number) % engines.len()];
             ballot.domain.device = format!("device {number}").into();
             ballot.sign(&worker(number))
         });
-        let mut decided = story.decided(index, Some(&outcome), ballots.collect());
+        let mut decided = scenario.decided(index, Some(&outcome), ballots.collect());
         decided.quorum = quorum;
-        story.records.push(Record::Decided(decided));
-        story.outcomes.push(Some(outcome.to_bytes()));
+        scenario.records.push(Record::Decided(decided));
+        scenario.outcomes.push(Some(outcome.to_bytes()));
     }
-    if story.plan.task(0).is_some_and(|task| task.decimals().is_some()) {
-        story.outcomes.clear();
+    if scenario.plan.task(0).is_some_and(|task| task.decimals().is_some()) {
+        scenario.outcomes.clear();
     }
-    story.over(JobState::Reconciled);
-    story
+    scenario.over(JobState::Reconciled);
+    scenario
 }
 
 fn digits_of(constant: &str, policy: &str) -> String {
@@ -149,7 +149,7 @@ fn it_knows_every_constant_and_how_many_formulas_each_has() {
         let text = if constant.is_ok() { digits_of(name, &policy) } else { series(&policy) };
         let certificates = by_every_formula(&text, formulas);
         assert_eq!(certificates.each_ref().map(|bytes| check(bytes).is_ok()), [true, false], "{name}");
-        let [whole, poorer] = certificates.each_ref().map(|bytes| second_opinion(bytes));
+        let [whole, poorer] = certificates.each_ref().map(|bytes| verify_in_python(bytes));
         assert!(whole.is_ok(), "{name}: {whole:?}");
         assert!(poorer.is_err(), "{name}: quorate.verifier does not know that it has {count} formulas");
         seen.extend(formulas);
@@ -168,9 +168,9 @@ fn series(policy: &str) -> String {
 }
 
 /// Returns a program job with `inputs` inputs.
-fn program(keys: &str, inputs: usize) -> Story {
+fn program(keys: &str, inputs: usize) -> JobScenario {
     let check = keys.contains("check").then_some(&b"check"[..]);
-    let file = Files::text_of(b"program", check, &vec![b"input".to_vec(); inputs]);
+    let file = ProgramFiles::pack(b"program", check, &vec![b"input".to_vec(); inputs]);
     let text = format!("name = \"own\"\nkind = \"program\"\n[program]\nfile = \"p.wasm\"\n{keys}");
     agreed_with(&text, Some(&file), 2)
 }
@@ -188,7 +188,7 @@ fn it_knows_every_kind_of_job() {
     let range = format!("name = \"range\"\nkind = \"expressions\"\n[expressions]\n{ranges}\n{two_engines}");
     let checks = "check = [\"1 + 1 == 2\", \"for n in 1..3: sin(n) < 1\", \"pi > 3\"]\nagree_digits = 50";
     let checks = format!("name = \"ask\"\nkind = \"expressions\"\n[expressions]\n{checks}\n");
-    for (what, story) in [
+    for (what, scenario) in [
         ("pi", window(HexConstant::Pi, "")),
         ("pi by the other formula", window(HexConstant::Pi, "formula = \"bbp\"\nguard_bits = 64")),
         ("ln2", window(HexConstant::Ln2, "")),
@@ -204,7 +204,7 @@ fn it_knows_every_kind_of_job() {
             program("instructions = 5\nmemory_mib = 6\noutput_kib = 7\nfold = true\n", 0),
         ),
     ] {
-        assert_accepted(what, &story);
+        assert_accepted(what, &scenario);
     }
 }
 
@@ -261,9 +261,9 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
 
 #[test]
 fn it_knows_every_record_and_so_does_the_page() {
-    let mut story = expressions();
-    let ballot = story.ballot(0, 1, &truth(1)).sign(&worker(1));
-    let (job, accepted) = (story.job, ballot.ballot.digest);
+    let mut scenario = expressions();
+    let ballot = scenario.ballot(0, 1, &true_answer(1)).sign(&worker(1));
+    let (job, accepted) = (scenario.job, ballot.ballot.digest);
     let fault = LocatedFault {
         worker: node(1),
         domain: ballot.ballot.domain.clone(),
@@ -272,7 +272,7 @@ fn it_knows_every_record_and_so_does_the_page() {
         task: ballot.ballot.replica.task,
         accepted,
         winner: node(2),
-        parting: Parting::Unknown,
+        parting: FaultLocation::Unknown,
         class: None,
         rounds: 3,
         bytes: 1 << 40,
@@ -280,15 +280,15 @@ fn it_knows_every_record_and_so_does_the_page() {
     };
     let reason = QuarantineReason::WrongInARow(3);
     let broken = BrokenSeal { ballot: ballot.clone(), salt: Salt([1; 32]), commitment: accepted };
-    let of_no_rule = [
+    let unchecked_records = [
         Record::Quarantined(Quarantined { worker: node(1), engine: Engine::Cpu, reason, job: Some(job) }),
         Record::Tested(Tested { counted: counted(ballot), accepted }),
         Record::Located(Box::new(fault)),
         Record::SealBroken(Box::new(broken)),
     ];
-    let end = story.records.len() - 1;
-    story.records.splice(end..end, of_no_rule);
-    let mut names: Vec<_> = story.records.iter().filter_map(name_in_a_certificate).collect();
+    let end = scenario.records.len() - 1;
+    scenario.records.splice(end..end, unchecked_records);
+    let mut names: Vec<_> = scenario.records.iter().filter_map(name_in_a_certificate).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), 9, "the scenario has one of each: {names:?}");
@@ -300,25 +300,26 @@ fn it_knows_every_record_and_so_does_the_page() {
     let mut failed = expressions();
     let Record::Decided(decided) = &mut failed.records[6] else { panic!("the undecided task") };
     decided.verdict = Verdict::Failed("nobody could".to_owned());
-    assert_accepted("all records", &story);
+    assert_accepted("all records", &scenario);
     assert_accepted("a task that failed", &failed);
     assert_accepted("an old policy", &adaptive());
 }
 
 #[test]
-fn it_goes_by_the_ways_that_a_verdict_names() {
-    let told = |formulas, used: [u8; 2]| {
-        let mut story = digits();
-        let value = Outcome::Digits(crate::story::DIGITS_VALUE.to_owned());
-        let ballots = used.map(|number| story.ballot(0, number, &value).sign(&worker(number)));
-        let mut decided = story.decided(0, Some(&value), ballots.to_vec());
-        decided.ways = Some(WaysThen { formulas, engines: 1 });
-        story.records[1] = Record::Decided(decided);
-        story.certificate()
+fn it_uses_the_formula_count_recorded_in_a_verdict() {
+    let certificate_with = |formulas, used: [u8; 2]| {
+        let mut scenario = digits();
+        let value = Outcome::Digits(crate::scenario::DIGITS_VALUE.to_owned());
+        let ballots = used.map(|number| scenario.ballot(0, number, &value).sign(&worker(number)));
+        let mut decided = scenario.decided(0, Some(&value), ballots.to_vec());
+        decided.ways = Some(RecordedWays { formulas, engines: 1 });
+        scenario.records[1] = Record::Decided(decided);
+        scenario.certificate()
     };
     // Workers 1 and 3 use the same formula.
-    let certificates = [told(2, [1, 2]), told(1, [1, 3]), told(2, [1, 3])];
+    let certificates =
+        [certificate_with(2, [1, 2]), certificate_with(1, [1, 3]), certificate_with(2, [1, 3])];
     let own = certificates.each_ref().map(|bytes| check(bytes).is_ok());
     assert_eq!(own, [true, true, false]);
-    assert_eq!(certificates.each_ref().map(|bytes| second_opinion(bytes).is_ok()), own);
+    assert_eq!(certificates.each_ref().map(|bytes| verify_in_python(bytes).is_ok()), own);
 }

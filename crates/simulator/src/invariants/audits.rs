@@ -9,14 +9,14 @@ use std::collections::BTreeSet;
 use job::policy::Mode;
 use wire::digest::Digest;
 
-use super::{TaskRecord, Violation};
+use super::{ObservedTask, Violation};
 use crate::scenario::Scenario;
 
 const INVARIANT: &str = "what is accepted passed its audits";
 
 /// An independent count of the audits of an accepted outcome.
 #[derive(Debug)]
-pub(super) struct Trial {
+pub(super) struct AuditRecount {
     /// The passes and rejections of the best prover that was not struck out.
     best: Option<(usize, usize)>,
     passes_needed: usize,
@@ -27,9 +27,9 @@ pub(super) struct Trial {
     pub(super) needs_majority: bool,
 }
 
-impl Trial {
+impl AuditRecount {
     /// Returns `None` if the policy requires no audits.
-    pub(super) fn of(record: &TaskRecord, accepted: &Digest, scenario: &Scenario) -> Option<Self> {
+    pub(super) fn of(record: &ObservedTask, accepted: &Digest, scenario: &Scenario) -> Option<Self> {
         let auditing = scenario.policy.auditing;
         let quorum = scenario.policy.quorum as usize;
         let is_alone = auditing.mode == Mode::Audited;
@@ -38,26 +38,26 @@ impl Trial {
         }
         let others = if is_alone { quorum - 1 } else { 0 };
         let passes_needed = others.max(auditing.audit as usize);
-        let (mut best, mut signers, mut is_anybody_struck) = (None, BTreeSet::new(), false);
+        let (mut best, mut signers, mut any_struck) = (None, BTreeSet::new(), false);
         for (prover, outcome) in record.ballots() {
-            let (passes, failures) = heard_of(record, prover, &outcome);
+            let (passes, failures) = auditors_of(record, prover, &outcome);
             if failures.len() >= quorum && failures.len() > passes.len() {
-                is_anybody_struck = true;
+                any_struck = true;
                 continue;
             }
             if outcome != *accepted {
                 continue;
             }
-            let heard = (passes.len(), failures.len());
-            let is_carried =
+            let counts = (passes.len(), failures.len());
+            let has_passed =
                 |(passes, failures): (usize, usize)| passes >= passes_needed && passes > failures;
-            if best.is_none() || is_carried(heard) {
-                best = Some(heard);
+            if best.is_none() || has_passed(counts) {
+                best = Some(counts);
             }
             signers.insert(prover);
             signers.extend(passes);
         }
-        Some(Self { best, passes_needed, signers, needs_majority: !is_alone && !is_anybody_struck })
+        Some(Self { best, passes_needed, signers, needs_majority: !is_alone && !any_struck })
     }
 
     pub(super) fn check(&self, index: u64, quorum: usize) -> Result<(), Violation> {
@@ -81,7 +81,7 @@ impl Trial {
 
 /// Returns the auditors that passed and those that rejected a prover's outcome. An audit by the prover itself
 /// is ignored.
-fn heard_of(record: &TaskRecord, prover: u32, outcome: &Digest) -> (BTreeSet<u32>, BTreeSet<u32>) {
+fn auditors_of(record: &ObservedTask, prover: u32, outcome: &Digest) -> (BTreeSet<u32>, BTreeSet<u32>) {
     let about = record.findings().iter().filter(|finding| {
         finding.prover == prover && finding.auditor != prover && finding.outcome == *outcome
     });

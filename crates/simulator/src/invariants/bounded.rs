@@ -11,25 +11,25 @@ use crate::scenario::Scenario;
 const LIGHT_PER_SLOT: u64 = 64;
 /// The events allowed per lease that a worker can hold: the lease, its computation, its report and its
 /// cancellation, each possibly duplicated.
-const PLANNED_PER_LEASE: u64 = 16;
+const EVENTS_PER_LEASE: u64 = 16;
 /// The further events allowed per worker, for injected faults and its own timers.
-const PLANNED_BESIDE: u64 = 64;
+const EVENTS_PER_WORKER: u64 = 64;
 /// The outputs allowed per worker and task, for ballot confirmations and corrections.
-const ACTS_PER_WORKER: u64 = 4;
+const OUTPUTS_PER_WORKER: u64 = 4;
 
 /// The maximum size of each collection in a world.
 #[derive(Debug)]
-pub(super) struct Bounds {
+pub(super) struct SizeBounds {
     workers: u64,
     leases: u64,
     tallies: u64,
     timers: u64,
-    debts: u64,
+    pending_corrections: u64,
     waiting: u64,
     events: u64,
 }
 
-impl Bounds {
+impl SizeBounds {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let workers = scenario.members.len() as u64;
         let leases = workers * u64::from(scenario.slots.min(SLOTS_MAX)) * LIGHT_PER_SLOT;
@@ -41,10 +41,10 @@ impl Bounds {
             // One timer for each lease, pending correction, monitored worker, quarantined engine and awaited
             // outcome.
             timers: leases + tasks * workers + 3 * workers + 2 * tasks,
-            debts: tasks * workers,
+            pending_corrections: tasks * workers,
             // A verdict and its outputs for each worker that voted or is corrected.
-            waiting: tasks * (ACTS_PER_WORKER * workers + 2),
-            events: leases * PLANNED_PER_LEASE + workers * PLANNED_BESIDE + tasks * workers,
+            waiting: tasks * (OUTPUTS_PER_WORKER * workers + 2),
+            events: leases * EVENTS_PER_LEASE + workers * EVENTS_PER_WORKER + tasks * workers,
         }
     }
 
@@ -55,7 +55,7 @@ impl Bounds {
             ("leases", sizes.leases, self.leases),
             ("tallies", sizes.tallies, self.tallies),
             ("timers", sizes.timers, self.timers),
-            ("pending corrections", sizes.debts, self.debts),
+            ("pending corrections", sizes.pending_corrections, self.pending_corrections),
             ("orders", sizes.outputs, 0),
             ("orders that wait for the disk", waiting, self.waiting),
             ("events", planned, self.events),

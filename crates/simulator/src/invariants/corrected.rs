@@ -4,20 +4,27 @@
 use record::verdict::Verdict;
 use vote::Machine;
 
-use super::{Members, Record, Violation};
+use super::{Violation, WorkerStates, WorldHistory};
 use crate::values;
 
-pub(super) fn check(record: &Record, machine: &Machine, members: &impl Members) -> Result<(), Violation> {
+pub(super) fn check(
+    record: &WorldHistory,
+    machine: &Machine,
+    members: &impl WorkerStates,
+) -> Result<(), Violation> {
     for (task, seen) in record.tasks() {
         if machine.job(task.job).is_some_and(|job| job.is_lost(task.index)) {
             continue;
         }
         let Some(Verdict::Accepted(accepted)) = seen.verdict() else { continue };
         let dissenters = seen.ballots().filter(|(_, digest)| digest != accepted).map(|(worker, _)| worker);
-        for worker in dissenters.filter(|worker| members.is_there(*worker) && members.obeys(*worker)) {
+        for worker in
+            dissenters.filter(|worker| members.is_present(*worker) && members.accepts_corrections(*worker))
+        {
             if members.stored(worker, task) != Some(*accepted) {
                 let (who, index) = (values::worker_name(worker), task.index);
-                let what = format!("{who} dissented on task {index}, is present, and still holds another outcome");
+                let what =
+                    format!("{who} dissented on task {index}, is present, and still holds another outcome");
                 return Err(Violation { invariant: "every dissenter is corrected", what });
             }
         }

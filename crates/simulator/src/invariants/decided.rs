@@ -4,12 +4,12 @@ use record::verdict::Verdict;
 use vote::Machine;
 use wire::status::JobState;
 
-use super::{Record, Violation};
+use super::{Violation, WorldHistory};
 use crate::scenario::Scenario;
 
 const INVARIANT: &str = "every task is decided";
 
-pub(super) fn check(record: &Record, machine: &Machine, scenario: &Scenario) -> Result<(), Violation> {
+pub(super) fn check(record: &WorldHistory, machine: &Machine, scenario: &Scenario) -> Result<(), Violation> {
     if !scenario.has_enough_honest() {
         return Ok(());
     }

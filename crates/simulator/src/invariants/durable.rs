@@ -5,10 +5,10 @@ use record::{
     ledger::{Entry, Record as Written},
     verdict::Verdict,
 };
-use vote::{Machine, tally::State};
-use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, names::JobId, status::JobState};
+use vote::{Machine, tally::TallyState};
+use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, ids::JobId, status::JobState};
 
-use super::{Record, TaskKey, Violation, one_verdict};
+use super::{SimTaskKey, Violation, WorldHistory, one_verdict};
 use crate::values::{worker_name, worker_number};
 
 const INVARIANT: &str = "accepted means durable";
@@ -18,28 +18,31 @@ fn fail(what: String) -> Result<(), Violation> {
 }
 
 /// Records that these entries are durable.
-pub(super) fn synced(record: &mut Record, entries: &[Entry]) -> Result<(), Violation> {
+pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<(), Violation> {
     for entry in entries {
         match &entry.record {
             Written::Submitted(submitted) => {
-                record.taken.insert(submitted.job);
+                history.submitted.insert(submitted.job);
             }
             Written::Decided(decided) => {
-                let task = TaskKey { job: decided.job, index: decided.index };
-                let seen = record.task_mut(task);
+                let task = SimTaskKey { job: decided.job, index: decided.index };
+                let seen = history.task_mut(task);
                 one_verdict::check_synced(task, seen, &decided.verdict)?;
                 seen.durable = Some(decided.verdict.clone());
-                let doubled = decided.equivocations.iter().map(|[first, _]| &first.ballot.worker);
+                let equivocators = decided.equivocations.iter().map(|[first, _]| &first.ballot.worker);
                 let signed = decided.ballots.iter().chain(&decided.audits);
                 let voters = signed.map(|counted| &counted.ballot.ballot.worker);
-                seen.durable_voters.extend(voters.chain(doubled).map(worker_number));
+                seen.durable_voters.extend(voters.chain(equivocators).map(worker_number));
             }
             Written::Late(counted) => {
-                let said = &counted.ballot.ballot;
-                record.task_mut(TaskKey::of(&said.replica)).durable_voters.push(worker_number(&said.worker));
+                let ballot = &counted.ballot.ballot;
+                history
+                    .task_mut(SimTaskKey::of(&ballot.replica))
+                    .durable_voters
+                    .push(worker_number(&ballot.worker));
             }
             Written::Over { job, state } => {
-                record.over.insert(*job, *state);
+                history.finished.insert(*job, *state);
             }
             Written::Founded { .. }
             | Written::Enrolled(_)
@@ -61,15 +64,19 @@ pub(super) fn synced(record: &mut Record, entries: &[Entry]) -> Result<(), Viola
 }
 
 /// Checks the acknowledgement of a job to its client.
-pub(super) fn check_taken(record: &Record, job: JobId) -> Result<(), Violation> {
-    if record.taken.contains(&job) {
+pub(super) fn check_acknowledged(history: &WorldHistory, job: JobId) -> Result<(), Violation> {
+    if history.submitted.contains(&job) {
         return Ok(());
     }
     fail(format!("job {job} is acknowledged, but its submission is not synced"))
 }
 
-pub(super) fn check_announced(record: &Record, task: TaskKey, verdict: &Verdict) -> Result<(), Violation> {
-    let durable = record.task(task).and_then(|seen| seen.durable.as_ref());
+pub(super) fn check_announced(
+    history: &WorldHistory,
+    task: SimTaskKey,
+    verdict: &Verdict,
+) -> Result<(), Violation> {
+    let durable = history.task(task).and_then(|seen| seen.durable.as_ref());
     if durable == Some(verdict) {
         return Ok(());
     }
@@ -78,49 +85,52 @@ pub(super) fn check_announced(record: &Record, task: TaskKey, verdict: &Verdict)
 }
 
 pub(super) fn check_corrected(
-    record: &Record,
+    history: &WorldHistory,
     replica: &ReplicaId,
     accepted: Digest,
 ) -> Result<(), Violation> {
-    check_announced(record, TaskKey::of(replica), &Verdict::Accepted(accepted))
+    check_announced(history, SimTaskKey::of(replica), &Verdict::Accepted(accepted))
 }
 
 /// Checks the confirmation of a ballot to its worker.
-pub(super) fn check_counted(record: &Record, worker: &NodeId, replica: &ReplicaId) -> Result<(), Violation> {
+pub(super) fn check_counted(
+    history: &WorldHistory,
+    worker: &NodeId,
+    replica: &ReplicaId,
+) -> Result<(), Violation> {
     let number = worker_number(worker);
-    if record.task(TaskKey::of(replica)).is_some_and(|seen| seen.durable_voters.contains(&number)) {
+    if history.task(SimTaskKey::of(replica)).is_some_and(|seen| seen.durable_voters.contains(&number)) {
         return Ok(());
     }
     let (who, index) = (worker_name(number), replica.index);
     fail(format!("the ballot of {who} on task {index} is confirmed, but it is not synced"))
 }
 
-pub(super) fn check_over(record: &Record, job: JobId, state: JobState) -> Result<(), Violation> {
-    if record.over.get(&job) == Some(&state) {
+pub(super) fn check_finished(history: &WorldHistory, job: JobId, state: JobState) -> Result<(), Violation> {
+    if history.finished.get(&job) == Some(&state) {
         return Ok(());
     }
     fail(format!("job {job} is announced as finished, but its end is not synced"))
 }
 
 /// Checks that every announced verdict still holds after a restart.
-pub(super) fn check_restarted(record: &Record, machine: &Machine) -> Result<(), Violation> {
-    for (task, seen) in record.tasks() {
-        let Some(told) = &seen.told else { continue };
+pub(super) fn check_restarted(history: &WorldHistory, machine: &Machine) -> Result<(), Violation> {
+    for (task, seen) in history.tasks() {
+        let Some(told) = &seen.announced else { continue };
         // The oldest finished jobs have been evicted.
         let Some(job) = machine.job(task.job) else { continue };
         let holds = job.is_settled(task.index)
             || job.tally(task.index).is_some_and(|tally| match (tally.state(), told) {
-                (State::Decided(decision) | State::Reconciled(decision), Verdict::Accepted(accepted)) => {
-                    decision.accepted == *accepted
-                }
-                (State::Exhausted(verdict), told) => verdict == told,
+                (
+                    TallyState::Decided(decision) | TallyState::Reconciled(decision),
+                    Verdict::Accepted(accepted),
+                ) => decision.accepted == *accepted,
+                (TallyState::Exhausted(verdict), told) => verdict == told,
                 _ => false,
             });
         if !holds {
             let index = task.index;
-            return fail(format!(
-                "task {index} was announced as {told:?}, but a restart lost that verdict"
-            ));
+            return fail(format!("task {index} was announced as {told:?}, but a restart lost that verdict"));
         }
     }
     Ok(())

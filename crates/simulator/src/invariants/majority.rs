@@ -10,14 +10,14 @@ use record::{ledger::Decided, verdict::Verdict};
 use vote::{Machine, tally::Tally};
 use wire::domain::Axis;
 
-use super::{TaskKey, TaskRecord, Violation, audits};
+use super::{ObservedTask, SimTaskKey, Violation, audits};
 use crate::scenario::Scenario;
 
 const INVARIANT: &str = "quorum and majority";
 
 pub(super) fn check(
-    task: TaskKey,
-    record: &TaskRecord,
+    task: SimTaskKey,
+    record: &ObservedTask,
     decided: &Decided,
     scenario: &Scenario,
     machine: &Machine,
@@ -29,7 +29,7 @@ pub(super) fn check(
     let (votes, all) = (agreeing().count(), record.ballots().count());
     let quorum = scenario.policy.quorum as usize;
     let fail = |what: String| Err(Violation { invariant: INVARIANT, what });
-    let trial = audits::Trial::of(record, accepted, scenario);
+    let trial = audits::AuditRecount::of(record, accepted, scenario);
     if let Some(trial) = &trial {
         trial.check(index, quorum)?;
     }

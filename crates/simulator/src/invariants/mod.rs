@@ -28,13 +28,13 @@ mod bounded;
 mod corrected;
 mod decided;
 mod durable;
+mod history;
 mod majority;
 mod no_rerun;
 mod one_verdict;
 mod presence;
 mod refused;
 pub(crate) mod replayable;
-mod seen;
 mod standing;
 mod truth;
 
@@ -49,26 +49,26 @@ use wire::{
     digest::Digest,
     domain::Engine,
     identity::NodeId,
-    names::JobId,
+    ids::JobId,
     status::{JobState, Liveness},
 };
 
-use bounded::Bounds;
+use bounded::SizeBounds;
+use history::ObservedAudit;
+pub use history::{ObservedTask, WorldHistory};
 use presence::Presence;
-use seen::Finding;
-pub use seen::{Record, TaskRecord};
-use standing::Standings;
+use standing::ExpectedStandings;
 pub use truth::is_wrong;
 
 use crate::{scenario::Scenario, values::worker_number};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct TaskKey {
+pub struct SimTaskKey {
     pub job: JobId,
     pub index: u64,
 }
 
-impl TaskKey {
+impl SimTaskKey {
     #[must_use]
     pub fn of(replica: &ReplicaId) -> Self {
         Self { job: replica.job, index: replica.index }
@@ -86,22 +86,22 @@ pub struct Violation {
 }
 
 /// The state of a world's workers once the world is idle.
-pub trait Members {
+pub trait WorkerStates {
     /// Returns whether the worker is running, connected and not on standby.
-    fn is_there(&self, worker: u32) -> bool;
+    fn is_present(&self, worker: u32) -> bool;
     /// Returns whether the worker applies corrections.
-    fn obeys(&self, worker: u32) -> bool;
+    fn accepts_corrections(&self, worker: u32) -> bool;
     /// The digest of the outcome that the worker has stored for a task.
-    fn stored(&self, worker: u32, task: TaskKey) -> Option<Digest>;
+    fn stored(&self, worker: u32, task: SimTaskKey) -> Option<Digest>;
 }
 
 /// All invariant checkers and the history that they check against.
 #[derive(Debug)]
 pub struct Invariants {
-    bounds: Bounds,
-    record: Record,
+    bounds: SizeBounds,
+    history: WorldHistory,
     presence: Presence,
-    standings: Standings,
+    standings: ExpectedStandings,
     scenario: Scenario,
 }
 
@@ -109,10 +109,10 @@ impl Invariants {
     #[must_use]
     pub fn new(scenario: &Scenario) -> Self {
         Self {
-            bounds: Bounds::of(scenario),
-            record: Record::default(),
+            bounds: SizeBounds::of(scenario),
+            history: WorldHistory::default(),
             presence: Presence::default(),
-            standings: Standings::default(),
+            standings: ExpectedStandings::default(),
             scenario: scenario.clone(),
         }
     }
@@ -123,22 +123,22 @@ impl Invariants {
     }
 
     /// Records a ballot that the machine accepted.
-    pub fn ballot_taken(&mut self, task: TaskKey, worker: u32, replica_number: u32, digest: Digest) {
-        self.record.task_mut(task).take(worker, replica_number, digest);
+    pub fn ballot_taken(&mut self, task: SimTaskKey, worker: u32, replica_number: u32, digest: Digest) {
+        self.history.task_mut(task).add_ballot(worker, replica_number, digest);
     }
 
     /// Records an audit that the machine accepted.
     pub fn audit_taken(
         &mut self,
-        task: TaskKey,
+        task: SimTaskKey,
         auditor: u32,
         number: u32,
         (digest, audited): (Digest, &Audited),
     ) {
         let Audited { outcome, prover, .. } = *audited;
         let (prover, passes) = (worker_number(&prover), digest == outcome);
-        let finding = Finding { auditor, number, prover, outcome, passes };
-        self.record.task_mut(task).take_finding(finding);
+        let finding = ObservedAudit { auditor, number, prover, outcome, passes };
+        self.history.task_mut(task).add_finding(finding);
     }
 
     /// Checks a ballot that the machine refused.
@@ -151,28 +151,28 @@ impl Invariants {
 
     /// Records that a worker connected. It has until `due_ms` to acknowledge the corrections that it missed.
     pub fn joined(&mut self, worker: u32, due_ms: u64) {
-        self.presence.back(worker, &self.record, due_ms);
+        self.presence.returned(worker, &self.history, due_ms);
     }
 
     /// Records that a worker disconnected.
-    pub fn gone(&mut self, worker: u32) {
-        self.presence.gone(worker);
+    pub fn disconnected(&mut self, worker: u32) {
+        self.presence.disconnected(worker);
     }
 
     /// Records a liveness change. A worker that returns from standby has until `due_ms` to acknowledge the
     /// corrections that it missed.
-    pub fn noted(&mut self, worker: &NodeId, liveness: Liveness, due_ms: u64) {
-        self.presence.noted(worker_number(worker), liveness, &self.record, due_ms);
+    pub fn liveness_changed(&mut self, worker: &NodeId, liveness: Liveness, due_ms: u64) {
+        self.presence.liveness_changed(worker_number(worker), liveness, &self.history, due_ms);
     }
 
     /// Records that the coordinator holds the accepted outcome of a task.
-    pub fn held(&mut self, task: TaskKey) {
-        self.record.task_mut(task).held = true;
+    pub fn held(&mut self, task: SimTaskKey) {
+        self.history.task_mut(task).held = true;
     }
 
     /// Records that a dissenter acknowledged its correction.
-    pub fn acknowledged(&mut self, task: TaskKey, worker: u32) {
-        self.record.task_mut(task).acknowledged.push(worker);
+    pub fn acknowledged(&mut self, task: SimTaskKey, worker: u32) {
+        self.history.task_mut(task).acknowledged.push(worker);
     }
 
     /// Checks a new lease.
@@ -187,8 +187,8 @@ impl Invariants {
         machine: &Machine,
     ) -> Result<(), Violation> {
         self.standings.check_lease(worker_number(worker), engine, replica)?;
-        no_rerun::check(&self.record, replica)?;
-        self.presence.check(worker_number(worker), replica.index, &self.record, machine)
+        no_rerun::check(&self.history, replica)?;
+        self.presence.check(worker_number(worker), replica.index, &self.history, machine)
     }
 
     /// Checks a verdict as it is written. `held` is whether the coordinator already has the outcome.
@@ -202,8 +202,8 @@ impl Invariants {
         scenario: &Scenario,
         machine: &Machine,
     ) -> Result<(), Violation> {
-        let task = TaskKey { job: decided.job, index: decided.index };
-        let record = self.record.task_mut(task);
+        let task = SimTaskKey { job: decided.job, index: decided.index };
+        let record = self.history.task_mut(task);
         one_verdict::check_written(task, record, &decided.verdict)?;
         truth::check(task, &decided.verdict, scenario)?;
         majority::check(task, record, decided, scenario, machine)?;
@@ -225,26 +225,26 @@ impl Invariants {
     /// # Errors
     /// Fails if a task gets a second durable verdict.
     pub fn synced(&mut self, entries: &[Entry]) -> Result<(), Violation> {
-        durable::synced(&mut self.record, entries)
+        durable::synced(&mut self.history, entries)
     }
 
     /// Checks the acknowledgement of a job to its client.
     ///
     /// # Errors
     /// Fails if the submission is not durable.
-    pub fn taken(&self, job: JobId) -> Result<(), Violation> {
-        durable::check_taken(&self.record, job)
+    pub fn job_acknowledged(&self, job: JobId) -> Result<(), Violation> {
+        durable::check_acknowledged(&self.history, job)
     }
 
     /// Checks the announcement of a verdict.
     ///
     /// # Errors
     /// Fails if the verdict is not durable or was already announced.
-    pub fn announced(&mut self, task: TaskKey, verdict: &Verdict) -> Result<(), Violation> {
-        durable::check_announced(&self.record, task, verdict)?;
-        let record = self.record.task_mut(task);
+    pub fn announced(&mut self, task: SimTaskKey, verdict: &Verdict) -> Result<(), Violation> {
+        durable::check_announced(&self.history, task, verdict)?;
+        let record = self.history.task_mut(task);
         one_verdict::check_announced(task, record, verdict)?;
-        record.told = Some(verdict.clone());
+        record.announced = Some(verdict.clone());
         Ok(())
     }
 
@@ -252,8 +252,8 @@ impl Invariants {
     ///
     /// # Errors
     /// Fails if the verdict is not durable.
-    pub fn announced_again(&self, task: TaskKey, verdict: &Verdict) -> Result<(), Violation> {
-        durable::check_announced(&self.record, task, verdict)
+    pub fn announced_by_deposed(&self, task: SimTaskKey, verdict: &Verdict) -> Result<(), Violation> {
+        durable::check_announced(&self.history, task, verdict)
     }
 
     /// Checks the confirmation of a ballot to its worker.
@@ -261,7 +261,7 @@ impl Invariants {
     /// # Errors
     /// Fails if the ballot is not durable.
     pub fn counted(&self, worker: &NodeId, replica: &ReplicaId) -> Result<(), Violation> {
-        durable::check_counted(&self.record, worker, replica)
+        durable::check_counted(&self.history, worker, replica)
     }
 
     /// Checks a correction that is sent to a dissenter.
@@ -269,15 +269,15 @@ impl Invariants {
     /// # Errors
     /// Fails if no durable verdict accepts this digest.
     pub fn corrected(&self, replica: &ReplicaId, accepted: Digest) -> Result<(), Violation> {
-        durable::check_corrected(&self.record, replica, accepted)
+        durable::check_corrected(&self.history, replica, accepted)
     }
 
     /// Checks the announcement that a job has finished.
     ///
     /// # Errors
     /// Fails if the job's end is not durable.
-    pub fn over(&self, job: JobId, state: JobState) -> Result<(), Violation> {
-        durable::check_over(&self.record, job, state)
+    pub fn job_finished(&self, job: JobId, state: JobState) -> Result<(), Violation> {
+        durable::check_finished(&self.history, job, state)
     }
 
     /// Rebuilds the history after a coordinator crash. `entries` is the surviving log, `kept` is the part of
@@ -291,9 +291,9 @@ impl Invariants {
         kept: &[Entry],
         keeps: impl Fn(&Digest) -> bool,
     ) -> Result<(), Violation> {
-        durable::synced(&mut self.record, kept)?;
-        self.presence.forget();
-        self.record.rebuild(entries, keeps);
+        durable::synced(&mut self.history, kept)?;
+        self.presence.reset();
+        self.history.rebuild(entries, keeps);
         self.standings.rebuild(entries, &self.scenario)
     }
 
@@ -302,7 +302,7 @@ impl Invariants {
     /// # Errors
     /// Fails if an announced verdict is missing or has changed.
     pub fn restarted(&self, machine: &Machine) -> Result<(), Violation> {
-        durable::check_restarted(&self.record, machine)
+        durable::check_restarted(&self.history, machine)
     }
 
     /// Checks the machine after it has read its log and executed the resulting outputs.
@@ -331,14 +331,14 @@ impl Invariants {
         &self,
         machine: &Machine,
         scenario: &Scenario,
-        members: &impl Members,
+        members: &impl WorkerStates,
     ) -> Result<(), Violation> {
-        decided::check(&self.record, machine, scenario)?;
+        decided::check(&self.history, machine, scenario)?;
         self.standings.check(machine, scenario)?;
-        corrected::check(&self.record, machine, members)
+        corrected::check(&self.history, machine, members)
     }
 
-    pub fn record(&self) -> &Record {
-        &self.record
+    pub fn history(&self) -> &WorldHistory {
+        &self.history
     }
 }

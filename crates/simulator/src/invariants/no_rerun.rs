@@ -4,10 +4,10 @@
 use record::verdict::Verdict;
 use wire::ballot::ReplicaId;
 
-use super::{Record, TaskKey, Violation};
+use super::{SimTaskKey, Violation, WorldHistory};
 
-pub(super) fn check(record: &Record, replica: &ReplicaId) -> Result<(), Violation> {
-    let Some(seen) = record.task(TaskKey::of(replica)) else { return Ok(()) };
+pub(super) fn check(history: &WorldHistory, replica: &ReplicaId) -> Result<(), Violation> {
+    let Some(seen) = history.task(SimTaskKey::of(replica)) else { return Ok(()) };
     let index = replica.index;
     let what = match seen.verdict() {
         Some(Verdict::Accepted(_)) if seen.held => {

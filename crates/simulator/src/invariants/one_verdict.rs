@@ -2,11 +2,15 @@
 
 use record::verdict::Verdict;
 
-use super::{TaskKey, TaskRecord, Violation};
+use super::{ObservedTask, SimTaskKey, Violation};
 
 const INVARIANT: &str = "one verdict per task";
 
-pub(super) fn check_written(task: TaskKey, record: &TaskRecord, verdict: &Verdict) -> Result<(), Violation> {
+pub(super) fn check_written(
+    task: SimTaskKey,
+    record: &ObservedTask,
+    verdict: &Verdict,
+) -> Result<(), Violation> {
     match record.verdict() {
         None => Ok(()),
         Some(before) => Err(again(task, before, verdict, "decided")),
@@ -14,24 +18,28 @@ pub(super) fn check_written(task: TaskKey, record: &TaskRecord, verdict: &Verdic
 }
 
 pub(super) fn check_announced(
-    task: TaskKey,
-    record: &TaskRecord,
+    task: SimTaskKey,
+    record: &ObservedTask,
     verdict: &Verdict,
 ) -> Result<(), Violation> {
-    match &record.told {
+    match &record.announced {
         None => Ok(()),
         Some(before) => Err(again(task, before, verdict, "announced")),
     }
 }
 
-pub(super) fn check_synced(task: TaskKey, record: &TaskRecord, verdict: &Verdict) -> Result<(), Violation> {
+pub(super) fn check_synced(
+    task: SimTaskKey,
+    record: &ObservedTask,
+    verdict: &Verdict,
+) -> Result<(), Violation> {
     match &record.durable {
         None => Ok(()),
         Some(before) => Err(again(task, before, verdict, "in the log")),
     }
 }
 
-fn again(task: TaskKey, before: &Verdict, verdict: &Verdict, how: &str) -> Violation {
+fn again(task: SimTaskKey, before: &Verdict, verdict: &Verdict, how: &str) -> Violation {
     let what = format!("task {} was {before:?} and is {how} again as {verdict:?}", task.index);
     Violation { invariant: INVARIANT, what }
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use vote::Machine;
 use wire::status::Liveness;
 
-use super::{Record, TaskKey, Violation};
+use super::{SimTaskKey, Violation, WorldHistory};
 use crate::values::worker_name;
 
 /// Tracks the absent workers and the workers that are catching up.
@@ -14,7 +14,7 @@ use crate::values::worker_name;
 pub(super) struct Presence {
     standby: BTreeSet<u32>,
     /// For each returned worker, the deadline in milliseconds and the tasks whose corrections it missed.
-    missed: BTreeMap<u32, (u64, Vec<TaskKey>)>,
+    missed: BTreeMap<u32, (u64, Vec<SimTaskKey>)>,
     /// The latest time that the coordinator's clock has shown. The clock may jump backwards.
     latest_ms: u64,
 }
@@ -24,21 +24,27 @@ impl Presence {
         self.latest_ms = self.latest_ms.max(now_ms);
     }
 
-    pub(super) fn noted(&mut self, worker: u32, liveness: Liveness, record: &Record, due_ms: u64) {
+    pub(super) fn liveness_changed(
+        &mut self,
+        worker: u32,
+        liveness: Liveness,
+        history: &WorldHistory,
+        due_ms: u64,
+    ) {
         match liveness {
             Liveness::Standby => drop(self.standby.insert(worker)),
-            Liveness::Alive if self.standby.contains(&worker) => self.back(worker, record, due_ms),
+            Liveness::Alive if self.standby.contains(&worker) => self.returned(worker, history, due_ms),
             Liveness::Alive | Liveness::Suspect => {}
         }
     }
 
     /// Records that a worker returned. It has until `due_ms` to acknowledge the corrections that it missed.
-    pub(super) fn back(&mut self, worker: u32, record: &Record, due_ms: u64) {
+    pub(super) fn returned(&mut self, worker: u32, history: &WorldHistory, due_ms: u64) {
         self.standby.remove(&worker);
-        let owed = record.tasks().filter(|(_, seen)| {
+        let owed = history.tasks().filter(|(_, seen)| {
             seen.held && seen.is_dissenter(worker) && !seen.acknowledged.contains(&worker)
         });
-        let owed: Vec<TaskKey> = owed.map(|(task, _)| task).collect();
+        let owed: Vec<SimTaskKey> = owed.map(|(task, _)| task).collect();
         if owed.is_empty() {
             self.missed.remove(&worker);
         } else {
@@ -46,13 +52,13 @@ impl Presence {
         }
     }
 
-    pub(super) fn gone(&mut self, worker: u32) {
+    pub(super) fn disconnected(&mut self, worker: u32) {
         self.standby.insert(worker);
         self.missed.remove(&worker);
     }
 
     /// Resets the state after a coordinator crash.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.standby.clear();
         self.missed.clear();
     }
@@ -62,7 +68,7 @@ impl Presence {
         &mut self,
         worker: u32,
         index: u64,
-        record: &Record,
+        history: &WorldHistory,
         machine: &Machine,
     ) -> Result<(), Violation> {
         let who = || worker_name(worker);
@@ -75,8 +81,8 @@ impl Presence {
             self.missed.remove(&worker);
             return Ok(());
         }
-        let is_owed = |task: &&TaskKey| {
-            let acknowledged = record.task(**task).is_some_and(|seen| seen.acknowledged.contains(&worker));
+        let is_owed = |task: &&SimTaskKey| {
+            let acknowledged = history.task(**task).is_some_and(|seen| seen.acknowledged.contains(&worker));
             !acknowledged && machine.job(task.job).is_some()
         };
         let Some(task) = missed.iter().find(is_owed) else { return Ok(()) };

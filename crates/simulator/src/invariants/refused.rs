@@ -11,8 +11,8 @@ pub(super) fn check(worker: u32, replica: &ReplicaId, machine: &Machine) -> Resu
     let Some(tally) = machine.job(replica.job).and_then(|job| job.tally(replica.index)) else {
         return Ok(());
     };
-    let place = replica.number.checked_sub(tally.rules().first_number);
-    let issued = place.and_then(|place| tally.issued().get(usize::try_from(place).ok()?));
+    let offset = replica.number.checked_sub(tally.rules().first_number);
+    let issued = offset.and_then(|offset| tally.issued().get(usize::try_from(offset).ok()?));
     let was_leased = issued.is_some_and(|issued| issued.worker == node_id(worker));
     if !was_leased || tally.terms().id != replica.task {
         return Ok(());

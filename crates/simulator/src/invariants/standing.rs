@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use record::{
-    audit::Hearing,
+    audit::AuditTally,
     ledger::{Decided, Entry, Record as Written},
     standing::QuarantineReason,
     verdict::Verdict,
@@ -17,7 +17,7 @@ use wire::{
     domain::Engine,
 };
 
-use super::{TaskKey, Violation};
+use super::{SimTaskKey, Violation};
 use crate::{
     scenario::{Quarantines, Scenario},
     values::{node_id, worker_name, worker_number},
@@ -35,7 +35,7 @@ const CLOCK_MS_MAX: u64 = 2 * 120_000;
 
 /// The standing of one engine of a worker, recounted from the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Plain {
+struct ExpectedStanding {
     right: u64,
     wrong: u64,
     wrong_in_a_row: u32,
@@ -45,30 +45,30 @@ struct Plain {
     /// The end of the quarantine.
     until_ms: u64,
     /// Whether the worker has equivocated since it was admitted or readmitted.
-    two_faced: bool,
+    has_equivocated: bool,
 }
 
 /// The standings of all workers, recounted from the log.
 #[derive(Debug, Default)]
-pub(super) struct Standings {
-    of: BTreeMap<(u32, Engine), Plain>,
-    accepted: BTreeMap<TaskKey, Accepted>,
+pub(super) struct ExpectedStandings {
+    by_engine: BTreeMap<(u32, Engine), ExpectedStanding>,
+    accepted: BTreeMap<SimTaskKey, Accepted>,
 }
 
 #[derive(Debug)]
 struct Accepted {
     digest: Digest,
     /// The ballots as `((worker, replica number), digest)`, for comparison with late ballots.
-    said: Vec<((u32, u32), Digest)>,
+    ballots: Vec<((u32, u32), Digest)>,
 }
 
-impl Standings {
-    fn of_mut(&mut self, worker: u32, engine: Engine) -> &mut Plain {
-        self.of.entry((worker, engine)).or_default()
+impl ExpectedStandings {
+    fn entry_mut(&mut self, worker: u32, engine: Engine) -> &mut ExpectedStanding {
+        self.by_engine.entry((worker, engine)).or_default()
     }
 
     fn answer(&mut self, worker: u32, engine: Engine, is_right: bool) {
-        let plain = self.of_mut(worker, engine);
+        let plain = self.entry_mut(worker, engine);
         if is_right {
             plain.right += 1;
         } else {
@@ -80,15 +80,15 @@ impl Standings {
     }
 
     fn equivocate(&mut self, worker: u32, engine: Engine) {
-        self.of_mut(worker, engine).equivocations += 1;
+        self.entry_mut(worker, engine).equivocations += 1;
         for engine in [Engine::Cpu, Engine::Gpu] {
-            let plain = self.of_mut(worker, engine);
-            plain.two_faced |= !plain.in_quarantine;
+            let plain = self.entry_mut(worker, engine);
+            plain.has_equivocated |= !plain.in_quarantine;
         }
     }
 
     fn decided(&mut self, decided: &Decided, scenario: &Scenario) {
-        let task = TaskKey { job: decided.job, index: decided.index };
+        let task = SimTaskKey { job: decided.job, index: decided.index };
         for [first, _] in &decided.equivocations {
             self.equivocate(worker_number(&first.ballot.worker), first.ballot.domain.engine);
         }
@@ -98,10 +98,10 @@ impl Standings {
         let said = ballots().chain(audits());
         let said =
             said.map(|said| ((worker_number(&said.worker), said.replica.number), said.digest)).collect();
-        self.accepted.insert(task, Accepted { digest: *accepted, said });
-        let hearing = scenario.policy.audit_rule().map(|rule| Hearing::new(rule, ballots(), audits()));
+        self.accepted.insert(task, Accepted { digest: *accepted, ballots: said });
+        let hearing = scenario.policy.audit_rule().map(|rule| AuditTally::new(rule, ballots(), audits()));
         for said in ballots() {
-            let is_struck = hearing.as_ref().is_some_and(|hearing| hearing.is_struck(&said.worker));
+            let is_struck = hearing.as_ref().is_some_and(|hearing| hearing.is_disqualified(&said.worker));
             let worker = worker_number(&said.worker);
             self.answer(worker, said.domain.engine, said.digest == *accepted && !is_struck);
         }
@@ -110,13 +110,13 @@ impl Standings {
     /// Counts a late ballot. A different digest for a known replica is an equivocation.
     fn late(&mut self, counted: &CountedBallot) {
         let Ballot { replica, worker, digest, domain, audit, .. } = &counted.ballot.ballot;
-        let (task, worker) = (TaskKey::of(replica), worker_number(worker));
+        let (task, worker) = (SimTaskKey::of(replica), worker_number(worker));
         let Some(accepted) = self.accepted.get_mut(&task) else { return };
         let is_right = *digest == accepted.digest;
         let by = (worker, replica.number);
-        match accepted.said.iter_mut().find(|(known, _)| *known == by) {
+        match accepted.ballots.iter_mut().find(|(known, _)| *known == by) {
             None => {
-                accepted.said.push((by, *digest));
+                accepted.ballots.push((by, *digest));
                 if audit.is_none() {
                     self.answer(worker, domain.engine, is_right);
                 }
@@ -141,17 +141,19 @@ impl Standings {
             Written::Quarantined(quarantined) => {
                 let worker = worker_number(&quarantined.worker);
                 self.check_grounds(worker, quarantined.engine, quarantined.reason, scenario)?;
-                let plain = self.of_mut(worker, quarantined.engine);
-                (plain.in_quarantine, plain.two_faced) = (true, false);
+                let plain = self.entry_mut(worker, quarantined.engine);
+                (plain.in_quarantine, plain.has_equivocated) = (true, false);
                 plain.until_ms = at_ms + (FIRST_PAUSE_MS << plain.quarantines);
                 plain.quarantines += 1;
             }
             Written::Readmitted { worker, engine } => {
                 let worker = worker_number(worker);
-                let plain = self.of_mut(worker, *engine);
+                let plain = self.entry_mut(worker, *engine);
                 if !plain.in_quarantine || at_ms + CLOCK_MS_MAX < plain.until_ms {
                     let (who, until_ms) = (worker_name(worker), plain.until_ms);
-                    let what = format!("{who} is readmitted at {at_ms} ms, but its quarantine ends at {until_ms} ms");
+                    let what = format!(
+                        "{who} is readmitted at {at_ms} ms, but its quarantine ends at {until_ms} ms"
+                    );
                     return Err(Violation { invariant: INVARIANT, what });
                 }
                 (plain.in_quarantine, plain.wrong_in_a_row) = (false, 0);
@@ -168,10 +170,10 @@ impl Standings {
         reason: QuarantineReason,
         scenario: &Scenario,
     ) -> Result<(), Violation> {
-        let plain = *self.of_mut(worker, engine);
+        let plain = *self.entry_mut(worker, engine);
         let has_grounds = !plain.in_quarantine
             && match reason {
-                QuarantineReason::Equivocated => plain.two_faced,
+                QuarantineReason::Equivocated => plain.has_equivocated,
                 QuarantineReason::WrongInARow(answers) => {
                     plain.wrong_in_a_row == answers && answers >= WRONG_IN_A_ROW
                 }
@@ -198,7 +200,7 @@ impl Standings {
         engine: Engine,
         replica: &ReplicaId,
     ) -> Result<(), Violation> {
-        if self.of.get(&(worker, engine)).is_none_or(|plain| !plain.in_quarantine) {
+        if self.by_engine.get(&(worker, engine)).is_none_or(|plain| !plain.in_quarantine) {
             return Ok(());
         }
         let (who, index) = (worker_name(worker), replica.index);
@@ -214,20 +216,21 @@ impl Standings {
 
     /// Checks that the machine's standings match the log.
     pub(super) fn check(&self, machine: &Machine, scenario: &Scenario) -> Result<(), Violation> {
-        if scenario.quarantines == Quarantines::LeftOut {
+        if scenario.quarantines == Quarantines::Disabled {
             return Ok(());
         }
-        for ((worker, engine), plain) in &self.of {
-            let record = machine.standing(&node_id(*worker)).map(|standing| *standing.with(*engine));
+        for ((worker, engine), plain) in &self.by_engine {
+            let record = machine.standing(&node_id(*worker)).map(|standing| *standing.engine(*engine));
             let record = record.unwrap_or_default();
             let (right, wrong) = (record.total.right, record.total.wrong);
             let known = (right, wrong, record.equivocations, record.quarantine.is_some());
             let expected = (plain.right, plain.wrong, plain.equivocations, plain.in_quarantine);
-            let is_due = plain.two_faced || plain.wrong_in_a_row >= WRONG_IN_A_ROW;
+            let is_due = plain.has_equivocated || plain.wrong_in_a_row >= WRONG_IN_A_ROW;
             if known != expected || (is_due && !plain.in_quarantine) {
                 let who = worker_name(*worker);
-                let what =
-                    format!("for the {engine} of {who}, the machine has {record:?} but the log has {plain:?}");
+                let what = format!(
+                    "for the {engine} of {who}, the machine has {record:?} but the log has {plain:?}"
+                );
                 return Err(Violation { invariant: INVARIANT, what });
             }
         }

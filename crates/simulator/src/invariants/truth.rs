@@ -2,17 +2,17 @@
 
 use record::verdict::Verdict;
 
-use super::{TaskKey, Violation};
+use super::{SimTaskKey, Violation};
 use crate::{scenario::Scenario, values};
 
 /// Returns whether the verdict accepts a wrong value.
 #[must_use]
-pub fn is_wrong(task: TaskKey, verdict: &Verdict) -> bool {
+pub fn is_wrong(task: SimTaskKey, verdict: &Verdict) -> bool {
     let truth = values::truth(values::task_id(task.job, task.index));
     matches!(verdict, Verdict::Accepted(digest) if *digest != truth)
 }
 
-pub(super) fn check(task: TaskKey, verdict: &Verdict, scenario: &Scenario) -> Result<(), Violation> {
+pub(super) fn check(task: SimTaskKey, verdict: &Verdict, scenario: &Scenario) -> Result<(), Violation> {
     if !scenario.keeps_fault_bound() || !is_wrong(task, verdict) {
         return Ok(());
     }

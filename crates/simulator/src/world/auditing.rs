@@ -8,31 +8,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use driver::Decider;
 use vote::{Input, Machine};
-use wire::{audited, digest::Digest, message::AuditOrder, names::JobId};
+use wire::{audited, digest::Digest, ids::JobId, message::AuditOrder};
 
 use super::{
     Stopped, World,
-    message::{CoordinatorSays, Evidence, Test, Work, WorkerSays},
-    worker::Answer,
+    message::{SimAudit, SimCoordinatorMessage, SimEvidence, SimLease, SimWorkerMessage},
+    worker::SimAnswer,
 };
 use crate::{
-    behaviour::{AsAuditor, AsProver, Behaviour},
-    invariants::TaskKey,
+    behaviour::{AuditorBehaviour, Behaviour, ProverBehaviour},
+    invariants::SimTaskKey,
     values,
 };
 
 /// The evidence that the coordinator has requested and received.
 #[derive(Debug, Default)]
-pub(super) struct Exhibits {
+pub(super) struct EvidenceTracker {
     /// The pending requests by prover and task, each with whether it asks for a proof.
-    asked: BTreeMap<(u32, TaskKey), bool>,
+    requested: BTreeMap<(u32, SimTaskKey), bool>,
     /// The outcomes that were received.
-    outcomes: BTreeSet<(TaskKey, Digest)>,
+    outcomes: BTreeSet<(SimTaskKey, Digest)>,
     /// The provers whose proof is invalid.
-    unsound: BTreeSet<(u32, TaskKey)>,
+    invalid_proofs: BTreeSet<(u32, SimTaskKey)>,
 }
 
-impl Exhibits {
+impl EvidenceTracker {
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
@@ -40,14 +40,22 @@ impl Exhibits {
 
 impl<D: Decider> World<D> {
     /// Requests the evidence for an audit from its prover.
-    pub(super) fn obtain(&mut self, task: TaskKey, order: &AuditOrder, witness: bool) -> Result<(), Stopped> {
+    pub(super) fn request_evidence(
+        &mut self,
+        task: SimTaskKey,
+        order: &AuditOrder,
+        witness: bool,
+    ) -> Result<(), Stopped> {
         let number = values::worker_number(&order.prover);
         if self.sessions[number as usize].is_none() {
-            return self.tell_withheld(number, task);
+            return self.report_withheld(number, task);
         }
-        self.evidence.asked.insert((number, task), witness);
-        let TaskKey { job, index } = task;
-        self.say(number, CoordinatorSays::Obtain { job, index, outcome: order.outcome });
+        self.evidence.requested.insert((number, task), witness);
+        let SimTaskKey { job, index } = task;
+        self.send_to_worker(
+            number,
+            SimCoordinatorMessage::FetchEvidence { job, index, outcome: order.outcome },
+        );
         Ok(())
     }
 
@@ -57,76 +65,77 @@ impl<D: Decider> World<D> {
         let stored = worker.stored.get(&(values::job_number(job), index));
         let gives = stored.is_some_and(|stored| stored.digest == outcome)
             && worker.member.behaviour != Behaviour::Withholds
-            && worker.member.as_prover != AsProver::Withholds;
-        let is_sound = worker.member.as_prover != AsProver::GivesBadProof;
-        let evidence = gives.then_some(Evidence { outcome, is_sound });
-        worker.voice.say(WorkerSays::Evidence { job, index, evidence });
+            && worker.member.as_prover != ProverBehaviour::Withholds;
+        let is_valid = worker.member.as_prover != ProverBehaviour::GivesBadProof;
+        let evidence = gives.then_some(SimEvidence { outcome, is_valid });
+        worker.outbox.push(SimWorkerMessage::Evidence { job, index, evidence });
     }
 
     /// Handles a prover's response.
-    pub(super) fn hear_evidence(
+    pub(super) fn receive_evidence(
         &mut self,
         number: u32,
-        task: TaskKey,
-        evidence: Option<Evidence>,
+        task: SimTaskKey,
+        evidence: Option<SimEvidence>,
     ) -> Result<(), Stopped> {
-        let Some(witness) = self.evidence.asked.remove(&(number, task)) else { return Ok(()) };
-        let Some(evidence) = evidence else { return self.tell_withheld(number, task) };
+        let Some(witness) = self.evidence.requested.remove(&(number, task)) else { return Ok(()) };
+        let Some(evidence) = evidence else { return self.report_withheld(number, task) };
         self.evidence.outcomes.insert((task, evidence.outcome));
-        if witness && !evidence.is_sound {
-            self.evidence.unsound.insert((number, task));
+        if witness && !evidence.is_valid {
+            self.evidence.invalid_proofs.insert((number, task));
         }
-        let TaskKey { job, index } = task;
-        self.tell(Input::EvidenceHeld { job, index, prover: values::node_id(number) })
+        let SimTaskKey { job, index } = task;
+        self.handle_input(Input::EvidenceHeld { job, index, prover: values::node_id(number) })
     }
 
     /// Fails the evidence requests that were pending on a prover's closed link.
     pub(super) fn fail_evidence_of(&mut self, number: u32) -> Result<(), Stopped> {
-        let first = (number, TaskKey { job: JobId([0; 16]), index: 0 });
-        let asked = self.evidence.asked.range(first..).take_while(|((worker, _), _)| *worker == number);
-        let unanswered: Vec<TaskKey> = asked.map(|((_, task), _)| *task).collect();
+        let first = (number, SimTaskKey { job: JobId([0; 16]), index: 0 });
+        let asked = self.evidence.requested.range(first..).take_while(|((worker, _), _)| *worker == number);
+        let unanswered: Vec<SimTaskKey> = asked.map(|((_, task), _)| *task).collect();
         for task in unanswered {
-            if self.evidence.asked.remove(&(number, task)).is_some() {
-                self.tell_withheld(number, task)?;
+            if self.evidence.requested.remove(&(number, task)).is_some() {
+                self.report_withheld(number, task)?;
             }
         }
         Ok(())
     }
 
-    fn tell_withheld(&mut self, number: u32, task: TaskKey) -> Result<(), Stopped> {
-        let TaskKey { job, index } = task;
-        self.tell(Input::EvidenceWithheld { job, index, prover: values::node_id(number) })
+    fn report_withheld(&mut self, number: u32, task: SimTaskKey) -> Result<(), Stopped> {
+        let SimTaskKey { job, index } = task;
+        self.handle_input(Input::EvidenceWithheld { job, index, prover: values::node_id(number) })
     }
 
     /// Builds the input that an auditor receives.
-    pub(super) fn test(&self, task: TaskKey, order: &AuditOrder) -> Test {
+    pub(super) fn audit_input(&self, task: SimTaskKey, order: &AuditOrder) -> SimAudit {
         let prover = values::worker_number(&order.prover);
-        let is_sound = !self.evidence.unsound.contains(&(prover, task));
-        Test { prover, evidence: Evidence { outcome: order.outcome, is_sound } }
+        let is_valid = !self.evidence.invalid_proofs.contains(&(prover, task));
+        SimAudit { prover, evidence: SimEvidence { outcome: order.outcome, is_valid } }
     }
 
     /// Returns whether the coordinator holds the accepted outcome because it was fetched for an audit.
-    pub(super) fn was_obtained(&self, task: TaskKey, accepted: &Digest, machine: &Machine) -> bool {
+    pub(super) fn was_obtained(&self, task: SimTaskKey, accepted: &Digest, machine: &Machine) -> bool {
         let tally = machine.job(task.job).and_then(|job| job.tally(task.index));
         self.evidence.outcomes.contains(&(task, *accepted))
             && tally.and_then(|tally| tally.decision()).is_some_and(|decision| decision.held)
     }
 
     /// Computes an auditor's finding.
-    pub(super) fn audit(&self, number: u32, work: Work, test: &Test) -> Answer {
-        let Evidence { outcome, is_sound } = test.evidence;
+    pub(super) fn audit(&self, number: u32, work: SimLease, test: &SimAudit) -> SimAnswer {
+        let SimEvidence { outcome, is_valid } = test.evidence;
         let is_true = outcome == values::truth(work.replica.task);
         let rejection = || audited::rejection(outcome, values::node_id(test.prover));
         let finding = |passes: bool| if passes { outcome } else { rejection() };
         let worker = &self.workers[number as usize];
-        let way = if worker.conduct.inverts_audits { AsAuditor::Inverts } else { worker.member.as_auditor };
-        let (digest, contradiction) = match way {
-            AsAuditor::Honest => (finding(is_true && is_sound), None),
-            AsAuditor::PassesAll => (outcome, None),
-            AsAuditor::RejectsAll => (rejection(), None),
-            AsAuditor::Inverts => (finding(!is_true), None),
-            AsAuditor::SaysBoth => (outcome, Some(rejection())),
+        let behaviour =
+            if worker.conduct.inverts_audits { AuditorBehaviour::Inverts } else { worker.member.as_auditor };
+        let (digest, contradiction) = match behaviour {
+            AuditorBehaviour::Honest => (finding(is_true && is_valid), None),
+            AuditorBehaviour::PassesAll => (outcome, None),
+            AuditorBehaviour::RejectsAll => (rejection(), None),
+            AuditorBehaviour::Inverts => (finding(!is_true), None),
+            AuditorBehaviour::SaysBoth => (outcome, Some(rejection())),
         };
-        Answer { work, digest, contradiction }
+        SimAnswer { work, digest, contradiction }
     }
 }

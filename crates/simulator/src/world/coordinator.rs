@@ -1,29 +1,29 @@
 //! Simulates the coordinator: feeds incoming messages to the decider and executes its outputs, as the real
 //! coordinator does. Any output that reveals a decision waits for the disk.
 
-use driver::{Decider, Order, Orders, Peers, Step};
+use driver::{Decider, DriverStep, Order, Orders, Peers};
 use job::{
     answers::Version,
-    task::{Audits, Weight},
+    task::{AuditMethod, Weight},
 };
 use vote::{Abilities, Input, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{AuthenticBallot, Ballot, SignedBallot},
-    bundle::Said,
+    bundle::BundleItem,
     domain::Engine,
     formula::Formula,
     identity::{NodeId, Signature},
-    names::JobId,
+    ids::JobId,
     status::Liveness,
 };
 
 use super::{
-    Counts, Stopped, World,
-    message::{Bundle, CoordinatorSays, Event, Work, WorkerSays},
+    Stopped, World, WorldCounts,
+    message::{SimBundle, SimCoordinatorMessage, SimEvent, SimLease, SimWorkerMessage},
 };
 use crate::{
-    invariants::TaskKey,
-    network::{Direction, Network, Sent},
+    invariants::SimTaskKey,
+    network::{Direction, SendResult, SimNetwork},
     scenario::Scenario,
     values,
 };
@@ -34,13 +34,13 @@ const ONE_FORMULA: &[Formula] = &[Formula::Direct];
 const TWO_FORMULAS: &[Formula] = &[Formula::Chudnovsky, Formula::GaussLegendre];
 
 /// How long a client waits before it resubmits its job.
-const SUBMIT_AGAIN_US: u64 = 500_000;
+const RESUBMIT_US: u64 = 500_000;
 
 struct SimulatedTasks {
     job: JobId,
     count: u64,
     formulas: &'static [Formula],
-    audits: Audits,
+    audits: AuditMethod,
 }
 
 impl Tasks for SimulatedTasks {
@@ -63,8 +63,11 @@ impl Tasks for SimulatedTasks {
 
 pub(super) fn tasks(scenario: &Scenario, job: JobId) -> Box<dyn Tasks> {
     // With two formulas, one of them sums a series, so an audit needs a proof as well as the outcome.
-    let (formulas, audits) =
-        if scenario.two_formulas { (TWO_FORMULAS, Audits::Residues) } else { (ONE_FORMULA, Audits::Members) };
+    let (formulas, audits) = if scenario.two_formulas {
+        (TWO_FORMULAS, AuditMethod::Residues)
+    } else {
+        (ONE_FORMULA, AuditMethod::Members)
+    };
     let count = scenario.jobs.get(values::job_number(job) as usize).map_or(0, |planned| planned.tasks);
     Box::new(SimulatedTasks { job, count, formulas, audits })
 }
@@ -84,53 +87,53 @@ impl<D: Decider> World<D> {
     /// Submits a job, for the first time or because its client received no acknowledgement.
     pub(super) fn submit(&mut self, number: u32) -> Result<(), Stopped> {
         if !self.up {
-            self.network.plan(self.network.now_us() + SUBMIT_AGAIN_US, Event::Submit { job: number });
+            self.network.schedule(self.network.now_us() + RESUBMIT_US, SimEvent::Submit { job: number });
             return Ok(());
         }
         let job = values::job_id(number);
         self.jobs_submitted = self.jobs_submitted.max(number + 1);
-        if self.is_taken(job) {
+        if self.knows_job(job) {
             return Ok(());
         }
         let policy = self.scenario.policy.clone();
         let tasks = tasks(&self.scenario, job);
-        self.tell(Input::synthetic_job(job, policy, tasks))?;
+        self.handle_input(Input::synthetic_job(job, policy, tasks))?;
         // The coordinator may have crashed before it recorded the submission.
         if self.up {
-            self.driver.when_durable_by_itself(job);
+            self.driver.when_durable_lazily(job);
         }
-        self.obey()
+        self.drain_driver()
     }
 
     /// Feeds an input to the decider and executes the outputs. A rejected input came from a faulty worker or
     /// arrived too late.
-    pub(super) fn tell(&mut self, input: Input) -> Result<(), Stopped> {
-        self.tell_and(input, |_| ())
+    pub(super) fn handle_input(&mut self, input: Input) -> Result<(), Stopped> {
+        self.handle_input_then(input, |_| ())
     }
 
     /// Feeds an input to the decider, calls `note` if the input is accepted, and executes the outputs.
-    fn tell_and(&mut self, input: Input, note: impl FnOnce(&mut Self)) -> Result<(), Stopped> {
+    fn handle_input_then(&mut self, input: Input, note: impl FnOnce(&mut Self)) -> Result<(), Stopped> {
         if !self.up {
             return Ok(());
         }
         let now_ms = self.coordinator_ms();
         self.invariants.time(now_ms);
-        match self.driver.tell(input, now_ms) {
+        match self.driver.handle(input, now_ms) {
             Ok(()) => note(self),
             Err(_) => self.counts.rejected += 1,
         }
-        self.obey()
+        self.drain_driver()
     }
 
     pub(super) fn wake(&mut self) -> Result<(), Stopped> {
         let now_ms = self.coordinator_ms();
         self.invariants.time(now_ms);
         self.driver.handle_timeout(now_ms);
-        self.obey()
+        self.drain_driver()
     }
 
     /// Connects a worker over a new session, which replaces any previous one.
-    pub(super) fn worker_in(&mut self, number: u32, session: u64) -> Result<(), Stopped> {
+    pub(super) fn worker_connected(&mut self, number: u32, session: u64) -> Result<(), Stopped> {
         self.sessions[number as usize] = Some(session);
         self.fail_fetches_of(number)?;
         self.enrol(number)?;
@@ -144,15 +147,15 @@ impl<D: Decider> World<D> {
             abilities: Abilities::default(),
             resumes: worker.resumes(),
         };
-        self.tell(joined)?;
+        self.handle_input(joined)?;
         self.fail_evidence_of(number)
     }
 
-    pub(super) fn worker_out(&mut self, number: u32) -> Result<(), Stopped> {
+    pub(super) fn worker_disconnected(&mut self, number: u32) -> Result<(), Stopped> {
         self.sessions[number as usize] = None;
         self.fail_fetches_of(number)?;
-        self.invariants.gone(number);
-        self.tell(Input::WorkerLost { worker: values::node_id(number) })?;
+        self.invariants.disconnected(number);
+        self.handle_input(Input::WorkerLost { worker: values::node_id(number) })?;
         self.fail_evidence_of(number)
     }
 
@@ -169,52 +172,59 @@ impl<D: Decider> World<D> {
         for fetch in unanswered {
             self.fetches.remove(&fetch);
             let (_, job, index) = fetch;
-            self.tell(Input::OutcomeWithheld { job, index, worker: values::node_id(number) })?;
+            self.handle_input(Input::OutcomeWithheld { job, index, worker: values::node_id(number) })?;
         }
         Ok(())
     }
 
     /// Handles a batch of messages from a worker. If one message closes the session, the later ones are
     /// dropped.
-    pub(super) fn open(&mut self, number: u32, session: u64, words: Vec<WorkerSays>) -> Result<(), Stopped> {
+    pub(super) fn receive_batch(
+        &mut self,
+        number: u32,
+        session: u64,
+        messages: Vec<SimWorkerMessage>,
+    ) -> Result<(), Stopped> {
         if self.is_with_deposed(number, session) {
-            return self.open_deposed(number, words);
+            return self.receive_at_deposed(number, messages);
         }
-        for message in words {
+        for message in messages {
             if self.sessions[number as usize] == Some(session) {
-                self.hear(number, message)?;
+                self.receive(number, message)?;
             }
         }
         Ok(())
     }
 
-    fn hear(&mut self, number: u32, message: WorkerSays) -> Result<(), Stopped> {
+    fn receive(&mut self, number: u32, message: SimWorkerMessage) -> Result<(), Stopped> {
         let worker = values::node_id(number);
         match message {
-            WorkerSays::Cast(bundle) => self.hear_bundle(number, bundle),
-            WorkerSays::Failed(replica) => {
-                self.tell(Input::ReplicaFailed { worker, replica, reason: "it fails".to_owned() })
+            SimWorkerMessage::Cast(bundle) => self.receive_bundle(number, bundle),
+            SimWorkerMessage::Failed(replica) => {
+                self.handle_input(Input::ReplicaFailed { worker, replica, reason: "it fails".to_owned() })
             }
-            WorkerSays::Beat(replicas) => {
-                let under_way = replicas.into_iter().map(|replica| (replica, 500)).collect();
-                self.tell(Input::Heartbeat { worker, under_way })
+            SimWorkerMessage::Heartbeat(replicas) => {
+                let in_progress = replicas.into_iter().map(|replica| (replica, 500)).collect();
+                self.handle_input(Input::Heartbeat { worker, in_progress })
             }
-            WorkerSays::Corrected(replica, digest) => {
+            SimWorkerMessage::Corrected(replica, digest) => {
                 let input = Input::CorrectionAcknowledged { worker, replica, digest };
-                self.tell_and(input, |world| world.invariants.acknowledged(TaskKey::of(&replica), number))
+                self.handle_input_then(input, |world| {
+                    world.invariants.acknowledged(SimTaskKey::of(&replica), number)
+                })
             }
-            WorkerSays::Evidence { job, index, evidence } => {
-                self.hear_evidence(number, TaskKey { job, index }, evidence)
+            SimWorkerMessage::Evidence { job, index, evidence } => {
+                self.receive_evidence(number, SimTaskKey { job, index }, evidence)
             }
-            WorkerSays::Outcome { job, index, given } => {
+            SimWorkerMessage::Outcome { job, index, given } => {
                 if !self.fetches.remove(&(number, job, index)) {
                     return Ok(());
                 }
                 if !given {
-                    return self.tell(Input::OutcomeWithheld { job, index, worker });
+                    return self.handle_input(Input::OutcomeWithheld { job, index, worker });
                 }
-                self.tell_and(Input::OutcomeHeld { job, index }, |world| {
-                    world.invariants.held(TaskKey { job, index });
+                self.handle_input_then(Input::OutcomeHeld { job, index }, |world| {
+                    world.invariants.held(SimTaskKey { job, index });
                 })
             }
         }
@@ -223,42 +233,43 @@ impl<D: Decider> World<D> {
     /// Handles a bundle. A ballot in another worker's name, or another worker's signature, makes the whole
     /// bundle a forgery and closes the sender's connection. Otherwise each ballot is accepted or rejected on
     /// its own.
-    fn hear_bundle(&mut self, from: u32, bundle: Bundle) -> Result<(), Stopped> {
-        let Bundle { ballots, signed_by } = bundle;
-        let is_its_own =
-            |said: &Said<Ballot>| signed_by == from && values::worker_number(&said.ballot.worker) == from;
+    fn receive_bundle(&mut self, from: u32, bundle: SimBundle) -> Result<(), Stopped> {
+        let SimBundle { ballots, signed_by } = bundle;
+        let is_its_own = |said: &BundleItem<Ballot>| {
+            signed_by == from && values::worker_number(&said.ballot.worker) == from
+        };
         if !ballots.iter().all(is_its_own) {
             self.counts.forgeries += 1;
-            if let Some(story) = &mut self.story {
+            if let Some(transcript) = &mut self.transcript {
                 for forged in ballots.iter().filter(|said| !is_its_own(said)) {
-                    story.forgery(forged.ballot.replica, from);
+                    transcript.forgery(forged.ballot.replica, from);
                 }
             }
             return self.close(from);
         }
         self.counts.bundles += 1;
         self.driver.decider().bundle_arrives(&ballots);
-        ballots.into_iter().try_for_each(|said| self.hear_ballot(from, said))
+        ballots.into_iter().try_for_each(|said| self.receive_ballot(from, said))
     }
 
-    fn hear_ballot(&mut self, from: u32, said: Said<Ballot>) -> Result<(), Stopped> {
-        let Said { ballot, compute_us, .. } = said;
+    fn receive_ballot(&mut self, from: u32, said: BundleItem<Ballot>) -> Result<(), Stopped> {
+        let BundleItem { ballot, compute_us, .. } = said;
         let (replica, digest) = (ballot.replica, ballot.digest);
         let audit = ballot.audit;
-        if let Some(story) = self.story.as_mut().filter(|_| audit.is_none()) {
-            story.ballot(replica, from, digest, self.network.now_us());
+        if let Some(transcript) = self.transcript.as_mut().filter(|_| audit.is_none()) {
+            transcript.ballot(replica, from, digest, self.network.now_us());
         }
         let signed = SignedBallot { ballot, bundle: None, signature: Signature([0; 64]) };
         let ballot = AuthenticBallot::assume_authentic(signed);
         let input = Input::BallotCast { ballot, outcome_held: self.scenario.inline_outcomes, compute_us };
         let rejected_before = self.counts.rejected;
-        self.tell_and(input, |world| {
+        self.handle_input_then(input, |world| {
             // A ballot on a settled task does not count.
             if world.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index)).is_none() {
                 return;
             }
             world.counts.ballots += 1;
-            let task = TaskKey::of(&replica);
+            let task = SimTaskKey::of(&replica);
             match audit {
                 None => world.invariants.ballot_taken(task, from, replica.number, digest),
                 Some(audited) => {
@@ -280,27 +291,30 @@ impl<D: Decider> World<D> {
         if self.workers[number as usize].session == session {
             self.link_down(number);
         }
-        self.worker_out(number)
+        self.worker_disconnected(number)
     }
 
     /// Executes the driver's pending steps, unless the coordinator crashes first.
-    pub(super) fn obey(&mut self) -> Result<(), Stopped> {
+    pub(super) fn drain_driver(&mut self) -> Result<(), Stopped> {
         while self.up && !self.crashes_now()? {
             match self.driver.next_step() {
                 None => break,
-                Some(Step::Output(output)) => self.execute(output)?,
-                Some(Step::Answer(job)) => self.invariants.taken(job)?,
+                Some(DriverStep::Output(output)) => self.execute(output)?,
+                Some(DriverStep::Deferred(job)) => self.invariants.job_acknowledged(job)?,
             }
         }
         Ok(())
     }
 
     /// Sends this step's orders as one message per worker, and starts a sync of the written entries.
-    pub(super) fn end_turn(&mut self) -> Result<(), Stopped> {
+    pub(super) fn flush(&mut self) -> Result<(), Stopped> {
         let now_ms = self.coordinator_ms();
         while !self.crashes_now()? {
-            let links =
-                &mut Links { network: &mut self.network, sessions: &self.sessions, counts: &mut self.counts };
+            let links = &mut SimLinks {
+                network: &mut self.network,
+                sessions: &self.sessions,
+                counts: &mut self.counts,
+            };
             if !self.driver.send_next(links, now_ms) {
                 break;
             }
@@ -311,10 +325,10 @@ impl<D: Decider> World<D> {
 
     pub(super) fn execute(&mut self, output: Output) -> Result<(), Stopped> {
         match output {
-            Output::Record(entry) => self.write_down(*entry)?,
+            Output::Record(entry) => self.append_entry(*entry)?,
             Output::Lease { worker, replica, engine, formula, audit, .. } => {
-                let audit = audit.map(|order| self.test(TaskKey::of(&replica), &order));
-                let work = Work { replica, engine, formula, audit };
+                let audit = audit.map(|order| self.audit_input(SimTaskKey::of(&replica), &order));
+                let work = SimLease { replica, engine, formula, audit };
                 self.counts.leases += 1;
                 self.invariants.leased(&worker, &replica, engine, self.driver.machine())?;
                 self.driver.order(worker, Order::Lease(work));
@@ -333,14 +347,14 @@ impl<D: Decider> World<D> {
                 let number = values::worker_number(&worker);
                 if self.sessions[number as usize].is_some() {
                     self.fetches.insert((number, job, index));
-                    self.say(number, CoordinatorSays::Fetch { job, index, digest });
+                    self.send_to_worker(number, SimCoordinatorMessage::Fetch { job, index, digest });
                 } else {
                     // The real fetch also fails at once.
-                    self.tell(Input::OutcomeWithheld { job, index, worker })?;
+                    self.handle_input(Input::OutcomeWithheld { job, index, worker })?;
                 }
             }
-            Output::Obtain { job, index, order, witness } => {
-                self.obtain(TaskKey { job, index }, &order, witness)?;
+            Output::FetchEvidence { job, index, order, witness } => {
+                self.request_evidence(SimTaskKey { job, index }, &order, witness)?;
             }
             Output::Quarantine { worker, .. } => {
                 let member = self.scenario.members.get(values::worker_number(&worker) as usize);
@@ -351,15 +365,15 @@ impl<D: Decider> World<D> {
                 }
             }
             Output::Readmit { .. } => self.counts.readmissions += 1,
-            Output::Note { worker, liveness } => {
+            Output::LivenessChanged { worker, liveness } => {
                 self.counts.standbys += u64::from(liveness == Liveness::Standby);
-                self.invariants.noted(&worker, liveness, self.acknowledged_by_ms());
+                self.invariants.liveness_changed(&worker, liveness, self.acknowledged_by_ms());
             }
             Output::Announce { job, index, verdict } => {
-                self.invariants.announced(TaskKey { job, index }, &verdict)?;
+                self.invariants.announced(SimTaskKey { job, index }, &verdict)?;
             }
             Output::JobOver { job, state } => {
-                self.invariants.over(job, state)?;
+                self.invariants.job_finished(job, state)?;
                 self.submit_next();
             }
         }
@@ -368,55 +382,55 @@ impl<D: Decider> World<D> {
 
     /// Schedules the next job if jobs run one after another.
     pub(super) fn submit_next(&mut self) {
-        if self.scenario.in_turn && self.jobs_submitted < self.jobs_planned() {
-            self.network.plan(self.network.now_us(), Event::Submit { job: self.jobs_submitted });
+        if self.scenario.sequential && self.jobs_submitted < self.jobs_planned() {
+            self.network.schedule(self.network.now_us(), SimEvent::Submit { job: self.jobs_submitted });
         }
     }
 
-    pub(super) fn say(&mut self, number: u32, message: CoordinatorSays) {
-        self.links().say(number, message);
+    pub(super) fn send_to_worker(&mut self, number: u32, message: SimCoordinatorMessage) {
+        self.links().send_message(number, message);
     }
 
     /// Counts a send result. After a loss, schedules the timeout at which the dead link is noticed.
-    pub(super) fn note_sent(&mut self, sent: Sent, worker: u32, session: u64) {
+    pub(super) fn note_sent(&mut self, sent: SendResult, worker: u32, session: u64) {
         self.links().note_sent(sent, worker, session);
     }
 
-    fn links(&mut self) -> Links<'_> {
-        Links { network: &mut self.network, sessions: &self.sessions, counts: &mut self.counts }
+    fn links(&mut self) -> SimLinks<'_> {
+        SimLinks { network: &mut self.network, sessions: &self.sessions, counts: &mut self.counts }
     }
 }
 
 /// The coordinator's links to the workers.
-pub(super) struct Links<'w> {
-    pub(super) network: &'w mut Network<Event>,
+pub(super) struct SimLinks<'w> {
+    pub(super) network: &'w mut SimNetwork<SimEvent>,
     /// The coordinator's end of each link.
     pub(super) sessions: &'w [Option<u64>],
-    pub(super) counts: &'w mut Counts,
+    pub(super) counts: &'w mut WorldCounts,
 }
 
-impl Peers<Work> for Links<'_> {
-    fn send(&mut self, worker: NodeId, orders: Orders<Work>) {
-        self.say(values::worker_number(&worker), CoordinatorSays::Orders(Box::new(orders)));
+impl Peers<SimLease> for SimLinks<'_> {
+    fn send(&mut self, worker: NodeId, orders: Orders<SimLease>) {
+        self.send_message(values::worker_number(&worker), SimCoordinatorMessage::Orders(Box::new(orders)));
     }
 }
 
-impl Links<'_> {
-    fn say(&mut self, number: u32, message: CoordinatorSays) {
+impl SimLinks<'_> {
+    fn send_message(&mut self, number: u32, message: SimCoordinatorMessage) {
         let Some(session) = self.sessions[number as usize] else { return };
-        let event = Event::ToWorker { worker: number, session, message };
+        let event = SimEvent::ToWorker { worker: number, session, message };
         let sent = self.network.send(number, Direction::ToWorker, event);
         self.note_sent(sent, number, session);
     }
 
-    fn note_sent(&mut self, sent: Sent, worker: u32, session: u64) {
+    fn note_sent(&mut self, sent: SendResult, worker: u32, session: u64) {
         match sent {
-            Sent::Once | Sent::IntoNothing => {}
-            Sent::Twice => self.counts.doubled += 1,
-            Sent::Lost => {
+            SendResult::Once | SendResult::LinkDown => {}
+            SendResult::Twice => self.counts.doubled += 1,
+            SendResult::Lost => {
                 self.counts.lost += 1;
-                let at_us = self.network.now_us() + self.network.silence_us();
-                self.network.plan(at_us, Event::Silence { worker, session });
+                let at_us = self.network.now_us() + self.network.idle_timeout_us();
+                self.network.schedule(at_us, SimEvent::IdleTimeout { worker, session });
             }
         }
     }

@@ -5,7 +5,7 @@
 //! announces must have been committed earlier. It acts only when a worker sends it a message, and it requests
 //! no outcomes or audits.
 
-use driver::{Batch, Decider, Log, Order, Step};
+use driver::{CommitBatch, Decider, DriverStep, Log, Order};
 use vote::{Input, Output};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
@@ -14,10 +14,10 @@ use wire::{
 
 use super::{
     Stopped, World, WorldDriver,
-    coordinator::Links,
-    message::{Work, WorkerSays},
+    coordinator::SimLinks,
+    message::{SimLease, SimWorkerMessage},
 };
-use crate::{invariants::TaskKey, values};
+use crate::{invariants::SimTaskKey, values};
 
 pub(super) struct Deposed<D> {
     pub(super) driver: WorldDriver<D>,
@@ -27,10 +27,10 @@ pub(super) struct Deposed<D> {
 }
 
 /// A log that accepts every batch and never commits one.
-struct Undecided;
+struct UncommittedLog;
 
-impl Log<()> for Undecided {
-    fn append(&mut self, _: Batch<()>) -> Result<(), Batch<()>> {
+impl Log<()> for UncommittedLog {
+    fn append(&mut self, _: CommitBatch<()>) -> Result<(), CommitBatch<()>> {
         Ok(())
     }
 }
@@ -50,39 +50,46 @@ impl<D: Decider> World<D> {
     }
 
     /// Handles a batch of messages that a worker sent to the deposed leader.
-    pub(super) fn open_deposed(&mut self, number: u32, words: Vec<WorkerSays>) -> Result<(), Stopped> {
+    pub(super) fn receive_at_deposed(
+        &mut self,
+        number: u32,
+        messages: Vec<SimWorkerMessage>,
+    ) -> Result<(), Stopped> {
         let Some(mut deposed) = self.deposed.take() else { return Ok(()) };
         let now_ms = self.network.now_us() / 1000 + deposed.clock_ahead_ms;
         let outcome_held = self.scenario.inline_outcomes;
-        for input in words.into_iter().flat_map(|said| inputs(number, said, outcome_held)) {
+        for input in messages.into_iter().flat_map(|said| inputs(number, said, outcome_held)) {
             // A rejected input arrived too late.
-            let _ = deposed.driver.tell(input, now_ms);
+            let _ = deposed.driver.handle(input, now_ms);
         }
         deposed.driver.handle_timeout(now_ms);
         while let Some(step) = deposed.driver.next_step() {
             match step {
-                Step::Output(output) => self.execute_deposed(&mut deposed.driver, output)?,
-                Step::Answer(job) => self.invariants.taken(job)?,
+                DriverStep::Output(output) => self.execute_deposed(&mut deposed.driver, output)?,
+                DriverStep::Deferred(job) => self.invariants.job_acknowledged(job)?,
             }
         }
-        let links =
-            &mut Links { network: &mut self.network, sessions: &deposed.sessions, counts: &mut self.counts };
+        let links = &mut SimLinks {
+            network: &mut self.network,
+            sessions: &deposed.sessions,
+            counts: &mut self.counts,
+        };
         while deposed.driver.send_next(links, now_ms) {}
-        deposed.driver.commit(&mut Undecided, now_ms);
+        deposed.driver.commit(&mut UncommittedLog, now_ms);
         self.deposed = Some(deposed);
         Ok(())
     }
 
     fn execute_deposed(&mut self, driver: &mut WorldDriver<D>, output: Output) -> Result<(), Stopped> {
         match output {
-            Output::Record(entry) => driver.write_down(*entry),
+            Output::Record(entry) => driver.append(*entry),
             Output::Lease { worker, replica, engine, formula, audit: None, .. } => {
                 self.counts.deposed_leases += 1;
-                driver.order(worker, Order::Lease(Work { replica, engine, formula, audit: None }));
+                driver.order(worker, Order::Lease(SimLease { replica, engine, formula, audit: None }));
             }
             Output::Cancel { worker, replica } => driver.order(worker, Order::Cancel(replica)),
             Output::Counted { worker, replica } => {
-                self.counts.deposed_words += 1;
+                self.counts.deposed_confirmations += 1;
                 self.invariants.counted(&worker, &replica)?;
                 driver.order(worker, Order::Counted(replica));
             }
@@ -91,16 +98,16 @@ impl<D: Decider> World<D> {
                 driver.order(worker, Order::Correct { replica, accepted });
             }
             Output::Announce { job, index, verdict } => {
-                self.invariants.announced_again(TaskKey { job, index }, &verdict)?;
+                self.invariants.announced_by_deposed(SimTaskKey { job, index }, &verdict)?;
             }
-            Output::JobOver { job, state } => self.invariants.over(job, state)?,
+            Output::JobOver { job, state } => self.invariants.job_finished(job, state)?,
             // The simulation drops these outputs.
             Output::Lease { .. }
             | Output::Fetch { .. }
-            | Output::Obtain { .. }
+            | Output::FetchEvidence { .. }
             | Output::Quarantine { .. }
             | Output::Readmit { .. }
-            | Output::Note { .. } => {}
+            | Output::LivenessChanged { .. } => {}
         }
         Ok(())
     }
@@ -108,10 +115,10 @@ impl<D: Decider> World<D> {
 
 /// Converts a worker's message to inputs. Forged ballots are skipped, because detecting them is left to the
 /// current leader.
-fn inputs(number: u32, said: WorkerSays, outcome_held: bool) -> Vec<Input> {
+fn inputs(number: u32, said: SimWorkerMessage, outcome_held: bool) -> Vec<Input> {
     let worker = values::node_id(number);
     match said {
-        WorkerSays::Cast(bundle) => {
+        SimWorkerMessage::Cast(bundle) => {
             let own = bundle.ballots.into_iter().filter(|said| said.ballot.worker == worker);
             let cast = own.map(|said| {
                 let signed =
@@ -121,13 +128,15 @@ fn inputs(number: u32, said: WorkerSays, outcome_held: bool) -> Vec<Input> {
             });
             cast.collect()
         }
-        WorkerSays::Failed(replica) => {
+        SimWorkerMessage::Failed(replica) => {
             vec![Input::ReplicaFailed { worker, replica, reason: "it fails".to_owned() }]
         }
-        WorkerSays::Beat(replicas) => {
-            let under_way = replicas.into_iter().map(|replica| (replica, 500)).collect();
-            vec![Input::Heartbeat { worker, under_way }]
+        SimWorkerMessage::Heartbeat(replicas) => {
+            let in_progress = replicas.into_iter().map(|replica| (replica, 500)).collect();
+            vec![Input::Heartbeat { worker, in_progress }]
         }
-        WorkerSays::Corrected(..) | WorkerSays::Outcome { .. } | WorkerSays::Evidence { .. } => Vec::new(),
+        SimWorkerMessage::Corrected(..)
+        | SimWorkerMessage::Outcome { .. }
+        | SimWorkerMessage::Evidence { .. } => Vec::new(),
     }
 }

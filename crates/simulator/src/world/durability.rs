@@ -12,12 +12,12 @@ use record::{
     verdict::Verdict,
 };
 use vote::Takeover;
-use wire::names::JobId;
+use wire::ids::JobId;
 
-use super::{Counts, Stopped, World, config, coordinator, deposed::Deposed, message::Event};
+use super::{Stopped, World, WorldCounts, config, coordinator, deposed::Deposed, message::SimEvent};
 use crate::{
-    chance::machine_seed,
-    invariants::{TaskKey, Violation, is_wrong, replayable},
+    invariants::{SimTaskKey, Violation, is_wrong, replayable},
+    rng::machine_seed,
     scenario::CoordinatorCrash,
     values,
 };
@@ -29,9 +29,9 @@ const CLOCK_AHEAD_MS_MAX: u64 = 120_000;
 
 impl<D: Decider> World<D> {
     /// Checks and appends an entry. A later sync makes it durable.
-    pub(super) fn write_down(&mut self, entry: Entry) -> Result<(), Stopped> {
+    pub(super) fn append_entry(&mut self, entry: Entry) -> Result<(), Stopped> {
         if let Record::Decided(decided) = &entry.record {
-            let task = TaskKey { job: decided.job, index: decided.index };
+            let task = SimTaskKey { job: decided.job, index: decided.index };
             let machine = self.driver.machine();
             let held = match &decided.verdict {
                 Verdict::Accepted(accepted) => {
@@ -40,13 +40,13 @@ impl<D: Decider> World<D> {
                 Verdict::Undecided | Verdict::Failed(_) => false,
             };
             self.invariants.decided(decided, held, &self.scenario, machine)?;
-            if let Some(story) = &mut self.story {
-                story.verdict(task, &decided.verdict, machine, self.network.now_us());
+            if let Some(transcript) = &mut self.transcript {
+                transcript.verdict(task, &decided.verdict, machine, self.network.now_us());
             }
         }
         self.invariants.written(&entry.record, entry.at_ms)?;
         self.counts.records += 1;
-        self.driver.write_down(entry);
+        self.driver.append(entry);
         Ok(())
     }
 
@@ -55,22 +55,22 @@ impl<D: Decider> World<D> {
         let now_ms = self.coordinator_ms();
         if self.up && self.driver.commit(&mut self.disk, now_ms) {
             let (shortest_us, longest_us) = self.scenario.sync_us;
-            let at_us = self.network.now_us() + self.disk_chance.among(shortest_us..=longest_us);
-            self.network.plan(at_us, Event::Synced { life: self.life });
+            let at_us = self.network.now_us() + self.disk_rng.in_range(shortest_us..=longest_us);
+            self.network.schedule(at_us, SimEvent::Synced { incarnation: self.incarnation });
         }
     }
 
     /// Completes a sync and executes the outputs that waited for it.
-    pub(super) fn synced(&mut self, life: u32) -> Result<(), Stopped> {
-        if life != self.life || !self.up {
+    pub(super) fn synced(&mut self, incarnation: u32) -> Result<(), Stopped> {
+        if incarnation != self.incarnation || !self.up {
             return Ok(());
         }
         self.counts.syncs += 1;
         let entries = self.disk.end_sync();
         count_verdicts(&mut self.counts, entries);
         self.invariants.synced(entries)?;
-        self.driver.durable(self.disk.batches());
-        self.obey()
+        self.driver.mark_durable(self.disk.batches());
+        self.drain_driver()
     }
 
     /// Records a worker's enrolment unless the log already has it.
@@ -87,18 +87,18 @@ impl<D: Decider> World<D> {
             build: BUILD.to_owned(),
         };
         self.driver.record(Record::Enrolled(enrolment), self.coordinator_ms());
-        self.obey()
+        self.drain_driver()
     }
 
-    pub(super) fn is_taken(&self, job: JobId) -> bool {
+    pub(super) fn knows_job(&self, job: JobId) -> bool {
         self.driver.machine().job(job).is_some()
     }
 
     /// Counts one action and triggers a crash if one is due. Returns whether the coordinator is down.
     pub(super) fn crashes_now(&mut self) -> Result<bool, Stopped> {
-        self.acts += 1;
-        let is_due = |crash: &CoordinatorCrash| crash.after_acts < self.acts;
-        if !self.up || self.is_calm || !self.crashes.last().is_some_and(is_due) {
+        self.actions += 1;
+        let is_due = |crash: &CoordinatorCrash| crash.after_actions < self.actions;
+        if !self.up || self.faults_ended || !self.crashes.last().is_some_and(is_due) {
             return Ok(!self.up);
         }
         if let Some(crash) = self.crashes.pop() {
@@ -110,12 +110,12 @@ impl<D: Decider> World<D> {
     fn crash_coordinator(&mut self, crash: CoordinatorCrash) -> Result<(), Stopped> {
         let now_us = self.network.now_us();
         self.up = false;
-        self.life += 1;
+        self.incarnation += 1;
         self.counts.coordinator_crashes += 1;
         self.keep_outcomes(crash.outcomes_kept_per_million);
         let (synced, appended) = (self.disk.synced(), self.disk.entries().len());
         let unsynced = u64::try_from(appended - synced).unwrap_or(u64::MAX);
-        let kept = if crash.loses_all { 0 } else { self.disk_chance.among(0..=unsynced) };
+        let kept = if crash.loses_all { 0 } else { self.disk_rng.in_range(0..=unsynced) };
         let lost = self.disk.crash(usize::try_from(kept).unwrap_or(usize::MAX));
         self.counts.records_lost += lost as u64;
         let kept = self.disk.entries().get(synced..).unwrap_or_default();
@@ -127,31 +127,32 @@ impl<D: Decider> World<D> {
         let sessions = self.sessions.clone();
         for worker in 0..self.scenario.nodes() {
             if let Some(session) = self.sessions[worker as usize].take() {
-                let at_us = now_us + self.disk_chance.among(0..=self.network.silence_us());
-                self.network.plan(at_us, Event::Silence { worker, session });
+                let at_us = now_us + self.disk_rng.in_range(0..=self.network.idle_timeout_us());
+                self.network.schedule(at_us, SimEvent::IdleTimeout { worker, session });
             }
         }
         if self.group.len() > 1 {
-            let elected = self.elect(crash.heir_ahead_ms);
+            let elected = self.elect(crash.replacement_ahead_ms);
             let is_another = elected != self.leader;
             self.counts.takeovers += u64::from(is_another);
             self.lingering = (is_another && crash.lingers).then_some(sessions);
             self.leader = elected;
         }
-        self.network.plan(now_us + crash.down_us, Event::CoordinatorBack { life: self.life });
+        self.network
+            .schedule(now_us + crash.down_us, SimEvent::CoordinatorRestart { incarnation: self.incarnation });
         Ok(())
     }
 
-    /// Chooses the next leader at random. If `heir_ahead_ms` is set, the old leader is lost permanently, and
+    /// Chooses the next leader at random. If `replacement_ahead_ms` is set, the old leader is lost permanently, and
     /// a replacement with that clock lead joins after the election.
-    fn elect(&mut self, heir_ahead_ms: Option<u64>) -> u32 {
-        let heir = heir_ahead_ms.zip(self.group.last_key_value().map(|(last, _)| last + 1));
-        if heir.is_some() {
+    fn elect(&mut self, replacement_ahead_ms: Option<u64>) -> u32 {
+        let replacement = replacement_ahead_ms.zip(self.group.last_key_value().map(|(last, _)| last + 1));
+        if replacement.is_some() {
             self.group.remove(&self.leader);
         }
-        let there: Vec<u32> = self.group.keys().copied().collect();
-        let elected = self.disk_chance.pick(&there).unwrap_or(self.leader);
-        if let Some((ahead_ms, number)) = heir {
+        let candidates: Vec<u32> = self.group.keys().copied().collect();
+        let elected = self.disk_rng.pick(&candidates).unwrap_or(self.leader);
+        if let Some((ahead_ms, number)) = replacement {
             self.group.insert(number, ahead_ms);
             self.counts.replaced += 1;
         }
@@ -160,24 +161,24 @@ impl<D: Decider> World<D> {
 
     /// Lets each held outcome survive the crash with a probability of `per_million` in a million.
     fn keep_outcomes(&mut self, per_million: u32) {
-        let tasks = self.invariants.record().tasks();
+        let tasks = self.invariants.history().tasks();
         let held = tasks.filter(|(_, seen)| seen.held).filter_map(|(_, seen)| match seen.verdict() {
             Some(Verdict::Accepted(accepted)) => Some(*accepted),
             _ => None,
         });
-        self.outcomes_kept = held.filter(|_| self.disk_chance.happens(per_million)).collect();
+        self.outcomes_kept = held.filter(|_| self.disk_rng.happens(per_million)).collect();
     }
 
     /// Restarts the coordinator from its log.
-    pub(super) fn coordinator_back(&mut self, life: u32) -> Result<(), Stopped> {
-        if life != self.life || self.up {
+    pub(super) fn restart_coordinator(&mut self, incarnation: u32) -> Result<(), Stopped> {
+        if incarnation != self.incarnation || self.up {
             return Ok(());
         }
         let clock_before_ms = self.clock_ahead_ms;
         if let Some(ahead_ms) = self.group.get(&self.leader) {
             self.clock_ahead_ms = *ahead_ms;
-        } else if !self.is_calm && self.disk_chance.happens(250_000) {
-            self.clock_ahead_ms = self.disk_chance.among(0..=CLOCK_AHEAD_MS_MAX);
+        } else if !self.faults_ended && self.disk_rng.happens(250_000) {
+            self.clock_ahead_ms = self.disk_rng.in_range(0..=CLOCK_AHEAD_MS_MAX);
         }
         // As in the real coordinator, the clock is never behind the last entry.
         let at_ms = self.network.now_us() / 1000;
@@ -186,7 +187,7 @@ impl<D: Decider> World<D> {
             self.clock_base_ms = self.clock_ahead_ms;
         }
         let mut driver =
-            Driver::new((self.make)(config(&self.scenario), machine_seed(self.scenario.seed, life)));
+            Driver::new((self.make)(config(&self.scenario), machine_seed(self.scenario.seed, incarnation)));
         self.counts.replayed += self.apply_committed()?;
         let entries = self.disk.entries();
         let is_unheld = |entry: &Entry| match &entry.record {
@@ -212,17 +213,17 @@ impl<D: Decider> World<D> {
         });
         self.deposed =
             lingering.map(|sessions| Deposed { driver: before, sessions, clock_ahead_ms: clock_before_ms });
-        if let Some(story) = &mut self.story {
-            story.elected(self.leader, life, at_ms * 1000);
+        if let Some(transcript) = &mut self.transcript {
+            transcript.elected(self.leader, incarnation, at_ms * 1000);
         }
         self.invariants.restarted(self.driver.machine())?;
         self.up = true;
-        self.acts = 0;
-        self.obey()?;
+        self.actions = 0;
+        self.drain_driver()?;
         if self.up {
             self.invariants.resumed(self.driver.machine())?;
         }
-        self.clients_look();
+        self.resubmit_jobs();
         Ok(())
     }
 
@@ -237,36 +238,38 @@ impl<D: Decider> World<D> {
     }
 
     /// Rereads the enrolments from the log, and makes clients resubmit the jobs that the log lacks.
-    fn clients_look(&mut self) {
-        let (mut taken, mut over) = (BTreeSet::new(), 0);
+    fn resubmit_jobs(&mut self) {
+        let (mut submitted_jobs, mut finished) = (BTreeSet::new(), 0);
         self.enrolled.clear();
         for entry in self.disk.entries() {
             match &entry.record {
-                Record::Submitted(submitted) => drop(taken.insert(values::job_number(submitted.job))),
-                Record::Over { .. } => over += 1,
+                Record::Submitted(submitted) => {
+                    submitted_jobs.insert(values::job_number(submitted.job));
+                }
+                Record::Over { .. } => finished += 1,
                 Record::Enrolled(enrolment) => {
                     self.enrolled.insert(values::worker_number(&enrolment.worker));
                 }
                 _ => {}
             }
         }
-        for job in (0..self.jobs_submitted).filter(|job| !taken.contains(job)) {
-            self.network.plan(self.network.now_us(), Event::Submit { job });
+        for job in (0..self.jobs_submitted).filter(|job| !submitted_jobs.contains(job)) {
+            self.network.schedule(self.network.now_us(), SimEvent::Submit { job });
         }
-        if over == self.jobs_submitted {
+        if finished == self.jobs_submitted {
             self.submit_next();
         }
     }
 }
 
-fn count_verdicts(counts: &mut Counts, entries: &[Entry]) {
+fn count_verdicts(counts: &mut WorldCounts, entries: &[Entry]) {
     for entry in entries {
         let Record::Decided(decided) = &entry.record else { continue };
         match decided.verdict {
             Verdict::Accepted(_) => counts.accepted += 1,
             Verdict::Undecided | Verdict::Failed(_) => counts.undecided += 1,
         }
-        let task = TaskKey { job: decided.job, index: decided.index };
+        let task = SimTaskKey { job: decided.job, index: decided.index };
         counts.wrong += u64::from(is_wrong(task, &decided.verdict));
     }
 }

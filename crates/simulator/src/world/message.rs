@@ -6,30 +6,30 @@
 use driver::Orders;
 use wire::{
     ballot::{Ballot, ReplicaId},
-    bundle::Said,
+    bundle::BundleItem,
     digest::Digest,
     domain::Engine,
     formula::Formula,
-    names::JobId,
+    ids::JobId,
 };
 
-use crate::scenario::Mishap;
+use crate::scenario::WorkerFault;
 
 /// Ballots under one signature.
 #[derive(Debug, Clone)]
-pub(super) struct Bundle {
-    pub(super) ballots: Vec<Said<Ballot>>,
+pub(super) struct SimBundle {
+    pub(super) ballots: Vec<BundleItem<Ballot>>,
     /// The actual signer. This field stands in for a signature.
     pub(super) signed_by: u32,
 }
 
 #[derive(Debug, Clone)]
-pub(super) enum WorkerSays {
-    Cast(Bundle),
+pub(super) enum SimWorkerMessage {
+    Cast(SimBundle),
     /// The worker cannot run a replica.
     Failed(ReplicaId),
     /// A heartbeat with the replicas in progress.
-    Beat(Vec<ReplicaId>),
+    Heartbeat(Vec<ReplicaId>),
     /// The acknowledgement of a correction.
     Corrected(ReplicaId, Digest),
     /// The response to a fetch. `given` is whether the outcome was delivered.
@@ -42,28 +42,28 @@ pub(super) enum WorkerSays {
     Evidence {
         job: JobId,
         index: u64,
-        evidence: Option<Evidence>,
+        evidence: Option<SimEvidence>,
     },
 }
 
 /// The evidence that a prover delivers for an audit.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Evidence {
+pub(super) struct SimEvidence {
     pub(super) outcome: Digest,
     /// Whether the proof is valid.
-    pub(super) is_sound: bool,
+    pub(super) is_valid: bool,
 }
 
 /// The input of an audit.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Test {
+pub(super) struct SimAudit {
     pub(super) prover: u32,
-    pub(super) evidence: Evidence,
+    pub(super) evidence: SimEvidence,
 }
 
 #[derive(Debug, Clone)]
-pub(super) enum CoordinatorSays {
-    Orders(Box<Orders<Work>>),
+pub(super) enum SimCoordinatorMessage {
+    Orders(Box<Orders<SimLease>>),
     /// A request for an outcome, sent on a separate stream.
     Fetch {
         job: JobId,
@@ -71,7 +71,7 @@ pub(super) enum CoordinatorSays {
         digest: Digest,
     },
     /// A request for the audit evidence of an outcome, sent on a separate stream.
-    Obtain {
+    FetchEvidence {
         job: JobId,
         index: u64,
         outcome: Digest,
@@ -80,72 +80,72 @@ pub(super) enum CoordinatorSays {
 
 /// A leased replica and how to compute it.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Work {
+pub(super) struct SimLease {
     pub(super) replica: ReplicaId,
     pub(super) engine: Engine,
     pub(super) formula: Formula,
     /// Set if the replica is an audit.
-    pub(super) audit: Option<Test>,
+    pub(super) audit: Option<SimAudit>,
 }
 
 /// A scheduled event. A crash ends the incarnation of a worker or coordinator and voids the events of that
 /// incarnation. Messages from an earlier `session` of a link are void too.
 #[derive(Debug, Clone)]
-pub(super) enum Event {
+pub(super) enum SimEvent {
     ToCoordinator {
         worker: u32,
         session: u64,
-        words: Vec<WorkerSays>,
+        messages: Vec<SimWorkerMessage>,
     },
     ToWorker {
         worker: u32,
         session: u64,
-        message: CoordinatorSays,
+        message: SimCoordinatorMessage,
     },
     /// A batch of computations finishes.
     Computed {
         worker: u32,
-        life: u32,
-        run: Vec<Work>,
+        incarnation: u32,
+        run: Vec<SimLease>,
     },
     /// A heartbeat is due.
-    Beat {
+    Heartbeat {
         worker: u32,
-        life: u32,
+        incarnation: u32,
     },
     /// A worker tries to connect.
     Connect {
         worker: u32,
-        life: u32,
+        incarnation: u32,
     },
     /// Both ends notice that this session is dead.
-    Silence {
+    IdleTimeout {
         worker: u32,
         session: u64,
     },
     /// A sync of the coordinator's disk ends.
     Synced {
-        life: u32,
+        incarnation: u32,
     },
     /// The coordinator restarts after a crash.
-    CoordinatorBack {
-        life: u32,
+    CoordinatorRestart {
+        incarnation: u32,
     },
     /// A client submits a job.
     Submit {
         job: u32,
     },
     /// A fault is injected into a worker.
-    Mishap {
+    Fault {
         worker: u32,
-        mishap: Mishap,
+        fault: WorkerFault,
     },
     /// A crashed worker restarts.
     Restart {
         worker: u32,
-        life: u32,
+        incarnation: u32,
     },
-    Lifted {
+    PartitionEnd {
         worker: u32,
         direction: Option<crate::network::Direction>,
     },
@@ -154,5 +154,5 @@ pub(super) enum Event {
         ahead_ms: u64,
     },
     /// Fault injection stops.
-    Calm,
+    FaultsEnd,
 }

@@ -8,43 +8,43 @@ mod auditing;
 mod coordinator;
 mod deposed;
 mod durability;
+mod faults;
 mod message;
-mod mishaps;
 mod node;
-mod voice;
+mod outbox;
 mod worker;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use driver::{Decider, Driver};
 use vote::{Config, Machine};
-use wire::{digest::Digest, names::JobId, status::Liveness};
+use wire::{digest::Digest, ids::JobId, status::Liveness};
 
 use self::{
-    auditing::Exhibits,
+    auditing::EvidenceTracker,
     deposed::Deposed,
-    message::{Bundle, Event, Work},
-    worker::Worker,
+    message::{SimBundle, SimEvent, SimLease},
+    worker::SimWorker,
 };
 use crate::{
     behaviour::Behaviour,
-    chance::{Chance, Purpose, machine_seed},
-    disk::Disk,
-    invariants::{Invariants, Members, TaskKey, Violation},
-    network::Network,
+    disk::SimDisk,
+    invariants::{Invariants, SimTaskKey, Violation, WorkerStates},
+    network::SimNetwork,
+    rng::{RngStream, SimRng, machine_seed},
     scenario::{CoordinatorCrash, Quarantines, Scenario},
-    story::Story,
+    transcript::SimTranscript,
     values::{job_number, worker_number},
 };
 
 /// How many lease durations a world may keep running after fault injection has stopped.
-const LEASES_AFTER_CALM: u64 = 30;
+const LEASES_AFTER_FAULTS: u64 = 30;
 /// The number of steps between size checks. Unbounded growth is still visible a few steps later.
-const SIZES_EVERY: u64 = 8;
+const SIZE_CHECK_STEPS: u64 = 8;
 
 /// The event counters of a world.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Counts {
+pub struct WorldCounts {
     pub steps: u64,
     /// Tasks with a durable accepting verdict.
     pub accepted: u64,
@@ -95,7 +95,7 @@ pub struct Counts {
     /// Leases granted by a deposed leader.
     pub deposed_leases: u64,
     /// Ballot confirmations sent by a deposed leader.
-    pub deposed_words: u64,
+    pub deposed_confirmations: u64,
     /// Records that were written.
     pub records: u64,
     /// Syncs of the coordinator's disk.
@@ -115,7 +115,7 @@ pub struct WorldReport {
     pub faulty: u32,
     /// Whether the policy tolerates that many faulty workers.
     pub keeps_fault_bound: bool,
-    pub counts: Counts,
+    pub counts: WorldCounts,
     /// The violation that stopped the world, if any.
     pub violation: Option<Violation>,
     /// The simulated time at the end.
@@ -143,19 +143,19 @@ enum Eavesdroppers {
 
 /// The coordinator's driver. Its only response to a client is the id of an accepted job, and it stores
 /// nothing but entries.
-type WorldDriver<D> = Driver<D, JobId, Work, ()>;
+type WorldDriver<D> = Driver<D, JobId, SimLease, ()>;
 
 /// Creates the decider for each incarnation of the coordinator.
-type Make<D> = Box<dyn Fn(Config, [u8; 32]) -> D>;
+type DeciderFactory<D> = Box<dyn Fn(Config, [u8; 32]) -> D>;
 
 pub struct World<D> {
     scenario: Scenario,
-    make: Make<D>,
+    make: DeciderFactory<D>,
     driver: WorldDriver<D>,
     /// Whether the coordinator is running.
     up: bool,
     /// The number of coordinator crashes so far. With several coordinators, this is the term.
-    life: u32,
+    incarnation: u32,
     /// The leader's number, from 0.
     leader: u32,
     /// Maps each coordinator's number to its clock's lead in milliseconds. Numbers are never reused. Empty if
@@ -166,42 +166,42 @@ pub struct World<D> {
     /// The sessions of a leader that is being replaced but will keep running.
     lingering: Option<Vec<Option<u64>>>,
     /// The number of actions in this incarnation, which determines when the next crash occurs.
-    acts: u64,
+    actions: u64,
     /// The remaining crashes, with the next one last.
     crashes: Vec<CoordinatorCrash>,
-    disk: Disk,
+    disk: SimDisk,
     /// The state of a coordinator that only applies the log.
     follower: record::state::State,
     /// The workers whose enrolment is recorded.
     enrolled: BTreeSet<u32>,
     /// The accepted outcomes that survived the last crash.
     outcomes_kept: BTreeSet<Digest>,
-    disk_chance: Chance,
-    network: Network<Event>,
-    workers: Vec<Worker>,
+    disk_rng: SimRng,
+    network: SimNetwork<SimEvent>,
+    workers: Vec<SimWorker>,
     /// The coordinator's end of each worker's link.
     sessions: Vec<Option<u64>>,
     sessions_made: u64,
     /// The pending outcome requests, ordered by worker.
     fetches: BTreeSet<(u32, JobId, u64)>,
     /// The audit evidence that was requested or received.
-    evidence: Exhibits,
+    evidence: EvidenceTracker,
     clock_ahead_ms: u64,
     /// With several coordinators, the clock's lead at the start of the term. Clock jumps are relative to it.
     clock_base_ms: u64,
     jobs_submitted: u32,
     /// The number of scheduled heartbeats. With failure detection, some are always scheduled.
-    beats_planned: usize,
-    is_calm: bool,
+    heartbeats_scheduled: usize,
+    faults_ended: bool,
     invariants: Invariants,
-    counts: Counts,
-    chance: Chance,
+    counts: WorldCounts,
+    rng: SimRng,
     eavesdroppers: Eavesdroppers,
     /// The first digest cast on each task, for workers that copy.
-    overheard: BTreeMap<TaskKey, Digest>,
+    overheard: BTreeMap<SimTaskKey, Digest>,
     /// The last bundle from any worker, for workers that replay all or part of it.
-    last_sent: Option<Bundle>,
-    story: Option<Story>,
+    last_sent: Option<SimBundle>,
+    transcript: Option<SimTranscript>,
 }
 
 impl World<Machine> {
@@ -217,27 +217,27 @@ impl<D: Decider> World<D> {
     /// and after each coordinator crash.
     pub fn with_decider(scenario: Scenario, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> Self {
         let driver = Driver::new(make(config(&scenario), machine_seed(scenario.seed, 0)));
-        let mut network = Network::new(scenario.seed, scenario.weather, scenario.members.len());
+        let mut network = SimNetwork::new(scenario.seed, scenario.conditions, scenario.members.len());
         let is_audited = scenario.policy.audit_rule().is_some();
-        let workers: Vec<Worker> = (0..)
+        let workers: Vec<SimWorker> = (0..)
             .zip(&scenario.members)
-            .map(|(number, member)| Worker::new(number, member.clone(), is_audited))
+            .map(|(number, member)| SimWorker::new(number, member.clone(), is_audited))
             .collect();
         for worker in &workers {
-            network.plan(0, Event::Connect { worker: worker.number, life: 0 });
+            network.schedule(0, SimEvent::Connect { worker: worker.number, incarnation: 0 });
         }
-        let jobs_at_once = if scenario.in_turn { 1 } else { scenario.jobs.len() };
+        let jobs_at_once = if scenario.sequential { 1 } else { scenario.jobs.len() };
         for (job, planned) in (0..).zip(&scenario.jobs).take(jobs_at_once) {
-            network.plan(planned.at_us, Event::Submit { job });
+            network.schedule(planned.at_us, SimEvent::Submit { job });
         }
-        for (at_us, worker, mishap) in &scenario.mishaps {
-            network.plan(*at_us, Event::Mishap { worker: *worker, mishap: *mishap });
+        for (at_us, worker, fault) in &scenario.worker_faults {
+            network.schedule(*at_us, SimEvent::Fault { worker: *worker, fault: *fault });
         }
         for (at_us, ahead_ms) in &scenario.clock_jumps {
-            network.plan(*at_us, Event::ClockJump { ahead_ms: *ahead_ms });
+            network.schedule(*at_us, SimEvent::ClockJump { ahead_ms: *ahead_ms });
         }
-        if scenario.calm_us > 0 {
-            network.plan(scenario.calm_us, Event::Calm);
+        if scenario.faults_end_us > 0 {
+            network.schedule(scenario.faults_end_us, SimEvent::FaultsEnd);
         }
         let behaves = |as_this| scenario.members.iter().any(|member| member.behaviour == as_this);
         let sends_again = behaves(Behaviour::Replays) || behaves(Behaviour::Mixes);
@@ -248,24 +248,24 @@ impl<D: Decider> World<D> {
         };
         Self {
             eavesdroppers,
-            chance: Chance::new(scenario.seed, Purpose::Workers),
+            rng: SimRng::new(scenario.seed, RngStream::Workers),
             sessions: vec![None; workers.len()],
             sessions_made: 0,
             fetches: BTreeSet::new(),
-            evidence: Exhibits::default(),
+            evidence: EvidenceTracker::default(),
             clock_ahead_ms: scenario.clocks_ahead_ms.first().copied().unwrap_or(0),
             clock_base_ms: scenario.clocks_ahead_ms.first().copied().unwrap_or(0),
             jobs_submitted: 0,
-            beats_planned: 0,
-            is_calm: false,
+            heartbeats_scheduled: 0,
+            faults_ended: false,
             invariants: Invariants::new(&scenario),
-            counts: Counts::default(),
+            counts: WorldCounts::default(),
             overheard: BTreeMap::new(),
             last_sent: None,
-            story: None,
+            transcript: None,
             make: Box::new(make),
             up: true,
-            life: 0,
+            incarnation: 0,
             leader: 0,
             group: if scenario.coordinators() > 1 {
                 (0..).zip(scenario.clocks_ahead_ms.iter().copied()).collect()
@@ -274,13 +274,13 @@ impl<D: Decider> World<D> {
             },
             deposed: None,
             lingering: None,
-            acts: 0,
+            actions: 0,
             crashes: scenario.coordinator_crashes.iter().rev().copied().collect(),
-            disk: Disk::default(),
+            disk: SimDisk::default(),
             follower: record::state::State::default(),
             enrolled: BTreeSet::new(),
             outcomes_kept: BTreeSet::new(),
-            disk_chance: Chance::new(scenario.seed, Purpose::Disk),
+            disk_rng: SimRng::new(scenario.seed, RngStream::Disk),
             scenario,
             driver,
             network,
@@ -290,18 +290,18 @@ impl<D: Decider> World<D> {
 
     /// Enables the transcript of rounds.
     #[must_use]
-    pub fn with_story(mut self) -> Self {
-        self.story = Some(Story::new(&self.scenario));
+    pub fn with_transcript(mut self) -> Self {
+        self.transcript = Some(SimTranscript::new(&self.scenario));
         self
     }
 
     /// Runs the world to its end.
     #[inline(never)] // Callers in other crates then reuse the copy in this one.
-    pub fn run(mut self) -> (WorldReport, Option<Story>) {
-        let end = self.run_to_rest();
+    pub fn run(mut self) -> (WorldReport, Option<SimTranscript>) {
+        let end = self.run_until_idle();
         self.count_tallies();
-        if let Some(story) = &mut self.story {
-            story.finish();
+        if let Some(transcript) = &mut self.transcript {
+            transcript.finish();
         }
         let violation = end.err().map(|Stopped(violation)| violation);
         let report = WorldReport {
@@ -313,25 +313,25 @@ impl<D: Decider> World<D> {
             violation,
             ended_us: self.network.now_us(),
         };
-        (report, self.story)
+        (report, self.transcript)
     }
 
-    fn run_to_rest(&mut self) -> Result<(), Stopped> {
+    fn run_until_idle(&mut self) -> Result<(), Stopped> {
         let lease_us = self.scenario.policy.lease_ms * 1000;
         let last_job_us = self.scenario.jobs.last().map_or(0, |job| job.at_us);
-        let mut end_us = self.scenario.calm_us.max(last_job_us) + LEASES_AFTER_CALM * lease_us;
-        if self.scenario.in_turn {
-            end_us += u64::from(self.jobs_planned()) * LEASES_AFTER_CALM * lease_us;
+        let mut end_us = self.scenario.faults_end_us.max(last_job_us) + LEASES_AFTER_FAULTS * lease_us;
+        if self.scenario.sequential {
+            end_us += u64::from(self.jobs_planned()) * LEASES_AFTER_FAULTS * lease_us;
         }
-        while self.network.now_us() <= end_us && !self.only_beats_are_left() && self.step()? {
+        while self.network.now_us() <= end_us && !self.only_heartbeats_remain() && self.step()? {
             self.counts.steps += 1;
-            if self.up && self.counts.steps.is_multiple_of(SIZES_EVERY) {
+            if self.up && self.counts.steps.is_multiple_of(SIZE_CHECK_STEPS) {
                 let (machine, waiting) = (self.driver.machine(), self.driver.waiting());
-                self.invariants.step(machine, self.network.planned(), waiting)?;
+                self.invariants.step(machine, self.network.scheduled(), waiting)?;
             }
         }
-        let crew = Crew::new(self);
-        self.invariants.at_rest(self.driver.machine(), &self.scenario, &crew)?;
+        let workers = WorkersView::new(self);
+        self.invariants.at_rest(self.driver.machine(), &self.scenario, &workers)?;
         self.apply_committed()?;
         crate::invariants::replayable::check_same(&self.follower, self.driver.machine().state())?;
         Ok(())
@@ -339,14 +339,15 @@ impl<D: Decider> World<D> {
 
     /// Returns whether the world is idle apart from heartbeats, which never stop when failure detection is
     /// on. Every running worker must also have had time to send one.
-    fn only_beats_are_left(&self) -> bool {
-        let Some(rhythm) = self.scenario.rhythm else { return false };
-        let settled_us =
-            self.scenario.calm_us + self.scenario.weather.silence_us + 3000 * rhythm.heartbeat_ms();
-        self.network.planned() == self.beats_planned
+    fn only_heartbeats_remain(&self) -> bool {
+        let Some(liveness) = self.scenario.liveness else { return false };
+        let settled_us = self.scenario.faults_end_us
+            + self.scenario.conditions.idle_timeout_us
+            + 3000 * liveness.heartbeat_ms();
+        self.network.scheduled() == self.heartbeats_scheduled
             && self.network.now_us() >= settled_us
             && self.up
-            && self.driver.is_settled()
+            && self.driver.is_idle()
             && self.jobs_submitted == self.jobs_planned()
             && self.driver.machine().jobs().all(|(_, job)| job.state().is_over())
     }
@@ -359,48 +360,52 @@ impl<D: Decider> World<D> {
             (Some(at_us), next_us) if next_us.is_none_or(|next_us| at_us <= next_us) => {
                 self.network.wait_until(at_us);
                 self.wake()?;
-                self.end_turn().map(|()| true)
+                self.flush().map(|()| true)
             }
             _ => match self.network.take_next() {
                 Some(event) => {
-                    self.happen(event)?;
-                    self.end_turn().map(|()| true)
+                    self.handle_event(event)?;
+                    self.flush().map(|()| true)
                 }
                 None => Ok(false),
             },
         }
     }
 
-    fn happen(&mut self, event: Event) -> Result<(), Stopped> {
+    fn handle_event(&mut self, event: SimEvent) -> Result<(), Stopped> {
         match event {
-            Event::ToCoordinator { worker, session, words } => return self.open(worker, session, words),
-            Event::ToWorker { worker, session, message } => {
+            SimEvent::ToCoordinator { worker, session, messages } => {
+                return self.receive_batch(worker, session, messages);
+            }
+            SimEvent::ToWorker { worker, session, message } => {
                 if self.workers[worker as usize].session == Some(session) {
-                    self.obey_coordinator(worker, session, message);
-                    self.let_out(worker);
+                    self.worker_receive(worker, session, message);
+                    self.flush_worker(worker);
                 }
             }
-            Event::Computed { worker, life, run } => {
-                self.computed(worker, life, run);
-                self.let_out(worker);
+            SimEvent::Computed { worker, incarnation, run } => {
+                self.computed(worker, incarnation, run);
+                self.flush_worker(worker);
             }
-            Event::Beat { worker, life } => {
-                self.beat(worker, life);
-                self.let_out(worker);
+            SimEvent::Heartbeat { worker, incarnation } => {
+                self.send_heartbeat(worker, incarnation);
+                self.flush_worker(worker);
             }
-            Event::Connect { worker, life } => {
-                self.connect(worker, life)?;
-                self.let_out(worker);
+            SimEvent::Connect { worker, incarnation } => {
+                self.connect(worker, incarnation)?;
+                self.flush_worker(worker);
             }
-            Event::Silence { worker, session } => return self.silence(worker, session),
-            Event::Synced { life } => return self.synced(life),
-            Event::CoordinatorBack { life } => return self.coordinator_back(life),
-            Event::Submit { job } => return self.submit(job),
-            Event::Mishap { worker, mishap } => self.mishap(worker, mishap),
-            Event::Restart { worker, life } => self.restart(worker, life),
-            Event::Lifted { worker, direction } => self.network.cut(worker, direction, false),
-            Event::ClockJump { ahead_ms } => self.clock_ahead_ms = self.clock_base_ms + ahead_ms,
-            Event::Calm => self.calm(),
+            SimEvent::IdleTimeout { worker, session } => return self.on_idle_timeout(worker, session),
+            SimEvent::Synced { incarnation } => return self.synced(incarnation),
+            SimEvent::CoordinatorRestart { incarnation } => return self.restart_coordinator(incarnation),
+            SimEvent::Submit { job } => return self.submit(job),
+            SimEvent::Fault { worker, fault } => self.inject_fault(worker, fault),
+            SimEvent::Restart { worker, incarnation } => self.restart(worker, incarnation),
+            SimEvent::PartitionEnd { worker, direction } => {
+                self.network.set_partition(worker, direction, false)
+            }
+            SimEvent::ClockJump { ahead_ms } => self.clock_ahead_ms = self.clock_base_ms + ahead_ms,
+            SimEvent::FaultsEnd => self.end_faults(),
         }
         Ok(())
     }
@@ -423,20 +428,20 @@ impl<D: Decider> World<D> {
 
 fn config(scenario: &Scenario) -> Config {
     Config {
-        liveness: scenario.rhythm,
-        quarantines: scenario.quarantines == Quarantines::Kept,
+        liveness: scenario.liveness,
+        quarantines: scenario.quarantines == Quarantines::Enabled,
         ..Config::default()
     }
 }
 
 /// The view of the workers that the invariants use.
-struct Crew<'w> {
-    workers: &'w [Worker],
+struct WorkersView<'w> {
+    workers: &'w [SimWorker],
     sessions: &'w [Option<u64>],
     standby: BTreeSet<u32>,
 }
 
-impl<'w> Crew<'w> {
+impl<'w> WorkersView<'w> {
     fn new<D: Decider>(world: &'w World<D>) -> Self {
         let records = world.driver.machine().workers();
         let standby = records.filter(|(_, record)| record.liveness == Liveness::Standby);
@@ -445,19 +450,19 @@ impl<'w> Crew<'w> {
     }
 }
 
-impl Members for Crew<'_> {
-    fn is_there(&self, worker: u32) -> bool {
-        let of = |worker: &Worker| worker.runs && worker.session.is_some();
+impl WorkerStates for WorkersView<'_> {
+    fn is_present(&self, worker: u32) -> bool {
+        let of = |worker: &SimWorker| worker.is_running && worker.session.is_some();
         self.workers.get(worker as usize).is_some_and(of)
             && self.sessions.get(worker as usize).is_some_and(Option::is_some)
             && !self.standby.contains(&worker)
     }
 
-    fn obeys(&self, worker: u32) -> bool {
-        self.workers.get(worker as usize).is_some_and(|worker| worker.member.obeys)
+    fn accepts_corrections(&self, worker: u32) -> bool {
+        self.workers.get(worker as usize).is_some_and(|worker| worker.member.accepts_corrections)
     }
 
-    fn stored(&self, worker: u32, task: TaskKey) -> Option<Digest> {
+    fn stored(&self, worker: u32, task: SimTaskKey) -> Option<Digest> {
         self.workers
             .get(worker as usize)?
             .stored

@@ -2,14 +2,14 @@
 //! corrections, and misbehaves as its scenario prescribes.
 
 use driver::{Decider, Orders};
-use wire::{ballot::ReplicaId, bundle::Said};
+use wire::{ballot::ReplicaId, bundle::BundleItem};
 
 use super::{
     Eavesdroppers, World,
-    message::{CoordinatorSays, Event, Work, WorkerSays},
-    worker::{Answer, Key, Stored, Worker, task_of},
+    message::{SimCoordinatorMessage, SimEvent, SimLease, SimWorkerMessage},
+    worker::{Key, SimAnswer, SimWorker, Stored, task_of},
 };
-use crate::{behaviour::Behaviour, invariants::TaskKey, values};
+use crate::{behaviour::Behaviour, invariants::SimTaskKey, values};
 
 /// The compute time that every worker reports.
 const COMPUTE_US: u64 = 10;
@@ -18,93 +18,99 @@ const RUN_LOG2_MAX: u64 = 6;
 
 impl<D: Decider> World<D> {
     /// Handles a message from the coordinator on the worker's current session.
-    pub(super) fn obey_coordinator(&mut self, number: u32, session: u64, message: CoordinatorSays) {
+    pub(super) fn worker_receive(&mut self, number: u32, session: u64, message: SimCoordinatorMessage) {
         let worker = &mut self.workers[number as usize];
         if worker.stalled_until_us > self.network.now_us() {
             // A stalled worker reads the message when it resumes.
-            let event = Event::ToWorker { worker: number, session, message };
-            return self.network.plan(worker.stalled_until_us, event);
+            let event = SimEvent::ToWorker { worker: number, session, message };
+            return self.network.schedule(worker.stalled_until_us, event);
         }
         match message {
-            CoordinatorSays::Orders(orders) => self.obey_orders(number, *orders),
-            CoordinatorSays::Fetch { job, index, digest } => {
+            SimCoordinatorMessage::Orders(orders) => self.execute_orders(number, *orders),
+            SimCoordinatorMessage::Fetch { job, index, digest } => {
                 let stored = worker.stored.get(&(values::job_number(job), index));
                 let holds = stored.is_some_and(|stored| stored.digest == digest);
                 let given = holds && worker.member.behaviour != Behaviour::Withholds;
-                worker.voice.say(WorkerSays::Outcome { job, index, given });
+                worker.outbox.push(SimWorkerMessage::Outcome { job, index, given });
             }
-            CoordinatorSays::Obtain { job, index, outcome } => self.prove(number, (job, index), outcome),
+            SimCoordinatorMessage::FetchEvidence { job, index, outcome } => {
+                self.prove(number, (job, index), outcome)
+            }
         }
     }
 
-    fn obey_orders(&mut self, number: u32, orders: Orders<Work>) {
+    fn execute_orders(&mut self, number: u32, orders: Orders<SimLease>) {
         let Orders { leases, cancels, counted, corrections } = orders;
-        let leases: Vec<Work> = leases.into_iter().filter(|work| self.takes(number, work)).collect();
+        let leases: Vec<SimLease> =
+            leases.into_iter().filter(|work| self.accept_lease(number, work)).collect();
         if !leases.is_empty() {
             if self.workers[number as usize].member.behaviour != Behaviour::Pretends {
                 self.compute(number, &leases);
             }
-            self.plan_beat(number);
+            self.schedule_heartbeat(number);
         }
         let worker = &mut self.workers[number as usize];
         for replica in cancels {
-            worker.under_way.remove(&Key::of(&replica));
+            worker.in_progress.remove(&Key::of(&replica));
             worker.forget_answer(&replica);
         }
         for replica in counted {
             worker.forget_answer(&replica);
         }
-        if !worker.member.obeys {
+        if !worker.member.accepts_corrections {
             return;
         }
         for (replica, accepted) in corrections {
             worker.stored.insert(task_of(&replica), Stored { digest: accepted, corrected: true });
-            worker.voice.say(WorkerSays::Corrected(replica, accepted));
+            worker.outbox.push(SimWorkerMessage::Corrected(replica, accepted));
         }
     }
 
     /// Offers a lease to a worker. Returns whether the worker accepted it and did not already have it.
-    fn takes(&mut self, number: u32, work: &Work) -> bool {
+    fn accept_lease(&mut self, number: u32, work: &SimLease) -> bool {
         let worker = &mut self.workers[number as usize];
         if worker.conduct.is_silent {
             return false;
         }
         if worker.member.behaviour == Behaviour::Fails {
-            worker.voice.say(WorkerSays::Failed(work.replica));
+            worker.outbox.push(SimWorkerMessage::Failed(work.replica));
             return false;
         }
-        worker.under_way.insert(Key::of(&work.replica), *work).is_none()
+        worker.in_progress.insert(Key::of(&work.replica), *work).is_none()
     }
 
     /// Schedules the completion of leases in batches of random size, as a real worker batches light tasks.
-    fn compute(&mut self, number: u32, mut leases: &[Work]) {
-        let Worker { life, conduct, .. } = self.workers[number as usize];
+    fn compute(&mut self, number: u32, mut leases: &[SimLease]) {
+        let SimWorker { incarnation, conduct, .. } = self.workers[number as usize];
         let delay_us = u64::try_from(conduct.delay.as_micros()).unwrap_or(u64::MAX);
         let (shortest_us, longest_us) = self.scenario.compute_us;
         while !leases.is_empty() {
-            let length = 1 << self.chance.among(0..=RUN_LOG2_MAX);
+            let length = 1 << self.rng.in_range(0..=RUN_LOG2_MAX);
             let (run, rest) = leases.split_at(leases.len().min(length));
-            let at_us = self.network.now_us() + delay_us + self.chance.among(shortest_us..=longest_us);
-            self.network.plan(at_us, Event::Computed { worker: number, life, run: run.to_vec() });
+            let at_us = self.network.now_us() + delay_us + self.rng.in_range(shortest_us..=longest_us);
+            self.network
+                .schedule(at_us, SimEvent::Computed { worker: number, incarnation, run: run.to_vec() });
             leases = rest;
         }
     }
 
-    pub(super) fn computed(&mut self, number: u32, life: u32, run: Vec<Work>) {
+    pub(super) fn computed(&mut self, number: u32, incarnation: u32, run: Vec<SimLease>) {
         let worker = &self.workers[number as usize];
-        if worker.life != life {
+        if worker.incarnation != incarnation {
             return;
         }
         if worker.stalled_until_us > self.network.now_us() {
-            return self.network.plan(worker.stalled_until_us, Event::Computed { worker: number, life, run });
+            return self
+                .network
+                .schedule(worker.stalled_until_us, SimEvent::Computed { worker: number, incarnation, run });
         }
         let mut again = Vec::new();
         for work in run {
-            if !self.workers[number as usize].under_way.contains_key(&Key::of(&work.replica)) {
+            if !self.workers[number as usize].in_progress.contains_key(&Key::of(&work.replica)) {
                 continue;
             }
             match self.answer(number, work) {
-                Some(answer) => self.keep_and_say(number, answer),
+                Some(answer) => self.store_and_cast(number, answer),
                 None => again.push(work),
             }
         }
@@ -112,7 +118,7 @@ impl<D: Decider> World<D> {
     }
 
     /// Computes a worker's answer for a replica. Returns `None` while a copying worker has no ballot to copy.
-    fn answer(&mut self, number: u32, work: Work) -> Option<Answer> {
+    fn answer(&mut self, number: u32, work: SimLease) -> Option<SimAnswer> {
         if let Some(test) = &work.audit {
             return Some(self.audit(number, work, test));
         }
@@ -128,17 +134,17 @@ impl<D: Decider> World<D> {
             }
             Behaviour::Forges => (wrong(number + 1), None),
             Behaviour::LiesTogether => (wrong(0), None),
-            Behaviour::Mixes if self.chance.happens(300_000) => (wrong(number + 1), None),
-            Behaviour::Copies => (*self.overheard.get(&TaskKey::of(&work.replica))?, None),
+            Behaviour::Mixes if self.rng.happens(300_000) => (wrong(number + 1), None),
+            Behaviour::Copies => (*self.overheard.get(&SimTaskKey::of(&work.replica))?, None),
             _ => (truth, None),
         };
-        Some(Answer { work, digest, contradiction })
+        Some(SimAnswer { work, digest, contradiction })
     }
 
-    fn keep_and_say(&mut self, number: u32, answer: Answer) {
+    fn store_and_cast(&mut self, number: u32, answer: SimAnswer) {
         let worker = &mut self.workers[number as usize];
         let replica = answer.work.replica;
-        worker.under_way.remove(&Key::of(&replica));
+        worker.in_progress.remove(&Key::of(&replica));
         if answer.work.audit.is_none() {
             worker.store(task_of(&replica), answer.digest);
         }
@@ -150,68 +156,71 @@ impl<D: Decider> World<D> {
     }
 
     /// Queues the ballots for an answer.
-    pub(super) fn cast(&mut self, number: u32, answer: Answer) {
+    pub(super) fn cast(&mut self, number: u32, answer: SimAnswer) {
         let voter = match self.workers[number as usize].member.behaviour {
             Behaviour::Forges => {
                 let members = self.workers.len() as u64;
-                u32::try_from(self.chance.among(0..=members - 1)).unwrap_or(number)
+                u32::try_from(self.rng.in_range(0..=members - 1)).unwrap_or(number)
             }
             _ => number,
         };
         if self.eavesdroppers > Eavesdroppers::Nobody && answer.work.audit.is_none() {
-            self.overheard.entry(TaskKey::of(&answer.work.replica)).or_insert(answer.digest);
+            self.overheard.entry(SimTaskKey::of(&answer.work.replica)).or_insert(answer.digest);
         }
         let worker = &mut self.workers[number as usize];
         for digest in std::iter::once(answer.digest).chain(answer.contradiction) {
             let ballot = worker.ballot(voter, &answer.work, digest);
-            worker.voice.cast(Said { ballot, outcome: None, compute_us: COMPUTE_US });
+            worker.outbox.cast(BundleItem { ballot, outcome: None, compute_us: COMPUTE_US });
         }
     }
 
     /// Schedules the next heartbeat, at the failure detector's interval or else often enough to renew leases.
     /// A silent worker sends none.
-    pub(super) fn plan_beat(&mut self, number: u32) {
+    pub(super) fn schedule_heartbeat(&mut self, number: u32) {
         let worker = &mut self.workers[number as usize];
-        if !worker.beats && !worker.conduct.is_silent {
-            worker.beats = true;
-            self.beats_planned += 1;
-            let pause_ms = match self.scenario.rhythm {
-                Some(rhythm) => rhythm.heartbeat_ms(),
+        if !worker.heartbeat_scheduled && !worker.conduct.is_silent {
+            worker.heartbeat_scheduled = true;
+            self.heartbeats_scheduled += 1;
+            let interval_ms = match self.scenario.liveness {
+                Some(liveness) => liveness.heartbeat_ms(),
                 None => self.scenario.policy.lease_ms / 4,
             };
-            let at_us = self.network.now_us() + pause_ms * 1000;
-            self.network.plan(at_us, Event::Beat { worker: number, life: worker.life });
+            let at_us = self.network.now_us() + interval_ms * 1000;
+            self.network
+                .schedule(at_us, SimEvent::Heartbeat { worker: number, incarnation: worker.incarnation });
         }
     }
 
     /// Sends a heartbeat. Without failure detection, heartbeats stop when no replica is in progress.
-    pub(super) fn beat(&mut self, number: u32, life: u32) {
+    pub(super) fn send_heartbeat(&mut self, number: u32, incarnation: u32) {
         let worker = &mut self.workers[number as usize];
-        if worker.life == life && worker.stalled_until_us > self.network.now_us() {
-            return self.network.plan(worker.stalled_until_us, Event::Beat { worker: number, life });
+        if worker.incarnation == incarnation && worker.stalled_until_us > self.network.now_us() {
+            return self
+                .network
+                .schedule(worker.stalled_until_us, SimEvent::Heartbeat { worker: number, incarnation });
         }
-        self.beats_planned -= 1;
-        if worker.life != life {
+        self.heartbeats_scheduled -= 1;
+        if worker.incarnation != incarnation {
             return;
         }
-        worker.beats = false;
-        let is_watched = self.scenario.rhythm.is_some() && worker.session.is_some();
-        let under_way: Vec<ReplicaId> = worker.replicas_under_way().collect();
-        if is_watched || !under_way.is_empty() {
-            worker.voice.say(WorkerSays::Beat(under_way));
-            self.plan_beat(number);
+        worker.heartbeat_scheduled = false;
+        let is_watched = self.scenario.liveness.is_some() && worker.session.is_some();
+        let in_progress: Vec<ReplicaId> = worker.replicas_in_progress().collect();
+        if is_watched || !in_progress.is_empty() {
+            worker.outbox.push(SimWorkerMessage::Heartbeat(in_progress));
+            self.schedule_heartbeat(number);
         }
     }
 
     /// Resends all unconfirmed ballots after a reconnection.
-    pub(super) fn cast_again(&mut self, number: u32) {
+    pub(super) fn resend_ballots(&mut self, number: u32) {
         let worker = &self.workers[number as usize];
-        let uncounted: Vec<Answer> = worker.uncounted.values().copied().collect();
+        let uncounted: Vec<SimAnswer> = worker.uncounted.values().copied().collect();
         for answer in uncounted {
             self.cast(number, answer);
         }
-        if self.scenario.rhythm.is_some() {
-            self.plan_beat(number);
+        if self.scenario.liveness.is_some() {
+            self.schedule_heartbeat(number);
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use job::drill::Conduct;
+use job::drill::DrillBehaviour;
 use wire::{
     audited::Audited,
     ballot::{Ballot, ReplicaId},
@@ -18,10 +18,10 @@ use wire::{
 
 use super::{
     durability::BUILD,
-    message::{Bundle, Work},
-    voice::Voice,
+    message::{SimBundle, SimLease},
+    outbox::SimOutbox,
 };
-use crate::{scenario::Member, values};
+use crate::{scenario::PlannedWorker, values};
 
 /// A compact key for a replica. It sorts like the full id and is faster to compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,8 +43,8 @@ pub(super) fn task_of(replica: &ReplicaId) -> (u32, u64) {
 
 /// A worker's answer for one replica.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Answer {
-    pub(super) work: Work,
+pub(super) struct SimAnswer {
+    pub(super) work: SimLease,
     pub(super) digest: Digest,
     /// The second digest, if the worker equivocates.
     pub(super) contradiction: Option<Digest>,
@@ -63,68 +63,68 @@ fn device_of(engine: Engine) -> String {
 }
 
 #[derive(Debug)]
-pub(super) struct Worker {
+pub(super) struct SimWorker {
     pub(super) number: u32,
-    pub(super) member: Member,
+    pub(super) member: PlannedWorker,
     /// The drill's conduct, or the honest conduct if the worker runs no drill.
-    pub(super) conduct: Conduct,
+    pub(super) conduct: DrillBehaviour,
     /// Whether the worker offers a CPU engine in addition to its own. Audits need one.
-    has_processor: bool,
+    has_cpu: bool,
     /// Whether the process is running.
-    pub(super) runs: bool,
+    pub(super) is_running: bool,
     /// The number of crashes so far.
-    pub(super) life: u32,
+    pub(super) incarnation: u32,
     /// The session that the worker believes to be open.
     pub(super) session: Option<u64>,
     pub(super) stalled_until_us: u64,
-    pub(super) under_way: BTreeMap<Key, Work>,
-    pub(super) uncounted: BTreeMap<Key, Answer>,
+    pub(super) in_progress: BTreeMap<Key, SimLease>,
+    pub(super) uncounted: BTreeMap<Key, SimAnswer>,
     /// The outcomes on the worker's disk. Its own results never overwrite a correction.
     pub(super) stored: BTreeMap<(u32, u64), Stored>,
     /// Whether a heartbeat is scheduled.
-    pub(super) beats: bool,
-    pub(super) voice: Voice,
+    pub(super) heartbeat_scheduled: bool,
+    pub(super) outbox: SimOutbox,
     /// The worker's last bundle, for behaviours that replay all or part of it.
-    pub(super) last_sent: Option<Bundle>,
+    pub(super) last_sent: Option<SimBundle>,
 }
 
-impl Worker {
-    pub(super) fn new(number: u32, member: Member, has_processor: bool) -> Self {
+impl SimWorker {
+    pub(super) fn new(number: u32, member: PlannedWorker, has_cpu: bool) -> Self {
         Self {
             number,
-            has_processor,
+            has_cpu,
             conduct: member.behaviour.conduct(),
             member,
-            runs: true,
-            life: 0,
+            is_running: true,
+            incarnation: 0,
             session: None,
             stalled_until_us: 0,
-            under_way: BTreeMap::new(),
+            in_progress: BTreeMap::new(),
             uncounted: BTreeMap::new(),
             stored: BTreeMap::new(),
-            beats: false,
-            voice: Voice::default(),
+            heartbeat_scheduled: false,
+            outbox: SimOutbox::default(),
             last_sent: None,
         }
     }
 
     pub(super) fn engines(&self) -> Vec<EngineIntroduction> {
         let own = EngineIntroduction { engine: self.member.engine, device: device_of(self.member.engine) };
-        let adds_processor = self.has_processor && self.member.engine != Engine::Cpu;
-        let processor = adds_processor
-            .then(|| EngineIntroduction { engine: Engine::Cpu, device: device_of(Engine::Cpu) });
-        std::iter::once(own).chain(processor).collect()
+        let adds_cpu = self.has_cpu && self.member.engine != Engine::Cpu;
+        let cpu =
+            adds_cpu.then(|| EngineIntroduction { engine: Engine::Cpu, device: device_of(Engine::Cpu) });
+        std::iter::once(own).chain(cpu).collect()
     }
 
     pub(super) fn crash(&mut self) {
-        self.runs = false;
-        self.life += 1;
+        self.is_running = false;
+        self.incarnation += 1;
         self.session = None;
         self.stalled_until_us = 0;
-        self.under_way.clear();
+        self.in_progress.clear();
         self.uncounted.clear();
-        self.beats = false;
-        self.voice = Voice::default();
+        self.heartbeat_scheduled = false;
+        self.outbox = SimOutbox::default();
         self.last_sent = None;
     }
 
@@ -144,15 +144,15 @@ impl Worker {
     /// The replicas that the worker asks to resume when it reconnects.
     pub(super) fn resumes(&self) -> Vec<ReplicaId> {
         let uncounted = self.uncounted.values().map(|answer| answer.work.replica);
-        uncounted.chain(self.replicas_under_way()).take(RESUMES_MAX).collect()
+        uncounted.chain(self.replicas_in_progress()).take(RESUMES_MAX).collect()
     }
 
-    pub(super) fn replicas_under_way(&self) -> impl Iterator<Item = ReplicaId> {
-        self.under_way.values().map(|work| work.replica)
+    pub(super) fn replicas_in_progress(&self) -> impl Iterator<Item = ReplicaId> {
+        self.in_progress.values().map(|work| work.replica)
     }
 
     /// Builds a ballot in the name of `voter`.
-    pub(super) fn ballot(&self, voter: u32, work: &Work, digest: Digest) -> Ballot {
+    pub(super) fn ballot(&self, voter: u32, work: &SimLease, digest: Digest) -> Ballot {
         // The challenge seed is unused, because the simulation already knows each audit's result.
         let audit = work.audit.map(|test| Audited {
             outcome: test.evidence.outcome,

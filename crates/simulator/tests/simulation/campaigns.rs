@@ -1,7 +1,7 @@
 //! Runs campaigns of many worlds, and checks that no invariant is violated and that colluders win only as
 //! often as predicted.
 
-use simulator::{Campaign, Options, Scenario, World, options::Faults};
+use simulator::{Campaign, Options, Scenario, World, options::FaultLevel};
 
 fn run(options: Options, seed: u64, referendums: u64) -> Campaign {
     options.check().expect("the options are valid");
@@ -12,7 +12,9 @@ fn run(options: Options, seed: u64, referendums: u64) -> Campaign {
 
 #[test]
 fn nothing_is_violated_whatever_goes_wrong() {
-    for (seed, faults) in [(1, Faults::None), (1_000_000, Faults::Network), (2_000_000, Faults::All)] {
+    for (seed, faults) in
+        [(1, FaultLevel::None), (1_000_000, FaultLevel::Network), (2_000_000, FaultLevel::All)]
+    {
         let campaign = run(Options { faults, ..Options::default() }, seed, 20_000);
         let totals = campaign.totals();
         assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
@@ -24,9 +26,9 @@ fn nothing_is_violated_whatever_goes_wrong() {
             0 < counts.bundles && 2 * counts.bundles < counts.ballots,
             "ballots travel together: {counts:?}"
         );
-        assert_eq!(counts.lost > 0 && counts.doubled > 0, faults != Faults::None, "{counts:?}");
-        assert_eq!(counts.crashes > 0, faults == Faults::All, "{counts:?}");
-        assert_eq!(counts.standbys > 0, faults != Faults::None, "{counts:?}");
+        assert_eq!(counts.lost > 0 && counts.doubled > 0, faults != FaultLevel::None, "{counts:?}");
+        assert_eq!(counts.crashes > 0, faults == FaultLevel::All, "{counts:?}");
+        assert_eq!(counts.standbys > 0, faults != FaultLevel::None, "{counts:?}");
         assert!(0 < counts.rejections && counts.rejections < counts.audits, "{counts:?}");
         assert!(counts.quarantines > 0 && counts.records > 20_000 && counts.syncs > 0, "{counts:?}");
     }
@@ -35,7 +37,7 @@ fn nothing_is_violated_whatever_goes_wrong() {
 /// The coordinator crashes ten thousand times, between arbitrary actions. The disk preserves the synced
 /// entries and a random prefix of the others.
 #[test]
-fn ten_thousand_crashes_of_the_coordinator_lose_nothing_that_was_told() {
+fn ten_thousand_coordinator_crashes_lose_no_announced_verdict() {
     let campaign = run(Options::default(), 3_000_000, 220_000);
     let totals = campaign.totals();
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
@@ -46,7 +48,7 @@ fn ten_thousand_crashes_of_the_coordinator_lose_nothing_that_was_told() {
         counts.takeovers > 1000
             && counts.replaced > 500
             && counts.deposed_leases > 1000
-            && counts.deposed_words > 0,
+            && counts.deposed_confirmations > 0,
         "{counts:?}"
     );
     assert_eq!((counts.accepted, totals.wrong_within_bound), (220_000, 0));
@@ -63,7 +65,7 @@ fn a_million_referendums_with_every_fault_violate_nothing() {
 /// Covers both audit modes at every fault level.
 #[test]
 fn five_hundred_worlds_with_audits_violate_nothing() {
-    for faults in [Faults::None, Faults::Network, Faults::All] {
+    for faults in [FaultLevel::None, FaultLevel::Network, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         let audited = (5_000_000..)
             .map(|seed| Scenario::draw(&options, seed, 32))
@@ -96,7 +98,7 @@ fn colluders_win_as_often_as_the_binomial_tail_says() {
         let options = Options {
             collude: Some(collude),
             replicas: Some(replicas),
-            faults: Faults::None,
+            faults: FaultLevel::None,
             ..Options::default()
         };
         let campaign = run(options, 10, 100_000);

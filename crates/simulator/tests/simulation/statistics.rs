@@ -14,7 +14,7 @@ fn the_tail_is_what_the_closed_form_says() {
 }
 
 #[test]
-fn the_error_of_worlds_that_do_not_differ_is_nothing_and_grows_with_their_difference() {
+fn the_standard_error_is_zero_for_equal_worlds_and_grows_with_their_variance() {
     let rate_of = |hits: &[u32]| {
         let mut rate = ClusteredRate::default();
         for hits in hits {

@@ -5,11 +5,13 @@ use proptest::prelude::*;
 use record::verdict::Verdict;
 use simulator::{
     Campaign, Options, Scenario, World,
-    options::{Faults, NODES_MAX, OptionsFault, tolerated_with_coordinator, tolerated_without_coordinator},
+    options::{
+        FaultLevel, NODES_MAX, OptionsError, tolerated_with_coordinator, tolerated_without_coordinator,
+    },
 };
 
-fn faults() -> impl Strategy<Value = Faults> {
-    prop_oneof![Just(Faults::None), Just(Faults::Network), Just(Faults::All)]
+fn faults() -> impl Strategy<Value = FaultLevel> {
+    prop_oneof![Just(FaultLevel::None), Just(FaultLevel::Network), Just(FaultLevel::All)]
 }
 
 proptest! {
@@ -20,7 +22,7 @@ proptest! {
         let options = Options { faults, ..Options::default() };
         let run = || {
             let scenario = Scenario::draw(&options, seed, 16);
-            let (report, story) = World::new(scenario.clone()).with_story().run();
+            let (report, story) = World::new(scenario.clone()).with_transcript().run();
             (scenario, format!("{report:?} {story:?}"))
         };
         prop_assert_eq!(run(), run());
@@ -51,24 +53,24 @@ fn a_failure_is_reproduced_by_the_seed_of_its_world() {
     let options = Options::default();
     let mut campaign = Campaign::new(options, 70, 64 * 3);
     let mut third = None;
-    while let Some((scenario, _)) = campaign.run_next_with_story() {
+    while let Some((scenario, _)) = campaign.run_next_with_transcript() {
         third = Some(scenario);
     }
     let mut alone = Campaign::new(options, 72, 64);
-    assert_eq!(alone.run_next_with_story().map(|(scenario, _)| scenario), third);
+    assert_eq!(alone.run_next_with_transcript().map(|(scenario, _)| scenario), third);
 }
 
 #[test]
-fn each_round_tells_who_said_what_and_whom_it_convicts() {
+fn each_round_records_its_ballots_and_convicts_only_faulty_workers() {
     let options = Options {
         nodes: Some(7),
         faulty: Some(2),
         everybody: true,
-        faults: Faults::None,
+        faults: FaultLevel::None,
         ..Options::default()
     };
     let scenario = Scenario::draw(&options, 4, 3).in_rounds();
-    let (report, story) = World::new(scenario).with_story().run();
+    let (report, story) = World::new(scenario).with_transcript().run();
     assert_eq!(report.violation, None);
     let story = story.expect("the transcript is enabled");
     assert_eq!(story.rounds().count(), 3);
@@ -78,14 +80,14 @@ fn each_round_tells_who_said_what_and_whom_it_convicts() {
         assert!(round.votes >= 4, "{round:?}");
         assert_eq!(round.proposer(), round.ballots.first());
         let behaves = |worker: &u32| story.behaviours()[*worker as usize].is_faulty();
-        assert!(round.found.iter().all(behaves), "{round:?}");
+        assert!(round.convicted.iter().all(behaves), "{round:?}");
     }
 }
 
 #[test]
-fn where_coordinators_share_the_ledger_it_is_told_who_leads() {
-    let options = Options { coordinators: Some(3), faults: Faults::None, ..Options::default() };
-    let (report, story) = World::new(Scenario::draw(&options, 7, 20).in_rounds()).with_story().run();
+fn the_transcript_records_the_elections() {
+    let options = Options { coordinators: Some(3), faults: FaultLevel::None, ..Options::default() };
+    let (report, story) = World::new(Scenario::draw(&options, 7, 20).in_rounds()).with_transcript().run();
     assert_eq!((report.violation, report.counts.accepted), (None, 20));
     let story = story.expect("the transcript is enabled");
     let elections = story.elections();
@@ -95,16 +97,16 @@ fn where_coordinators_share_the_ledger_it_is_told_who_leads() {
 }
 
 #[test]
-fn the_two_bounds_are_those_of_the_books() {
+fn the_fault_bounds_match_the_literature() {
     let bounds = |nodes| (tolerated_with_coordinator(nodes), tolerated_without_coordinator(nodes));
     assert_eq!([1, 3, 4, 7, 10].map(bounds), [(0, 0), (1, 0), (1, 1), (3, 2), (4, 3)]);
 }
 
 #[test]
-fn options_that_cannot_be_are_refused_with_what_to_do() {
+fn invalid_options_are_refused_with_a_remedy() {
     let refused = |options: Options| options.check().expect_err("the options are invalid").to_string();
     let options = Options::default;
-    assert_eq!(Options { nodes: Some(0), ..options() }.check(), Err(OptionsFault::Nodes(0)),);
+    assert_eq!(Options { nodes: Some(0), ..options() }.check(), Err(OptionsError::Nodes(0)),);
     assert!(refused(Options { nodes: Some(NODES_MAX + 1), ..options() }).contains("1 to 1000"));
     assert!(refused(Options { nodes: Some(3), faulty: Some(4), ..options() }).contains("at most 3"));
     assert!(refused(Options { nodes: Some(4), tolerate: Some(2), ..options() }).contains("at least 5 nodes"));

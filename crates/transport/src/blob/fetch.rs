@@ -19,18 +19,12 @@ use crate::{
 #[derive(Debug, thiserror::Error)]
 pub enum BlobError {
     #[error("the peer does not have the {}; ask another one", describe(name))]
-    Absent {
-        name: BlobName,
-    },
+    Absent { name: BlobName },
     #[error(
         "the {} would be {claimed_bytes} bytes long, over the limit of {limit_bytes} bytes for it; nothing was read",
         describe(name)
     )]
-    OverLimit {
-        name: BlobName,
-        claimed_bytes: u64,
-        limit_bytes: u64,
-    },
+    OverLimit { name: BlobName, claimed_bytes: u64, limit_bytes: u64 },
     /// The peer finished the stream before it had sent the claimed length.
     #[error("the peer claimed {claimed_bytes} bytes for the {} and sent {received_bytes}", describe(name))]
     Short {
@@ -40,10 +34,7 @@ pub enum BlobError {
         received_bytes: u64,
     },
     #[error("the peer claimed {claimed_bytes} bytes for the {} and sent more", describe(name))]
-    Long {
-        name: BlobName,
-        claimed_bytes: u64,
-    },
+    Long { name: BlobName, claimed_bytes: u64 },
     /// The claimed length differs from the one claimed in an earlier attempt.
     #[error(
         "the peer claims {claimed_bytes} bytes for the {}, of which {held_bytes} of {known_bytes} bytes are already here; \
@@ -60,24 +51,14 @@ pub enum BlobError {
     },
     /// The bytes do not match the digest in the blob's name.
     #[error("the bytes sent as the {} have the digest {}; they were dropped", describe(name), found.short())]
-    WrongBytes {
-        name: BlobName,
-        found: Digest,
-    },
+    WrongBytes { name: BlobName, found: Digest },
     /// The response was malformed.
     #[error("the answer to a request for the {} was not understood: {reason}", describe(name))]
-    BadReply {
-        name: BlobName,
-        reason: FrameError,
-    },
+    BadReply { name: BlobName, reason: FrameError },
     /// The stream or the connection broke, or the peer stalled. The received bytes are retained, so the
     /// transfer can resume on another connection.
     #[error("the {} was interrupted after {held_bytes} bytes: {reason}", describe(name))]
-    Interrupted {
-        name: BlobName,
-        held_bytes: u64,
-        reason: FrameError,
-    },
+    Interrupted { name: BlobName, held_bytes: u64, reason: FrameError },
 }
 
 impl BlobError {
@@ -117,7 +98,7 @@ pub async fn fetch(
 
 /// The minimum number of bytes that are hashed at once. On shorter input BLAKE3 processes blocks serially, at
 /// a fifth of the speed.
-const HASH_TOGETHER_BYTES: usize = 64 * 1024;
+const HASH_BATCH_BYTES: usize = 64 * 1024;
 
 /// A blob in transfer, with the bytes received so far and their hash state.
 #[derive(Debug)]
@@ -176,20 +157,20 @@ impl PartialBlob {
     /// [`BlobError`]. An error that [is not resumable](BlobError::is_resumable) discards the received bytes.
     pub async fn resume(&mut self, connection: &Connection) -> Result<Vec<u8>, BlobError> {
         if self.hasher.is_none() {
-            self.forget();
+            self.reset();
         }
         let result = self.receive(connection).await;
         if result.as_ref().is_err_and(|error| !error.is_resumable()) {
-            self.forget();
+            self.reset();
         }
         result
     }
 
     async fn receive(&mut self, connection: &Connection) -> Result<Vec<u8>, BlobError> {
-        let _turn = connection.fetch_turn().await;
-        let mut stream = self.ask(connection).await.map_err(|reason| self.refused(reason))?;
+        let _permit = connection.fetch_permit().await;
+        let mut stream = self.request(connection).await.map_err(|reason| self.classify(reason))?;
         let reply = stream.reader.require_within(self.stall_timeout).await;
-        let length_bytes = match reply.map_err(|reason| self.refused(reason))? {
+        let length_bytes = match reply.map_err(|reason| self.classify(reason))? {
             BlobReply::Found { length_bytes } => self.checked_length(length_bytes)?,
             BlobReply::Absent => return Err(BlobError::Absent { name: self.name }),
         };
@@ -212,9 +193,9 @@ impl PartialBlob {
         self.verified()
     }
 
-    async fn ask(&self, connection: &Connection) -> Result<Stream, FrameError> {
+    async fn request(&self, connection: &Connection) -> Result<Stream, FrameError> {
         let request = BlobRequest { blob: self.name, offset: self.held_bytes() };
-        Ok(connection.ask(&Opening::Blob(request), Vec::new()).await?)
+        Ok(connection.send_request(&Opening::Blob(request), Vec::new()).await?)
     }
 
     fn checked_length(&self, claimed_bytes: u64) -> Result<u64, BlobError> {
@@ -241,9 +222,9 @@ impl PartialBlob {
         let waited = tokio::time::timeout(self.stall_timeout, reader.next_bytes(missing)).await;
         let waited =
             waited.unwrap_or_else(|_| Err(FrameError::silent("piece of the blob", self.stall_timeout)));
-        let Some(piece) = waited.map_err(|reason| self.refused(reason))? else { return Ok(false) };
+        let Some(piece) = waited.map_err(|reason| self.classify(reason))? else { return Ok(false) };
         append_within(&mut self.bytes, &piece, length_bytes);
-        if self.bytes.len() - self.hashed >= HASH_TOGETHER_BYTES {
+        if self.bytes.len() - self.hashed >= HASH_BATCH_BYTES {
             self.hash();
         }
         Ok(true)
@@ -258,22 +239,22 @@ impl PartialBlob {
 
     fn verified(&mut self) -> Result<Vec<u8>, BlobError> {
         self.hash();
-        if let Some(found) = self.hasher.as_ref().and_then(|hasher| differing(hasher, &self.name)) {
+        if let Some(found) = self.hasher.as_ref().and_then(|hasher| mismatched_digest(hasher, &self.name)) {
             return Err(BlobError::WrongBytes { name: self.name, found });
         }
         let bytes = mem::take(&mut self.bytes);
-        self.forget();
+        self.reset();
         Ok(bytes)
     }
 
-    fn forget(&mut self) {
+    fn reset(&mut self) {
         self.bytes = Vec::new();
         self.hashed = 0;
         self.length_bytes = None;
         self.hasher = hasher_for(&self.name);
     }
 
-    fn refused(&self, reason: FrameError) -> BlobError {
+    fn classify(&self, reason: FrameError) -> BlobError {
         let name = self.name;
         if reason.is_bad_input() {
             BlobError::BadReply { name, reason }
@@ -284,7 +265,7 @@ impl PartialBlob {
 }
 
 /// Returns the computed digest if it differs from the one in the name.
-fn differing(hasher: &Hasher, name: &BlobName) -> Option<Digest> {
+fn mismatched_digest(hasher: &Hasher, name: &BlobName) -> Option<Digest> {
     let (BlobName::Task(digest) | BlobName::Outcome(digest) | BlobName::ExpressionFile(digest)) = name else {
         return None;
     };

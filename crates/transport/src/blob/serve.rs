@@ -65,17 +65,14 @@ impl Blob {
 
 /// Why a blob could not be sent completely.
 #[derive(Debug, thiserror::Error)]
-pub enum ServeError {
+pub enum ServeBlobError {
     #[error("the {} cannot be read: {source}", describe(name))]
-    Source {
-        name: BlobName,
-        source: io::Error,
-    },
-    #[error("the peer has not read a piece of the {} for {waited_ms} ms; the transfer was aborted", describe(name))]
-    Stalled {
-        name: BlobName,
-        waited_ms: u64,
-    },
+    Source { name: BlobName, source: io::Error },
+    #[error(
+        "the peer has not read a piece of the {} for {waited_ms} ms; the transfer was aborted",
+        describe(name)
+    )]
+    Stalled { name: BlobName, waited_ms: u64 },
     #[error(transparent)]
     Stream(#[from] StreamError),
 }
@@ -84,26 +81,26 @@ pub enum ServeError {
 /// the peer reads nothing for [`STALL_TIMEOUT`].
 ///
 /// # Errors
-/// [`ServeError`]. The stream is then reset, so the peer cannot mistake it for a short blob.
+/// [`ServeBlobError`]. The stream is then reset, so the peer cannot mistake it for a short blob.
 pub async fn serve(
     mut stream: Stream,
     request: BlobRequest,
     source: &impl BlobSource,
-) -> Result<u64, ServeError> {
-    let served = answer(&mut stream, request, source).await;
+) -> Result<u64, ServeBlobError> {
+    let served = respond(&mut stream, request, source).await;
     if served.is_err() {
         stream.writer.abandon();
     }
     served
 }
 
-async fn answer(
+async fn respond(
     stream: &mut Stream,
     request: BlobRequest,
     source: &impl BlobSource,
-) -> Result<u64, ServeError> {
+) -> Result<u64, ServeBlobError> {
     let name = request.blob;
-    let storage = |source| ServeError::Source { name, source };
+    let storage = |source| ServeBlobError::Source { name, source };
     let Some(blob) = source.open(name).await.map_err(storage)? else {
         stream.writer.send(&BlobReply::Absent).await?;
         stream.writer.finish().await?;
@@ -134,7 +131,7 @@ async fn answer(
             Vec::new()
         }
     };
-    for mut bytes in from(offset, in_memory) {
+    for mut bytes in skip_bytes(offset, in_memory) {
         while !bytes.is_empty() {
             let piece = bytes.split_to(bytes.len().min(PIECE_BYTES));
             send_piece(stream, name, piece).await?;
@@ -145,7 +142,7 @@ async fn answer(
 }
 
 /// Skips the first `offset` bytes of the pieces.
-fn from(offset: u64, pieces: Vec<Bytes>) -> impl Iterator<Item = Bytes> + Send {
+fn skip_bytes(offset: u64, pieces: Vec<Bytes>) -> impl Iterator<Item = Bytes> + Send {
     let mut before = usize::try_from(offset).unwrap_or(usize::MAX);
     pieces.into_iter().map(move |bytes| {
         let passed = before.min(bytes.len());
@@ -154,18 +151,18 @@ fn from(offset: u64, pieces: Vec<Bytes>) -> impl Iterator<Item = Bytes> + Send {
     })
 }
 
-async fn send_piece(stream: &mut Stream, name: BlobName, piece: Bytes) -> Result<(), ServeError> {
+async fn send_piece(stream: &mut Stream, name: BlobName, piece: Bytes) -> Result<(), ServeBlobError> {
     let sent = tokio::time::timeout(STALL_TIMEOUT, stream.writer.send_bytes(piece)).await;
     Ok(sent.map_err(|_| stalled(name, STALL_TIMEOUT))??)
 }
 
-async fn finish(stream: &mut Stream, name: BlobName) -> Result<(), ServeError> {
+async fn finish(stream: &mut Stream, name: BlobName) -> Result<(), ServeBlobError> {
     let finished = tokio::time::timeout(STALL_TIMEOUT, stream.writer.finish()).await;
     Ok(finished.map_err(|_| stalled(name, STALL_TIMEOUT))??)
 }
 
-fn stalled(name: BlobName, waited: Duration) -> ServeError {
-    ServeError::Stalled { name, waited_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX) }
+fn stalled(name: BlobName, waited: Duration) -> ServeBlobError {
+    ServeBlobError::Stalled { name, waited_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX) }
 }
 
 #[cfg(test)]
@@ -173,11 +170,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn from_any_offset_on_the_pieces_are_what_is_left() {
+    fn skipping_any_offset_leaves_the_remaining_bytes() {
         let whole: Vec<u8> = (0..20).collect();
         let pieces = [&whole[..3], &[], &whole[3..4], &whole[4..]].map(Bytes::copy_from_slice).to_vec();
         for offset in (0..25).chain([u64::MAX]) {
-            let left: Vec<Bytes> = from(offset, pieces.clone()).collect();
+            let left: Vec<Bytes> = skip_bytes(offset, pieces.clone()).collect();
             let start = usize::try_from(offset).unwrap_or(usize::MAX).min(whole.len());
             assert_eq!(left.concat(), whole[start..], "{offset}");
         }

@@ -18,7 +18,7 @@ use tempfile::NamedTempFile;
 use wire::digest::Digest;
 
 use super::serve::Blob;
-use crate::folder::sync_names;
+use crate::directory::sync_directory;
 
 /// Blobs by digest. Methods that touch a file block on the disk.
 #[derive(Debug)]
@@ -32,13 +32,13 @@ pub struct BlobStore {
 
 #[derive(Debug, Default)]
 struct Index {
-    held: BTreeMap<Digest, Held>,
+    held: BTreeMap<Digest, StoredBlob>,
     held_bytes: u64,
     memory_bytes: u64,
 }
 
 #[derive(Debug)]
-struct Held {
+struct StoredBlob {
     holders: u64,
     length_bytes: u64,
     /// `None` if the blob is in a file.
@@ -46,7 +46,7 @@ struct Held {
 }
 
 impl Index {
-    fn hold(&mut self, digest: Digest, new: Held) {
+    fn hold(&mut self, digest: Digest, new: StoredBlob) {
         if let Some(held) = self.held.get_mut(&digest) {
             held.holders += new.holders;
             return;
@@ -101,7 +101,7 @@ impl BlobStore {
         let fits = !self.is_synced && length_bytes <= self.memory_bytes_max - index.memory_bytes;
         let stays_in_memory = index.held.get(&digest).map_or(fits, |held| held.pieces.is_some());
         let Some(folder) = self.folder().filter(|_| !stays_in_memory) else {
-            index.hold(digest, Held { holders: 1, length_bytes, pieces: Some(pieces) });
+            index.hold(digest, StoredBlob { holders: 1, length_bytes, pieces: Some(pieces) });
             return Ok(());
         };
         drop(index);
@@ -114,11 +114,11 @@ impl BlobStore {
         // The lock prevents an earlier holder from deleting the file before the new holder is counted.
         let mut index = self.index();
         file.persist(folder.join(digest.to_string()))?;
-        index.hold(digest, Held { holders: 1, length_bytes, pieces: None });
+        index.hold(digest, StoredBlob { holders: 1, length_bytes, pieces: None });
         drop(index);
         if self.is_synced {
             // Sync the parent too, because the directory itself may be new.
-            folder.ancestors().take(2).try_for_each(sync_names).inspect_err(|_| self.release(&digest))?;
+            folder.ancestors().take(2).try_for_each(sync_directory).inspect_err(|_| self.release(&digest))?;
         }
         Ok(())
     }
@@ -127,7 +127,7 @@ impl BlobStore {
     pub fn hold(&self, digest: Digest, holders: u64) {
         let length_bytes =
             self.path(&digest).and_then(|path| fs::metadata(path).ok()).map_or(0, |file| file.len());
-        self.index().hold(digest, Held { holders, length_bytes, pieces: None });
+        self.index().hold(digest, StoredBlob { holders, length_bytes, pieces: None });
     }
 
     /// Returns the number of holders of each blob.

@@ -18,8 +18,8 @@ pub struct FrameBuffer {
     bytes: Vec<u8>,
     start: usize,
     end: usize,
-    /// The number of bytes received since the last [`FrameBuffer::rest`].
-    came_bytes: usize,
+    /// The number of bytes received since the last [`FrameBuffer::shrink_if_idle`].
+    received_bytes: usize,
 }
 
 impl FrameBuffer {
@@ -30,7 +30,7 @@ impl FrameBuffer {
 
     /// Returns the number of unconsumed bytes.
     #[must_use]
-    pub fn waiting_bytes(&self) -> usize {
+    pub fn buffered_bytes(&self) -> usize {
         self.end - self.start
     }
 
@@ -42,7 +42,7 @@ impl FrameBuffer {
     /// Returns free space to read into. Fill it from the start and then call [`FrameBuffer::filled`]. The
     /// slice is never empty if all complete frames have been consumed. A full buffer doubles in size, up to
     /// the limit.
-    pub fn room(&mut self) -> &mut [u8] {
+    pub fn free_space(&mut self) -> &mut [u8] {
         if self.start == self.end {
             self.start = 0;
             self.end = 0;
@@ -62,27 +62,27 @@ impl FrameBuffer {
         &mut self.bytes[self.end..]
     }
 
-    /// Marks the first `count` bytes of [`FrameBuffer::room`] as received.
+    /// Marks the first `count` bytes of [`FrameBuffer::free_space`] as received.
     pub fn filled(&mut self, count: usize) {
         self.end = (self.end + count).min(self.bytes.len());
-        self.came_bytes = self.came_bytes.saturating_add(count);
+        self.received_bytes = self.received_bytes.saturating_add(count);
     }
 
     /// Frees the memory if the buffer is empty and has received less than half its capacity since the last
     /// call. Call this when the stream has no more data for now. An idle stream then holds no memory, and a
     /// busy one retains its buffer.
-    pub fn rest(&mut self) {
-        let came_bytes = std::mem::take(&mut self.came_bytes);
-        if self.start == self.end && came_bytes < self.bytes.len() / 2 {
+    pub fn shrink_if_idle(&mut self) {
+        let received_bytes = std::mem::take(&mut self.received_bytes);
+        if self.start == self.end && received_bytes < self.bytes.len() / 2 {
             *self = Self::new();
         }
     }
 
     /// Appends as much of `bytes` as fits, and returns the number of bytes appended.
     pub fn push(&mut self, bytes: &[u8]) -> usize {
-        let room = self.room();
-        let count = room.len().min(bytes.len());
-        room[..count].copy_from_slice(&bytes[..count]);
+        let space = self.free_space();
+        let count = space.len().min(bytes.len());
+        space[..count].copy_from_slice(&bytes[..count]);
         self.filled(count);
         count
     }
@@ -93,8 +93,8 @@ impl FrameBuffer {
     /// [`FrameError::TooLong`] as soon as the length is known. Every later call fails in the same way.
     /// [`FrameError::Undecodable`] if the body is not a `T`, in which case the frame is consumed.
     pub fn next_frame<T: DeserializeOwned>(&mut self) -> Result<Option<T>, FrameError> {
-        let waiting = &self.bytes[self.start..self.end];
-        let Some((length, rest)) = waiting.split_first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
+        let buffered = &self.bytes[self.start..self.end];
+        let Some((length, rest)) = buffered.split_first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         let claimed = u32::from_be_bytes(*length);
         let length = checked_length(claimed)?;
         let Some(body) = rest.get(..length) else { return Ok(None) };
@@ -105,7 +105,7 @@ impl FrameBuffer {
 
     /// Consumes up to `count_max` raw bytes. The slice is empty if none are buffered.
     pub fn take(&mut self, count_max: usize) -> &[u8] {
-        let count = count_max.min(self.waiting_bytes());
+        let count = count_max.min(self.buffered_bytes());
         let start = self.start;
         self.start += count;
         &self.bytes[start..start + count]
@@ -114,15 +114,15 @@ impl FrameBuffer {
     /// Returns the error for a stream that ends now, or `None` if the buffer is at a frame boundary.
     #[must_use]
     pub fn truncation(&self) -> Option<FrameError> {
-        let waiting = &self.bytes[self.start..self.end];
-        if waiting.is_empty() {
+        let buffered = &self.bytes[self.start..self.end];
+        if buffered.is_empty() {
             return None;
         }
-        let expected = match waiting.first_chunk::<LENGTH_BYTES>() {
+        let expected = match buffered.first_chunk::<LENGTH_BYTES>() {
             Some(length) => LENGTH_BYTES as u64 + u64::from(u32::from_be_bytes(*length)),
             None => LENGTH_BYTES as u64,
         };
-        Some(FrameError::Truncated { received_bytes: waiting.len() as u64, expected_bytes: expected })
+        Some(FrameError::Truncated { received_bytes: buffered.len() as u64, expected_bytes: expected })
     }
 }
 

@@ -18,7 +18,7 @@ use crate::close::StreamError;
 /// The maximum number of bytes that [`FrameReader::next_bytes`] returns at once.
 const CHUNK_BYTES_MAX: usize = 256 * 1024;
 /// The size of the stack buffer that is read into while no heap buffer is allocated.
-const FIRST_BYTES_MAX: usize = 4 * 1024;
+const STACK_BUFFER_BYTES: usize = 4 * 1024;
 
 /// The receiving half of a stream. Dropping it before the end of the stream asks the peer to stop sending.
 #[derive(Debug)]
@@ -91,7 +91,7 @@ impl FrameReader {
     /// [`FrameError::Stream`].
     pub async fn next_bytes(&mut self, count_max: u64) -> Result<Option<Bytes>, FrameError> {
         let count_max = usize::try_from(count_max).unwrap_or(usize::MAX).clamp(1, CHUNK_BYTES_MAX);
-        if self.buffer.waiting_bytes() > 0 {
+        if self.buffer.buffered_bytes() > 0 {
             return Ok(Some(Bytes::copy_from_slice(self.buffer.take(count_max))));
         }
         if self.ended {
@@ -148,15 +148,15 @@ impl FrameReader {
     /// buffer.
     fn poll_fill(&mut self, context: &mut Context<'_>) -> Poll<Result<usize, ReadError>> {
         if self.buffer.capacity_bytes() > 0 {
-            let read = self.stream.poll_read(context, self.buffer.room());
+            let read = self.stream.poll_read(context, self.buffer.free_space());
             match read {
                 Poll::Ready(Ok(count)) => self.buffer.filled(count),
                 Poll::Ready(Err(_)) => {}
-                Poll::Pending => self.buffer.rest(),
+                Poll::Pending => self.buffer.shrink_if_idle(),
             }
             return read;
         }
-        let mut first = [const { MaybeUninit::uninit() }; FIRST_BYTES_MAX];
+        let mut first = [const { MaybeUninit::uninit() }; STACK_BUFFER_BYTES];
         let mut first = ReadBuf::uninit(&mut first);
         ready!(self.stream.poll_read_buf(context, &mut first))?;
         let mut rest = first.filled();

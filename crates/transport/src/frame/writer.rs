@@ -28,7 +28,7 @@ impl FrameWriter {
     }
 
     /// Completes when the peer stops reading or the connection is closed.
-    pub fn unwanted(&self) -> impl Future<Output = ()> + Send + use<> {
+    pub fn stopped(&self) -> impl Future<Output = ()> + Send + use<> {
         let stopped = self.stream.stopped();
         async move {
             if stopped.await == Ok(None) {

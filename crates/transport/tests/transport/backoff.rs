@@ -22,7 +22,7 @@ proptest! {
 }
 
 #[test]
-fn the_waits_double_up_to_ten_seconds_and_begin_anew_after_a_success() {
+fn delays_double_up_to_ten_seconds_and_reset_after_a_success() {
     let mut backoff = Backoff::new();
     let shortest: Vec<Duration> = (0..9).map(|_| backoff.next_delay(0)).collect();
     let expected_ms = [100, 200, 400, 800, 1600, 3200, 5000, 5000, 5000];
@@ -34,7 +34,7 @@ fn the_waits_double_up_to_ten_seconds_and_begin_anew_after_a_success() {
 }
 
 #[test]
-fn whoever_is_told_to_come_another_time_waits_five_to_ten_seconds_each_time() {
+fn after_slow_down_every_delay_is_five_to_ten_seconds() {
     let mut backoff = Backoff::new();
     backoff.slow_down();
     for (random, expected) in [(0, DELAY_MAX / 2), (5_000_000, DELAY_MAX), (0, DELAY_MAX / 2)] {

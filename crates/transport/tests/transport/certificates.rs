@@ -13,7 +13,7 @@ use transport::{
 };
 use wire::identity::NodeId;
 
-use crate::support::{PATIENCE, key, listen, soon};
+use crate::support::{TIMEOUT, key, listen, with_timeout};
 
 /// A CA, with a directory for the certificates that it issues.
 struct Authority {
@@ -23,13 +23,13 @@ struct Authority {
 }
 
 /// The parameters of a certificate to issue.
-struct Says<'s> {
+struct CertificateSpec<'s> {
     host: &'s str,
     serial: u8,
     until_year: i32,
 }
 
-const SOUND: Says<'_> = Says { host: "127.0.0.1", serial: 1, until_year: 3000 };
+const VALID: CertificateSpec<'_> = CertificateSpec { host: "127.0.0.1", serial: 1, until_year: 3000 };
 
 impl Authority {
     fn new() -> Self {
@@ -43,10 +43,10 @@ impl Authority {
     }
 
     /// Issues a certificate for the node `name`, which trusts this CA.
-    fn issue(&self, name: &str, says: &Says<'_>) -> CertificateFiles {
-        let mut params = CertificateParams::new([says.host.to_owned()]).expect("a host");
-        params.serial_number = Some(SerialNumber::from_slice(&[says.serial]));
-        params.not_after = date_time_ymd(says.until_year, 1, 1);
+    fn issue(&self, name: &str, spec: &CertificateSpec<'_>) -> CertificateFiles {
+        let mut params = CertificateParams::new([spec.host.to_owned()]).expect("a host");
+        params.serial_number = Some(SerialNumber::from_slice(&[spec.serial]));
+        params.not_after = date_time_ymd(spec.until_year, 1, 1);
         let key = KeyPair::generate().expect("random bytes");
         let certificate = params.signed_by(&key, &self.issuer).expect("valid parameters").pem();
         let write = |what: &str, text: &str| {
@@ -97,8 +97,8 @@ async fn attempt(
     expected: NodeId,
 ) -> Result<(Connection, Connection), ConnectError> {
     let (address, client, config) = (listener.local_address().to_string(), key(2), with(certificates));
-    soon(async {
-        let connecting = connect_with(&client, expected, &address, PATIENCE, &config);
+    with_timeout(async {
+        let connecting = connect_with(&client, expected, &address, TIMEOUT, &config);
         let mut connecting = std::pin::pin!(connecting);
         tokio::select! {
             failed = &mut connecting => Err(failed.expect_err("the server has accepted no connection")),
@@ -118,8 +118,8 @@ async fn refused(server_shows: Option<CertificateFiles>, client_shows: Option<Ce
 #[tokio::test]
 async fn both_sides_show_certificates_and_prove_their_keys() {
     let authority = Authority::new();
-    let mut listener = server(Some(authority.issue("server", &SOUND)));
-    let client = authority.issue("client", &SOUND);
+    let mut listener = server(Some(authority.issue("server", &VALID)));
+    let client = authority.issue("client", &VALID);
     let connected = attempt(&mut listener, Some(client.clone()), key(1).node_id()).await;
     let (client_side, server_side) = connected.expect("both are of the authority");
     assert_eq!((client_side.peer(), server_side.peer()), (key(1).node_id(), key(2).node_id()));
@@ -131,25 +131,25 @@ async fn both_sides_show_certificates_and_prove_their_keys() {
 }
 
 #[tokio::test]
-async fn a_certificate_that_does_not_count_is_refused_on_both_sides_with_the_reason() {
+async fn an_invalid_certificate_is_refused_on_both_sides_with_the_reason() {
     let (authority, other) = (Authority::new(), Authority::new());
-    let sound = || authority.issue("sound", &SOUND);
-    let expired = || authority.issue("expired", &Says { until_year: 2020, ..SOUND });
-    let trusting = |files: CertificateFiles| CertificateFiles { authority: sound().authority, ..files };
-    let revoked = || authority.issue("revoked", &Says { serial: 7, ..SOUND });
-    let informed = authority.issue("informed", &SOUND);
+    let valid = || authority.issue("sound", &VALID);
+    let expired = || authority.issue("expired", &CertificateSpec { until_year: 2020, ..VALID });
+    let trusting = |files: CertificateFiles| CertificateFiles { authority: valid().authority, ..files };
+    let revoked = || authority.issue("revoked", &CertificateSpec { serial: 7, ..VALID });
+    let informed = authority.issue("informed", &VALID);
     authority.revoke(8, &informed.authority);
     authority.revoke(7, &informed.authority);
-    let elsewhere = authority.issue("elsewhere", &Says { host: "example.org", ..SOUND });
-    let foreign = || trusting(other.issue("foreign", &SOUND));
+    let elsewhere = authority.issue("elsewhere", &CertificateSpec { host: "example.org", ..VALID });
+    let foreign = || trusting(other.issue("foreign", &VALID));
     for (server_shows, client_shows, whose, reason) in [
-        (expired(), sound(), "of the coordinator", "expired"),
-        (sound(), expired(), "this node's", "expired"),
-        (foreign(), sound(), "of the coordinator", "not of the authority"),
-        (sound(), foreign(), "this node's", "not of the authority"),
+        (expired(), valid(), "of the coordinator", "expired"),
+        (valid(), expired(), "this node's", "expired"),
+        (foreign(), valid(), "of the coordinator", "not of the authority"),
+        (valid(), foreign(), "this node's", "not of the authority"),
         (revoked(), informed.clone(), "of the coordinator", "revoked"),
         (informed, revoked(), "this node's", "revoked"),
-        (elsewhere, sound(), "of the coordinator", "not for this address"),
+        (elsewhere, valid(), "of the coordinator", "not for this address"),
     ] {
         let text = refused(Some(server_shows), Some(client_shows)).await;
         assert!(text.contains(whose) && text.contains(reason), "{whose}, {reason}: {text}");
@@ -157,10 +157,10 @@ async fn a_certificate_that_does_not_count_is_refused_on_both_sides_with_the_rea
 }
 
 #[tokio::test]
-async fn whoever_shows_a_key_where_a_certificate_is_asked_for_hears_that_and_the_other_way_round() {
+async fn mixing_raw_keys_and_certificates_fails_with_an_explanation() {
     let authority = Authority::new();
-    let sound = || Some(authority.issue("sound", &SOUND));
-    for (server_shows, client_shows) in [(sound(), None), (None, sound())] {
+    let valid = || Some(authority.issue("sound", &VALID));
+    for (server_shows, client_shows) in [(valid(), None), (None, valid())] {
         let text = refused(server_shows, client_shows).await;
         assert!(text.contains("--tls-cert"), "{text}");
     }
@@ -169,12 +169,12 @@ async fn whoever_shows_a_key_where_a_certificate_is_asked_for_hears_that_and_the
 #[tokio::test]
 async fn a_renewed_certificate_is_shown_from_the_next_connection_on() {
     let authority = Authority::new();
-    let files = authority.issue("server", &Says { until_year: 2020, ..SOUND });
+    let files = authority.issue("server", &CertificateSpec { until_year: 2020, ..VALID });
     let mut listener = server(Some(files.clone()));
-    let client = authority.issue("client", &SOUND);
+    let client = authority.issue("client", &VALID);
     let connected = attempt(&mut listener, Some(client.clone()), key(1).node_id()).await;
     assert!(connected.is_err(), "it has expired");
-    let renewed = authority.issue("renewed", &SOUND);
+    let renewed = authority.issue("renewed", &VALID);
     fs::copy(renewed.certificate, &files.certificate).expect("writable");
     fs::copy(renewed.key, &files.key).expect("writable");
     let connected = attempt(&mut listener, Some(client), key(1).node_id()).await;
@@ -184,7 +184,7 @@ async fn a_renewed_certificate_is_shown_from_the_next_connection_on() {
 #[tokio::test]
 async fn files_that_hold_no_certificate_are_named() {
     let authority = Authority::new();
-    let mut files = authority.issue("server", &SOUND);
+    let mut files = authority.issue("server", &VALID);
     std::mem::swap(&mut files.certificate, &mut files.key);
     let config = ListenerConfig { connection: with(Some(files)), ..ListenerConfig::default() };
     let error = Listener::bind(&key(1), ([127, 0, 0, 1], 0).into(), config).expect_err("they are swapped");

@@ -52,7 +52,7 @@ pub(crate) fn server(key: &SecretKey, alpn: &[u8]) -> Endpoint {
 }
 
 /// The key that a foreign client presents.
-pub(crate) enum Shown<'a> {
+pub(crate) enum ClientKey<'a> {
     Nothing,
     Key(&'a SecretKey),
     /// The curve's neutral point, for which anyone can sign.
@@ -60,17 +60,17 @@ pub(crate) enum Shown<'a> {
 }
 
 /// Returns a client endpoint that uses `alpn`, presents `shown` and accepts every server.
-pub(crate) fn client(alpn: &[u8], shown: &Shown<'_>) -> Endpoint {
+pub(crate) fn client(alpn: &[u8], shown: &ClientKey<'_>) -> Endpoint {
     let builder = rustls::ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3")
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(BelievesAll));
+        .with_custom_certificate_verifier(Arc::new(AcceptAnyServer));
     let mut tls = match shown {
-        Shown::Nothing => builder.with_no_client_auth(),
-        Shown::Key(key) => builder
+        ClientKey::Nothing => builder.with_no_client_auth(),
+        ClientKey::Key(key) => builder
             .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(certified(key)))),
-        Shown::NeutralPoint => {
+        ClientKey::NeutralPoint => {
             let key = CertifiedKey::new(vec![spki(NodeId(neutral_point()))], Arc::new(NeutralKey));
             builder.with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(Arc::new(key))))
         }
@@ -84,7 +84,7 @@ pub(crate) fn client(alpn: &[u8], shown: &Shown<'_>) -> Endpoint {
 
 /// Returns a client endpoint with the current protocol and a valid key, for stalled or hostile peers.
 pub(crate) fn same_protocol(key: &SecretKey) -> Endpoint {
-    client(ALPN, &Shown::Key(key))
+    client(ALPN, &ClientKey::Key(key))
 }
 
 pub(crate) fn begin(endpoint: &Endpoint, address: std::net::SocketAddr) -> Connecting {
@@ -124,9 +124,9 @@ impl Signer for NeutralKey {
 }
 
 #[derive(Debug)]
-struct BelievesAll;
+struct AcceptAnyServer;
 
-impl ServerCertVerifier for BelievesAll {
+impl ServerCertVerifier for AcceptAnyServer {
     fn verify_server_cert(
         &self,
         _end_entity: &CertificateDer<'_>,

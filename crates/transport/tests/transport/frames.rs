@@ -13,7 +13,7 @@ use wire::{
     message::{Request, Welcome},
 };
 
-use crate::support::{PATIENCE, noise, pair, pair_with, soon};
+use crate::support::{TIMEOUT, noise, pair, pair_with, with_timeout};
 
 const ANY: Opening = Opening::Request(Request::Status);
 
@@ -47,7 +47,7 @@ async fn values_arrive_whole_in_order_and_the_end_is_clean() {
         ours.writer.delivered().await.expect("the peer has them");
     });
     let mut received = Vec::new();
-    while let Some(value) = soon(theirs.reader.next::<(usize, String)>()).await.expect("a value") {
+    while let Some(value) = with_timeout(theirs.reader.next::<(usize, String)>()).await.expect("a value") {
         received.push(value);
         // Drain the values that are already buffered.
         while let Some(value) = theirs.reader.next_ready().expect("a value") {
@@ -55,8 +55,8 @@ async fn values_arrive_whole_in_order_and_the_end_is_clean() {
         }
     }
     assert!(received == values, "{} of {} values", received.len(), values.len());
-    soon(sending).await.expect("the sender is done");
-    let after = soon(theirs.reader.require::<Welcome>()).await.expect_err("it is over");
+    with_timeout(sending).await.expect("the sender is done");
+    let after = with_timeout(theirs.reader.require::<Welcome>()).await.expect_err("it is over");
     assert!(matches!(after, FrameError::Ended { what: "Welcome" }) && !after.is_bad_input(), "{after:?}");
 }
 
@@ -66,7 +66,7 @@ async fn the_longest_frame_passes_and_a_longer_one_is_not_even_sent() {
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
     let longest = text_of_body(FRAME_BYTES_MAX);
     let too_long = text_of_body(FRAME_BYTES_MAX + 1);
-    let error = soon(ours.writer.send(&too_long)).await.expect_err("it is too long");
+    let error = with_timeout(ours.writer.send(&too_long)).await.expect_err("it is too long");
     assert_eq!(error, StreamError::OwnFrameTooLong { length_bytes: FRAME_BYTES_MAX + 1 });
     assert!(
         error.to_string().contains("98305 bytes") && error.to_string().contains("98304 bytes"),
@@ -74,23 +74,24 @@ async fn the_longest_frame_passes_and_a_longer_one_is_not_even_sent() {
     );
     // No part of that frame was sent, so the stream is still usable.
     let (sent, received) =
-        soon(async { tokio::join!(ours.writer.send(&longest), theirs.reader.next::<String>()) }).await;
+        with_timeout(async { tokio::join!(ours.writer.send(&longest), theirs.reader.next::<String>()) })
+            .await;
     sent.expect("the longest is sent");
     assert!(received.expect("and read") == Some(longest));
 }
 
 #[tokio::test]
-async fn a_claim_of_four_gigabytes_costs_the_sender_its_connection() {
+async fn a_declared_length_of_four_gigabytes_closes_the_connection() {
     let pair = pair().await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
-    soon(ours.writer.send_bytes(Bytes::from_static(&[0xff; 4]))).await.expect("it is sent");
-    let error = soon(theirs.reader.next::<Welcome>()).await.expect_err("it is too long");
+    with_timeout(ours.writer.send_bytes(Bytes::from_static(&[0xff; 4]))).await.expect("it is sent");
+    let error = with_timeout(theirs.reader.next::<Welcome>()).await.expect_err("it is too long");
     assert!(
         matches!(error, FrameError::TooLong { claimed_bytes: 0xffff_ffff }) && error.is_bad_input(),
         "{error:?}"
     );
     pair.server.close(CloseCode::BadInput, &error.to_string());
-    let ConnectionLost::ClosedByPeer { code, reason } = soon(pair.client.closed()).await else {
+    let ConnectionLost::ClosedByPeer { code, reason } = with_timeout(pair.client.closed()).await else {
         panic!("not closed by the peer")
     };
     assert_eq!(code, CloseCode::BadInput);
@@ -98,7 +99,7 @@ async fn a_claim_of_four_gigabytes_costs_the_sender_its_connection() {
 }
 
 #[test]
-fn a_claim_takes_no_memory() {
+fn a_declared_length_allocates_no_memory() {
     let mut buffer = FrameBuffer::new();
     let claim = u32::try_from(FRAME_BYTES_MAX).expect("it fits").to_be_bytes();
     assert_eq!(buffer.push(&claim), 4);
@@ -112,7 +113,7 @@ fn a_claim_takes_no_memory() {
 }
 
 #[tokio::test]
-async fn a_stream_that_ends_inside_a_frame_is_told_from_one_that_ends_between() {
+async fn a_stream_that_ends_inside_a_frame_is_reported_as_truncated() {
     let body = codec::encode(&"0123456789".to_owned());
     let frame = frame_of(&body);
     for cut in 1..frame.len() {
@@ -127,20 +128,20 @@ async fn a_stream_that_ends_inside_a_frame_is_told_from_one_that_ends_between() 
     }
     let pair = pair().await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
-    soon(ours.writer.send_bytes(Bytes::copy_from_slice(&frame[..9]))).await.expect("it is sent");
-    soon(ours.writer.finish()).await.expect("it is finished");
-    let error = soon(theirs.reader.next::<String>()).await.expect_err("it is cut off");
+    with_timeout(ours.writer.send_bytes(Bytes::copy_from_slice(&frame[..9]))).await.expect("it is sent");
+    with_timeout(ours.writer.finish()).await.expect("it is finished");
+    let error = with_timeout(theirs.reader.next::<String>()).await.expect_err("it is cut off");
     assert!(error.is_bad_input());
     assert!(error.to_string().contains("9 of 15 bytes arrived"), "{error}");
 }
 
 #[tokio::test]
-async fn bytes_that_are_no_such_value_are_named_by_what_was_due() {
+async fn a_decoding_error_names_the_expected_type() {
     let pair = pair().await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
     let garbage = frame_of(&[0xc1; 40]);
-    soon(ours.writer.send_bytes(Bytes::from(garbage))).await.expect("it is sent");
-    let error = soon(theirs.reader.next::<Welcome>()).await.expect_err("it is garbage");
+    with_timeout(ours.writer.send_bytes(Bytes::from(garbage))).await.expect("it is sent");
+    let error = with_timeout(theirs.reader.next::<Welcome>()).await.expect_err("it is garbage");
     assert!(
         matches!(error, FrameError::Undecodable(DecodeError::Malformed { what: "Welcome", .. })),
         "{error:?}"
@@ -163,15 +164,15 @@ async fn an_abandoned_stream_is_not_taken_for_a_finished_one() {
     let pair = pair().await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
     ours.writer.abandon();
-    let error = soon(theirs.reader.next::<Welcome>()).await.expect_err("it is broken");
+    let error = with_timeout(theirs.reader.next::<Welcome>()).await.expect_err("it is broken");
     assert!(matches!(error, FrameError::Stream(StreamError::AbandonedByPeer(_))), "{error:?}");
-    assert_eq!(soon(ours.writer.send(&1)).await, Err(StreamError::Finished));
+    assert_eq!(with_timeout(ours.writer.send(&1)).await, Err(StreamError::Finished));
     // In the other direction, dropping the reader stops the writer.
     let (ours, mut theirs) = pair.stream(&ANY).await;
     drop(ours);
-    soon(theirs.writer.finish()).await.ok();
-    let told = soon(theirs.writer.delivered()).await;
-    assert!(matches!(told, Err(StreamError::StoppedByPeer(_))), "{told:?}");
+    with_timeout(theirs.writer.finish()).await.ok();
+    let delivered = with_timeout(theirs.writer.delivered()).await;
+    assert!(matches!(delivered, Err(StreamError::StoppedByPeer(_))), "{delivered:?}");
 }
 
 #[tokio::test]
@@ -181,8 +182,8 @@ async fn a_stream_without_an_opening_is_given_up() {
     let pair = pair_with(config).await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
     // Send only half of a length prefix where an opening is expected.
-    soon(ours.writer.send_bytes(Bytes::from_static(&[0, 0]))).await.expect("it is sent");
-    let error = soon(theirs.opening()).await.expect_err("there is none");
+    with_timeout(ours.writer.send_bytes(Bytes::from_static(&[0, 0]))).await.expect("it is sent");
+    let error = with_timeout(theirs.opening()).await.expect_err("there is none");
     assert!(matches!(error, FrameError::Silent { what: "Opening", waited_ms: 50 }), "{error:?}");
     assert!(error.to_string().contains("said nothing for 50 ms"), "{error}");
 }
@@ -202,51 +203,55 @@ async fn announced_bytes_are_read_exactly_and_frames_go_on_after_them() {
         ours.writer.delivered().await
     });
     let reader = &mut theirs.reader;
-    assert_eq!(soon(reader.require::<String>()).await.expect("a frame"), "before");
-    let over = soon(reader.exact_bytes(1_000_000, 999_999, PATIENCE)).await.expect_err("over the limit");
+    assert_eq!(with_timeout(reader.require::<String>()).await.expect("a frame"), "before");
+    let over =
+        with_timeout(reader.exact_bytes(1_000_000, 999_999, TIMEOUT)).await.expect_err("over the limit");
     assert!(
         matches!(over, FrameError::OverLimit { claimed_bytes: 1_000_000, limit_bytes: 999_999 }),
         "{over:?}"
     );
-    let received = soon(reader.exact_bytes(1_000_000, 1_000_000, PATIENCE)).await.expect("the bytes");
+    let received = with_timeout(reader.exact_bytes(1_000_000, 1_000_000, TIMEOUT)).await.expect("the bytes");
     assert!(received == bytes);
-    assert_eq!(soon(reader.require::<String>()).await.expect("a frame"), "after");
-    let cut = soon(reader.exact_bytes(6, 6, PATIENCE)).await.expect_err("only five came");
+    assert_eq!(with_timeout(reader.require::<String>()).await.expect("a frame"), "after");
+    let cut = with_timeout(reader.exact_bytes(6, 6, TIMEOUT)).await.expect_err("only five came");
     assert!(matches!(cut, FrameError::Truncated { received_bytes: 5, expected_bytes: 6 }), "{cut:?}");
-    soon(sending).await.expect("no panic").expect("everything is sent");
+    with_timeout(sending).await.expect("no panic").expect("everything is sent");
 }
 
 #[tokio::test]
-async fn a_reader_whose_wait_was_dropped_loses_nothing() {
+async fn a_cancelled_read_loses_no_bytes() {
     let pair = pair().await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
     let frame = frame_of(&codec::encode(&"a value in pieces".to_owned()));
     for (position, byte) in frame.iter().enumerate() {
-        soon(ours.writer.send_bytes(Bytes::copy_from_slice(&[*byte]))).await.expect("it is sent");
+        with_timeout(ours.writer.send_bytes(Bytes::copy_from_slice(&[*byte]))).await.expect("it is sent");
         if position + 1 < frame.len() {
             // Poll the read, and drop it while it is pending.
             let waited = tokio::time::timeout(Duration::from_millis(1), theirs.reader.next::<String>()).await;
             assert!(waited.is_err(), "it cannot be whole yet");
         }
     }
-    assert_eq!(soon(theirs.reader.require::<String>()).await.expect("it is whole"), "a value in pieces");
+    assert_eq!(
+        with_timeout(theirs.reader.require::<String>()).await.expect("it is whole"),
+        "a value in pieces"
+    );
 }
 
 #[test]
-fn a_buffer_with_nothing_in_it_gives_its_memory_back_unless_it_was_just_filled() {
+fn an_empty_buffer_frees_its_memory_unless_it_was_just_filled() {
     let (long, short) = (text_of_body(9_000), "a heartbeat".to_owned());
     let mut buffer = FrameBuffer::new();
     let receive = |text: &String, buffer: &mut FrameBuffer| {
         let frame = frame_of(&codec::encode(text));
         let (first, mut rest) = frame.split_at(7);
         assert_eq!(buffer.push(first), 7);
-        buffer.rest();
-        assert_eq!(buffer.waiting_bytes(), 7, "unconsumed bytes are retained");
+        buffer.shrink_if_idle();
+        assert_eq!(buffer.buffered_bytes(), 7, "unconsumed bytes are retained");
         while !rest.is_empty() {
             rest = &rest[buffer.push(rest)..];
         }
         assert_eq!(buffer.next_frame::<String>().expect("a frame").as_ref(), Some(text));
-        buffer.rest();
+        buffer.shrink_if_idle();
     };
     receive(&long, &mut buffer);
     assert!(buffer.capacity_bytes() >= 9_000, "a busy buffer retains its capacity");
@@ -272,7 +277,7 @@ fn decode_in_pieces(bytes: &[u8], sizes: &[usize]) -> (Vec<String>, Option<Strin
             }
         }
         if size.is_multiple_of(2) {
-            buffer.rest();
+            buffer.shrink_if_idle();
         }
         if rest.is_empty() {
             break;
@@ -319,6 +324,6 @@ proptest! {
         prop_assert_eq!(buffer.push(&frame), frame.len());
         // The frame is consumed whether or not it decodes.
         let _ = buffer.next_frame::<Opening>();
-        prop_assert_eq!(buffer.waiting_bytes(), 0);
+        prop_assert_eq!(buffer.buffered_bytes(), 0);
     }
 }

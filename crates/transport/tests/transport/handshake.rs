@@ -14,8 +14,8 @@ use wire::{
 };
 
 use crate::{
-    foreign::{self, OTHER_ALPN, Shown},
-    support::{PATIENCE, key, listen, loopback, pair, soon},
+    foreign::{self, ClientKey, OTHER_ALPN},
+    support::{TIMEOUT, key, listen, loopback, pair, with_timeout},
 };
 
 #[tokio::test]
@@ -32,9 +32,9 @@ async fn a_coordinator_with_another_key_than_the_token_names_is_refused_and_both
     let address = listener.local_address().to_string();
     let expected = key(9).node_id();
     let client_key = key(2);
-    let error = soon(async {
+    let error = with_timeout(async {
         tokio::select! {
-            result = connect(&client_key, expected, &address, PATIENCE) => result.expect_err("the key is wrong"),
+            result = connect(&client_key, expected, &address, TIMEOUT) => result.expect_err("the key is wrong"),
             connection = listener.accept() => panic!("the server must not see a finished handshake: {connection:?}"),
         }
     })
@@ -58,8 +58,9 @@ async fn a_coordinator_of_another_protocol_version_is_named_as_such() {
             let _ = incoming.await;
         }
     });
-    let error =
-        soon(connect(&key(2), key(1).node_id(), &address, PATIENCE)).await.expect_err("versions differ");
+    let error = with_timeout(connect(&key(2), key(1).node_id(), &address, TIMEOUT))
+        .await
+        .expect_err("versions differ");
     accepting.abort();
     assert!(matches!(error, ConnectError::OtherVersion { .. }), "{error:?}");
     assert!(!error.is_temporary());
@@ -68,7 +69,7 @@ async fn a_coordinator_of_another_protocol_version_is_named_as_such() {
 }
 
 /// Connects a foreign client that must be rejected. Returns its error and the listener's statistics.
-async fn turned_away(alpn: &[u8], shown: &Shown<'_>) -> (ConnectionError, ListenerStatistics) {
+async fn rejected(alpn: &[u8], shown: &ClientKey<'_>) -> (ConnectionError, ListenerStatistics) {
     let mut listener = listen(ListenerConfig::default());
     let address = listener.local_address();
     let endpoint = foreign::client(alpn, shown);
@@ -79,7 +80,7 @@ async fn turned_away(alpn: &[u8], shown: &Shown<'_>) -> (ConnectionError, Listen
             Err(error) => error,
         }
     };
-    let error = soon(async {
+    let error = with_timeout(async {
         tokio::select! {
             error = attempt => error,
             connection = listener.accept() => panic!("it must not be accepted: {connection:?}"),
@@ -88,8 +89,8 @@ async fn turned_away(alpn: &[u8], shown: &Shown<'_>) -> (ConnectionError, Listen
     .await;
     // The listener must still accept an honest node afterwards.
     let (client_key, text) = (key(2), address.to_string());
-    let honest = connect(&client_key, key(1).node_id(), &text, PATIENCE);
-    let (honest, accepted) = soon(async { tokio::join!(honest, listener.accept()) }).await;
+    let honest = connect(&client_key, key(1).node_id(), &text, TIMEOUT);
+    let (honest, accepted) = with_timeout(async { tokio::join!(honest, listener.accept()) }).await;
     assert_eq!(honest.expect("an honest node connects").peer(), key(1).node_id());
     assert_eq!(accepted.expect("and is accepted").peer(), key(2).node_id());
     (error, listener.statistics())
@@ -102,31 +103,31 @@ fn alert_of(error: &ConnectionError) -> u64 {
 
 #[tokio::test]
 async fn a_client_of_another_protocol_version_is_turned_away_with_the_alert_for_it() {
-    let (error, statistics) = turned_away(OTHER_ALPN, &Shown::Key(&key(2))).await;
+    let (error, statistics) = rejected(OTHER_ALPN, &ClientKey::Key(&key(2))).await;
     assert_eq!(alert_of(&error), 0x100 + 120, "{error}");
     assert_eq!((statistics.accepted, statistics.handshakes_failed), (1, 1));
 }
 
 #[tokio::test]
 async fn a_client_without_a_key_is_turned_away_and_told_that_it_is_incompatible() {
-    let (error, statistics) = turned_away(ALPN, &Shown::Nothing).await;
+    let (error, statistics) = rejected(ALPN, &ClientKey::Nothing).await;
     assert!((0x100..0x200).contains(&alert_of(&error)), "{error}");
     assert!(error.to_string().contains("incompatible"), "{error}");
     assert_eq!((statistics.accepted, statistics.handshakes_failed), (1, 1));
 }
 
 #[tokio::test]
-async fn a_key_for_which_everybody_can_sign_is_no_identity() {
-    let (error, statistics) = turned_away(ALPN, &Shown::NeutralPoint).await;
+async fn a_small_order_key_is_rejected() {
+    let (error, statistics) = rejected(ALPN, &ClientKey::NeutralPoint).await;
     assert!((0x100..0x200).contains(&alert_of(&error)), "{error}");
     assert_eq!((statistics.accepted, statistics.handshakes_failed), (1, 1));
 }
 
 #[tokio::test]
-async fn a_silent_address_is_named_with_what_to_check() {
+async fn a_timeout_names_the_address_and_what_to_check() {
     let silent = UdpSocket::bind(loopback()).await.expect("loopback can be bound");
     let address = silent.local_addr().expect("an address").to_string();
-    let result = soon(connect(&key(2), key(1).node_id(), &address, Duration::from_millis(100))).await;
+    let result = with_timeout(connect(&key(2), key(1).node_id(), &address, Duration::from_millis(100))).await;
     let error = result.expect_err("no server responds");
     assert!(matches!(error, ConnectError::NoAnswer { .. }), "{error:?}");
     assert!(error.is_temporary());
@@ -134,11 +135,11 @@ async fn a_silent_address_is_named_with_what_to_check() {
 }
 
 #[tokio::test]
-async fn a_text_that_is_no_address_is_refused_before_anything_is_sent() {
+async fn a_malformed_address_is_refused_before_anything_is_sent() {
     for address in
         ["", "localhost", "localhost:", ":7777", "localhost:0", "localhost:70000", "localhost:http"]
     {
-        let result = soon(connect(&key(2), key(1).node_id(), address, PATIENCE)).await;
+        let result = with_timeout(connect(&key(2), key(1).node_id(), address, TIMEOUT)).await;
         let error = result.expect_err("not an address");
         assert!(matches!(error, ConnectError::Address { .. }), "{address}: {error:?}");
         assert!(!error.is_temporary(), "{address}");
@@ -153,23 +154,23 @@ async fn a_name_with_a_dead_address_is_reached_over_its_other_one() {
     let mut listener = listen(ListenerConfig::default());
     let address = format!("localhost:{}", listener.local_address().port());
     let client_key = key(2);
-    let connecting = connect(&client_key, key(1).node_id(), &address, PATIENCE);
-    let (client, _server) = soon(async { tokio::join!(connecting, listener.accept()) }).await;
+    let connecting = connect(&client_key, key(1).node_id(), &address, TIMEOUT);
+    let (client, _server) = with_timeout(async { tokio::join!(connecting, listener.accept()) }).await;
     assert_eq!(client.expect("it connects").peer(), key(1).node_id());
 }
 
 #[tokio::test]
-async fn a_full_listener_says_so_and_takes_the_next_one_when_a_place_is_free() {
+async fn a_full_listener_refuses_until_a_slot_is_free() {
     let mut listener = listen(ListenerConfig { connections_max: 1, ..ListenerConfig::default() });
     let address = listener.local_address().to_string();
     let (first_key, second_key) = (key(2), key(3));
-    let first = connect(&first_key, key(1).node_id(), &address, PATIENCE);
-    let (first, accepted) = soon(async { tokio::join!(first, listener.accept()) }).await;
+    let first = connect(&first_key, key(1).node_id(), &address, TIMEOUT);
+    let (first, accepted) = with_timeout(async { tokio::join!(first, listener.accept()) }).await;
     let _first = first.expect("there is one place");
 
-    let error = soon(async {
+    let error = with_timeout(async {
         tokio::select! {
-            result = connect(&second_key, key(1).node_id(), &address, PATIENCE) => result.expect_err("it is taken"),
+            result = connect(&second_key, key(1).node_id(), &address, TIMEOUT) => result.expect_err("it is taken"),
             connection = listener.accept() => panic!("there is no second place: {connection:?}"),
         }
     })
@@ -179,8 +180,8 @@ async fn a_full_listener_says_so_and_takes_the_next_one_when_a_place_is_free() {
     assert_eq!(listener.statistics().refused_full, 1);
 
     drop(accepted);
-    let second = connect(&second_key, key(1).node_id(), &address, PATIENCE);
-    let (second, accepted) = soon(async { tokio::join!(second, listener.accept()) }).await;
+    let second = connect(&second_key, key(1).node_id(), &address, TIMEOUT);
+    let (second, accepted) = with_timeout(async { tokio::join!(second, listener.accept()) }).await;
     second.expect("the place is free again");
     assert_eq!(accepted.expect("and is given").peer(), key(3).node_id());
 }
@@ -189,8 +190,8 @@ async fn a_full_listener_says_so_and_takes_the_next_one_when_a_place_is_free() {
 async fn the_reason_for_closing_reaches_the_other_side_fit_for_a_terminal() {
     let pair = pair().await;
     let reason = format!("key revoked\x1b[31m by its operator {}", "ä".repeat(TEXT_BYTES_MAX));
-    pair.server.close_and_tell(CloseCode::Refused, &reason).await;
-    let lost = soon(pair.client.closed()).await;
+    pair.server.close_and_flush(CloseCode::Refused, &reason).await;
+    let lost = with_timeout(pair.client.closed()).await;
     let ConnectionLost::ClosedByPeer { code, reason } = &lost else {
         panic!("not closed by the peer: {lost}")
     };
@@ -205,9 +206,9 @@ async fn the_reason_for_closing_reaches_the_other_side_fit_for_a_terminal() {
 #[tokio::test]
 async fn closing_the_listener_tells_every_peer() {
     let pair = pair().await;
-    soon(pair.listener.close(CloseCode::ShuttingDown, "maintenance until noon")).await;
+    with_timeout(pair.listener.close(CloseCode::ShuttingDown, "maintenance until noon")).await;
     let expected = "the peer closed the connection: maintenance until noon";
-    assert_eq!(soon(pair.client.closed()).await.to_string(), expected);
+    assert_eq!(with_timeout(pair.client.closed()).await.to_string(), expected);
 }
 
 #[tokio::test]
@@ -221,10 +222,10 @@ async fn an_address_that_is_taken_is_named_with_what_to_do() {
 }
 
 #[test]
-fn only_points_of_large_order_are_sound_keys() {
-    assert!(key(1).node_id().is_sound());
+fn only_points_of_large_order_are_valid_keys() {
+    assert!(key(1).node_id().is_valid());
     let mut neutral = [0; 32];
     neutral[0] = 1;
-    assert!(!NodeId(neutral).is_sound());
-    assert!(!NodeId([0; 32]).is_sound());
+    assert!(!NodeId(neutral).is_valid());
+    assert!(!NodeId([0; 32]).is_valid());
 }

@@ -11,7 +11,7 @@ fn a_key_is_made_at_the_first_start_and_stays_the_same() {
     let first = load_or_create(&state_dir).expect("a key is made");
     let again = load_or_create(&state_dir).expect("the key is read");
     assert_eq!(first.node_id(), again.node_id());
-    assert!(first.node_id().is_sound());
+    assert!(first.node_id().is_valid());
     let files: Vec<_> =
         fs::read_dir(&state_dir).expect("it is there").map(|file| file.unwrap().file_name()).collect();
     assert_eq!(files, [KEY_FILE], "nothing temporary is left");
@@ -61,7 +61,7 @@ fn a_file_with_any_byte_changed_is_refused_and_left_alone() {
 }
 
 #[test]
-fn each_kind_of_damage_has_its_reason_and_the_way_out() {
+fn each_kind_of_damage_is_reported_with_its_reason_and_remedy() {
     let state = tempfile::tempdir().expect("a directory");
     load_or_create(state.path()).expect("a key is made");
     let path = state.path().join(KEY_FILE);
@@ -88,7 +88,7 @@ fn each_kind_of_damage_has_its_reason_and_the_way_out() {
 }
 
 #[test]
-fn a_state_directory_that_cannot_be_is_named() {
+fn an_unusable_state_directory_is_named_in_the_error() {
     let state = tempfile::tempdir().expect("a directory");
     let file = state.path().join("file");
     fs::write(&file, "not a directory").expect("it can be written");

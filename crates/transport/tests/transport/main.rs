@@ -6,7 +6,6 @@
 mod backoff;
 mod blobs;
 mod certificates;
-mod claim;
 mod foreign;
 mod frames;
 mod handshake;
@@ -15,4 +14,5 @@ mod packets;
 mod relay;
 mod resilience;
 mod restarts;
+mod state_lock;
 mod support;

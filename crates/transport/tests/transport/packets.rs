@@ -13,8 +13,8 @@ use wire::{
 };
 
 use crate::{
-    relay::{Line, Relay},
-    support::{listen, noise, pair_through, soon},
+    relay::{RelayMode, UdpRelay},
+    support::{listen, noise, pair_through, with_timeout},
 };
 
 /// Long enough for several rounds of MTU probes.
@@ -22,9 +22,9 @@ const LENGTH: usize = 12_000_000;
 /// The UDP payload that fits the internet's usual MTU of 1,500 bytes.
 const INTERNET_BYTES: usize = 1_472;
 
-struct Shelf(HashMap<BlobName, Bytes>);
+struct PacketTestBlobs(HashMap<BlobName, Bytes>);
 
-impl BlobSource for Shelf {
+impl BlobSource for PacketTestBlobs {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         Ok(self.0.get(&name).cloned().map(Blob::Memory))
     }
@@ -32,28 +32,28 @@ impl BlobSource for Shelf {
 
 /// Transfers a blob through a relay in this mode, and returns the size of the longest datagram that reached
 /// the client.
-async fn longest_bytes_over(line: Line) -> usize {
+async fn longest_bytes_over(mode: RelayMode) -> usize {
     let config = ConnectionConfig::default();
     let listener = listen(ListenerConfig::default());
-    let relay = Relay::to(listener.local_address(), line).await;
+    let relay = UdpRelay::to(listener.local_address(), mode).await;
     let pair = pair_through(listener, relay.address, &config).await;
     let bytes = noise(LENGTH);
     let name = BlobName::Outcome(Digest::of(Domain::Outcome, &bytes));
-    let shelf = Shelf([(name, Bytes::from(bytes.clone()))].into());
+    let blobs = PacketTestBlobs([(name, Bytes::from(bytes.clone()))].into());
     let serving = async {
         let mut stream = pair.server.accept_stream().await.expect("a stream");
         let Ok(Opening::Blob(request)) = stream.opening().await else { panic!("a request") };
-        blob::serve(stream, request, &shelf).await
+        blob::serve(stream, request, &blobs).await
     };
     let fetching = blob::fetch(&pair.client, name, LENGTH as u64);
-    let (fetched, served) = Box::pin(soon(async { tokio::join!(fetching, serving) })).await;
+    let (fetched, served) = Box::pin(with_timeout(async { tokio::join!(fetching, serving) })).await;
     assert!(fetched.expect("it is fetched") == bytes);
     served.expect("it is served");
     relay.longest_bytes()
 }
 
 #[tokio::test]
-async fn a_way_that_drops_long_packets_carries_everything_in_short_ones() {
-    let longest = Box::pin(longest_bytes_over(Line::Narrow(INTERNET_BYTES))).await;
+async fn a_path_that_drops_long_packets_carries_everything_in_short_ones() {
+    let longest = Box::pin(longest_bytes_over(RelayMode::Narrow(INTERNET_BYTES))).await;
     assert!((1_200..=INTERNET_BYTES).contains(&longest), "{longest} bytes");
 }

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 
 use tokio::{net::UdpSocket, sync::watch, task::JoinHandle};
 
-use crate::support::{loopback, soon};
+use crate::support::{loopback, with_timeout};
 
 /// Which datagrams the relay forwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Line {
+pub(crate) enum RelayMode {
     /// All datagrams.
     Open,
     /// None, in either direction.
@@ -22,55 +22,55 @@ pub(crate) enum Line {
     Narrow(usize),
 }
 
-pub(crate) struct Relay {
+pub(crate) struct UdpRelay {
     pub(crate) address: SocketAddr,
-    line: watch::Sender<Line>,
+    mode: watch::Sender<RelayMode>,
     to_server: watch::Receiver<u64>,
     longest: watch::Receiver<usize>,
     task: JoinHandle<()>,
 }
 
-impl Relay {
-    pub(crate) async fn to(server: SocketAddr, line: Line) -> Self {
+impl UdpRelay {
+    pub(crate) async fn to(server: SocketAddr, mode: RelayMode) -> Self {
         let front = UdpSocket::bind(loopback()).await.expect("loopback can be bound");
         let back = UdpSocket::bind(loopback()).await.expect("loopback can be bound");
         back.connect(server).await.expect("loopback can be reached");
         let address = front.local_addr().expect("a bound socket has an address");
-        let (line, line_now) = watch::channel(line);
+        let (mode, current_mode) = watch::channel(mode);
         let (count, to_server) = watch::channel(0);
         let (length, longest) = watch::channel(0);
-        let task = tokio::spawn(carry(front, back, line_now, count, length));
-        Self { address, line, to_server, longest, task }
+        let task = tokio::spawn(forward(front, back, current_mode, count, length));
+        Self { address, mode, to_server, longest, task }
     }
 
-    pub(crate) fn set(&self, line: Line) {
-        self.line.send_replace(line);
+    pub(crate) fn set(&self, mode: RelayMode) {
+        self.mode.send_replace(mode);
     }
 
     /// Waits until `count` further datagrams have gone to the server.
     pub(crate) async fn carried(&mut self, count: u64) {
         let until = *self.to_server.borrow() + count;
-        soon(self.to_server.wait_for(|carried| *carried >= until)).await.expect("the relay runs");
+        with_timeout(self.to_server.wait_for(|carried| *carried >= until)).await.expect("the relay runs");
     }
 }
 
-impl Relay {
+impl UdpRelay {
     /// Returns the size of the longest datagram forwarded to the client so far.
     pub(crate) fn longest_bytes(&self) -> usize {
         *self.longest.borrow()
     }
 }
 
-impl Drop for Relay {
+impl Drop for UdpRelay {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-async fn carry(
+async fn forward(
     front: UdpSocket,
     back: UdpSocket,
-    line: watch::Receiver<Line>,
+    mode: watch::Receiver<RelayMode>,
     count: watch::Sender<u64>,
     longest: watch::Sender<usize>,
 ) {
@@ -82,11 +82,11 @@ async fn carry(
         tokio::select! {
             Ok((length, address)) = front.recv_from(&mut from_client) => {
                 client = Some(address);
-                let passes = match *line.borrow() {
-                    Line::Open | Line::StallHandshakes => true,
-                    Line::Cut => false,
-                    Line::CutAfter(bytes) => returned < bytes,
-                    Line::Narrow(bytes) => length <= bytes,
+                let passes = match *mode.borrow() {
+                    RelayMode::Open | RelayMode::StallHandshakes => true,
+                    RelayMode::Cut => false,
+                    RelayMode::CutAfter(bytes) => returned < bytes,
+                    RelayMode::Narrow(bytes) => length <= bytes,
                 };
                 if passes && back.send(&from_client[..length]).await.is_ok() {
                     count.send_modify(|count| *count += 1);
@@ -94,12 +94,12 @@ async fn carry(
             }
             Ok(length) = back.recv(&mut from_server) => {
                 let datagram = &from_server[..length];
-                let passes = match *line.borrow() {
-                    Line::Open => true,
-                    Line::Cut => false,
-                    Line::StallHandshakes => is_retry(datagram),
-                    Line::CutAfter(bytes) => returned < bytes,
-                    Line::Narrow(bytes) => length <= bytes,
+                let passes = match *mode.borrow() {
+                    RelayMode::Open => true,
+                    RelayMode::Cut => false,
+                    RelayMode::StallHandshakes => is_retry(datagram),
+                    RelayMode::CutAfter(bytes) => returned < bytes,
+                    RelayMode::Narrow(bytes) => length <= bytes,
                 };
                 longest.send_if_modified(|longest| {
                     let is_longer = passes && length > *longest;

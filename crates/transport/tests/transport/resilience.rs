@@ -9,13 +9,13 @@ use wire::message::Request;
 
 use crate::{
     foreign,
-    relay::{Line, Relay},
-    support::{PATIENCE, key, listen, pair_through, pair_with, soon},
+    relay::{RelayMode, UdpRelay},
+    support::{TIMEOUT, key, listen, pair_through, pair_with, with_timeout},
 };
 
 const ANY: Opening = Opening::Request(Request::Status);
 
-fn impatient() -> ConnectionConfig {
+fn short_timeouts() -> ConnectionConfig {
     ConnectionConfig {
         keep_alive: Duration::from_millis(40),
         idle_timeout: Duration::from_millis(300),
@@ -28,14 +28,14 @@ async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
     // Forty stalled handshakes compete for eight slots, which each would hold for a minute without eviction.
     let mut listener = listen(ListenerConfig {
         handshakes_max: 8,
-        handshake_turn: Duration::from_millis(20),
+        handshake_time_slice: Duration::from_millis(20),
         handshake_timeout: Duration::from_mins(1),
         ..ListenerConfig::default()
     });
-    let mut relay = Relay::to(listener.local_address(), Line::StallHandshakes).await;
+    let mut relay = UdpRelay::to(listener.local_address(), RelayMode::StallHandshakes).await;
     let endpoint = foreign::same_protocol(&key(66));
     let stalled: Vec<_> = (0..40).map(|_| foreign::begin(&endpoint, relay.address)).collect();
-    soon(async {
+    with_timeout(async {
         tokio::select! {
             connection = listener.accept() => panic!("a stalled handshake was accepted: {connection:?}"),
             // Each sends two datagrams: the first attempt and the one after address validation.
@@ -55,7 +55,7 @@ async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
             }
         }
     };
-    let (honest, accepted) = soon(async { tokio::join!(honest, listener.accept()) }).await;
+    let (honest, accepted) = with_timeout(async { tokio::join!(honest, listener.accept()) }).await;
     honest.expect("the honest node gets in");
     assert_eq!(accepted.expect("and is the one accepted").peer(), key(2).node_id());
     let statistics = listener.statistics();
@@ -66,10 +66,10 @@ async fn stalled_handshakes_do_not_keep_an_honest_node_out() {
 }
 
 #[tokio::test]
-async fn more_nodes_at_once_than_there_are_places_for_handshakes_wait_and_all_get_in() {
+async fn nodes_beyond_the_handshake_limit_wait_and_all_connect() {
     let mut listener = listen(ListenerConfig {
         handshakes_max: 2,
-        handshake_turn: Duration::from_mins(1),
+        handshake_time_slice: Duration::from_mins(1),
         ..ListenerConfig::default()
     });
     let address = listener.local_address().to_string();
@@ -79,10 +79,10 @@ async fn more_nodes_at_once_than_there_are_places_for_handshakes_wait_and_all_ge
         let address = address.clone();
         // Each node tries only once, so any refusal fails the test.
         connecting
-            .spawn(async move { connect(&key(100 + number), key(1).node_id(), &address, PATIENCE).await });
+            .spawn(async move { connect(&key(100 + number), key(1).node_id(), &address, TIMEOUT).await });
     }
     let (mut accepted, mut connected) = (Vec::new(), Vec::new());
-    soon(async {
+    with_timeout(async {
         while accepted.len() < usize::from(nodes) {
             tokio::select! {
                 connection = listener.accept() => accepted.push(connection.expect("the listener is open")),
@@ -100,15 +100,15 @@ async fn more_nodes_at_once_than_there_are_places_for_handshakes_wait_and_all_ge
 async fn a_handshake_that_takes_too_long_is_given_up() {
     let mut listener =
         listen(ListenerConfig { handshake_timeout: Duration::from_millis(50), ..ListenerConfig::default() });
-    let relay = Relay::to(listener.local_address(), Line::StallHandshakes).await;
+    let relay = UdpRelay::to(listener.local_address(), RelayMode::StallHandshakes).await;
     let endpoint = foreign::same_protocol(&key(66));
     let stalled = foreign::begin(&endpoint, relay.address);
     let address = listener.local_address().to_string();
     let client_key = key(2);
-    soon(async {
+    with_timeout(async {
         // Honest nodes connect repeatedly until the stalled handshake has timed out.
         while listener.statistics().handshakes_failed == 0 {
-            let honest = connect(&client_key, key(1).node_id(), &address, PATIENCE);
+            let honest = connect(&client_key, key(1).node_id(), &address, TIMEOUT);
             let (honest, accepted) = tokio::join!(honest, listener.accept());
             assert!(honest.is_ok() && accepted.is_some());
         }
@@ -119,31 +119,32 @@ async fn a_handshake_that_takes_too_long_is_given_up() {
 
 #[tokio::test]
 async fn a_peer_that_vanishes_is_noticed_on_both_sides() {
-    let config = impatient();
+    let config = short_timeouts();
     let listener = listen(ListenerConfig { connection: config.clone(), ..ListenerConfig::default() });
-    let relay = Relay::to(listener.local_address(), Line::Open).await;
+    let relay = UdpRelay::to(listener.local_address(), RelayMode::Open).await;
     let pair = pair_through(listener, relay.address, &config).await;
-    relay.set(Line::Cut);
-    let (client, server) = soon(async { tokio::join!(pair.client.closed(), pair.server.closed()) }).await;
+    relay.set(RelayMode::Cut);
+    let (client, server) =
+        with_timeout(async { tokio::join!(pair.client.closed(), pair.server.closed()) }).await;
     assert_eq!((client, server), (ConnectionLost::TimedOut, ConnectionLost::TimedOut));
     let text = pair.client.close_reason().expect("it is gone").to_string();
     assert_eq!(text, "nothing was heard from the peer for too long");
-    assert!(soon(pair.client.open_stream(&ANY)).await.is_err());
-    assert!(soon(pair.server.accept_stream()).await.is_err());
+    assert!(with_timeout(pair.client.open_stream(&ANY)).await.is_err());
+    assert!(with_timeout(pair.server.accept_stream()).await.is_err());
 }
 
 #[tokio::test]
-async fn a_quiet_connection_stays_because_both_sides_ask_after_each_other() {
-    let config = impatient();
+async fn keep_alives_hold_an_idle_connection_open() {
+    let config = short_timeouts();
     let listener = listen(ListenerConfig { connection: config.clone(), ..ListenerConfig::default() });
-    let mut relay = Relay::to(listener.local_address(), Line::Open).await;
+    let mut relay = UdpRelay::to(listener.local_address(), RelayMode::Open).await;
     let pair = pair_through(listener, relay.address, &config).await;
     // No data is sent, so 60 keep-alive datagrams span several idle timeouts.
     relay.carried(60).await;
     assert_eq!((pair.client.close_reason(), pair.server.close_reason()), (None, None));
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
-    soon(ours.writer.send(&7_u8)).await.expect("it is sent");
-    assert_eq!(soon(theirs.reader.require::<u8>()).await.expect("it arrives"), 7);
+    with_timeout(ours.writer.send(&7_u8)).await.expect("it is sent");
+    assert_eq!(with_timeout(theirs.reader.require::<u8>()).await.expect("it arrives"), 7);
 }
 
 #[tokio::test]
@@ -168,12 +169,12 @@ async fn a_peer_that_does_not_read_takes_bounded_memory_and_does_not_block_other
     }
     assert!(taken_bytes > 0);
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
-    soon(ours.writer.send(&7_u8)).await.expect("it is sent");
-    assert_eq!(soon(theirs.reader.require::<u8>()).await.expect("it arrives"), 7);
+    with_timeout(ours.writer.send(&7_u8)).await.expect("it is sent");
+    assert_eq!(with_timeout(theirs.reader.require::<u8>()).await.expect("it arrives"), 7);
 }
 
 #[tokio::test]
-async fn a_peer_may_open_so_many_streams_and_no_more() {
+async fn a_peer_cannot_exceed_its_stream_limit() {
     let pair = pair_with(ConnectionConfig { streams_max: 3, ..ConnectionConfig::default() }).await;
     let mut open = Vec::new();
     for _ in 0..3 {
@@ -188,7 +189,7 @@ async fn a_peer_may_open_so_many_streams_and_no_more() {
     );
     // Closing one stream frees a slot for the fourth.
     drop((stream, held));
-    soon(fourth).await.expect("now it opens");
+    with_timeout(fourth).await.expect("now it opens");
 }
 
 #[tokio::test]
@@ -199,8 +200,8 @@ async fn a_peer_that_is_allowed_more_streams_opens_more() {
     let mut third = std::pin::pin!(third);
     assert!(tokio::time::timeout(Duration::from_millis(50), &mut third).await.is_err(), "a third one opened");
     pair.server.allow_streams(5);
-    let third = soon(third).await.expect("now it opens");
-    open.push((third, soon(pair.server.accept_stream()).await.expect("and arrives")));
+    let third = with_timeout(third).await.expect("now it opens");
+    open.push((third, with_timeout(pair.server.accept_stream()).await.expect("and arrives")));
     for _ in 0..2 {
         open.push(pair.stream(&ANY).await);
     }

@@ -5,10 +5,10 @@ use std::{net::SocketAddr, time::Duration};
 use tokio::runtime::Runtime;
 use transport::{Connection, ConnectionConfig, ConnectionLost, Listener, ListenerConfig, connect_with};
 
-use crate::support::{PATIENCE, key, loopback, soon};
+use crate::support::{TIMEOUT, key, loopback, with_timeout};
 
 /// Returns a configuration whose idle timeout is too long to end a connection in these tests.
-fn patient() -> ConnectionConfig {
+fn long_idle_timeout() -> ConnectionConfig {
     ConnectionConfig {
         keep_alive: Duration::from_millis(40),
         idle_timeout: Duration::from_hours(1),
@@ -17,21 +17,21 @@ fn patient() -> ConnectionConfig {
 }
 
 fn listen_at(address: SocketAddr, key_number: u8) -> Listener {
-    let config = ListenerConfig { connection: patient(), ..ListenerConfig::default() };
+    let config = ListenerConfig { connection: long_idle_timeout(), ..ListenerConfig::default() };
     Listener::bind(&key(key_number), address, config).expect("loopback can be bound")
 }
 
 /// Connects to a node that then crashes without closing the connection. Returns the connection and the node's
 /// address.
-fn connection_to_one_that_crashes(here: &Runtime) -> (Connection, SocketAddr) {
+fn connect_then_crash_server(here: &Runtime) -> (Connection, SocketAddr) {
     let there = Runtime::new().expect("a runtime");
     let mut listener = there.block_on(async { listen_at(loopback(), 1) });
     let address = listener.local_address();
     let connecting = here.spawn(async move {
-        connect_with(&key(2), key(1).node_id(), &address.to_string(), PATIENCE, &patient()).await
+        connect_with(&key(2), key(1).node_id(), &address.to_string(), TIMEOUT, &long_idle_timeout()).await
     });
-    let accepted = there.block_on(soon(listener.accept())).expect("the node listens");
-    let connection = here.block_on(soon(connecting)).expect("it ran").expect("it connects");
+    let accepted = there.block_on(with_timeout(listener.accept())).expect("the node listens");
+    let connection = here.block_on(with_timeout(connecting)).expect("it ran").expect("it connects");
     // Drop the runtime first, so that no close frame can be sent.
     drop(there);
     drop((accepted, listener));
@@ -41,10 +41,10 @@ fn connection_to_one_that_crashes(here: &Runtime) -> (Connection, SocketAddr) {
 #[test]
 fn a_peer_learns_of_a_restart_with_its_next_packet_and_not_by_a_timeout() {
     let here = Runtime::new().expect("a runtime");
-    let (connection, address) = connection_to_one_that_crashes(&here);
+    let (connection, address) = connect_then_crash_server(&here);
     let lost = here.block_on(async {
         let _again = listen_at(address, 1);
-        soon(connection.closed()).await
+        with_timeout(connection.closed()).await
     });
     assert_eq!(lost, ConnectionLost::Restarted);
     assert!(lost.is_temporary());
@@ -63,16 +63,16 @@ fn a_node_with_the_same_key_and_another_salt_ends_no_connection() {
 
 fn ends_no_connection(listen: impl FnOnce(SocketAddr) -> Listener) {
     let (here, there) = (Runtime::new().expect("a runtime"), Runtime::new().expect("a runtime"));
-    let (connection, address) = connection_to_one_that_crashes(&here);
+    let (connection, address) = connect_then_crash_server(&here);
     let stranger = there.block_on(async { listen(address) });
     // Wait for several keep-alive packets, which the other node must not answer with a valid reset.
-    let told =
+    let closed =
         here.block_on(async { tokio::time::timeout(Duration::from_millis(500), connection.closed()).await });
-    assert!(told.is_err(), "{told:?}");
+    assert!(closed.is_err(), "{closed:?}");
     drop(there);
     drop(stranger);
     here.block_on(async {
         let _again = listen_at(address, 1);
-        assert_eq!(soon(connection.closed()).await, ConnectionLost::Restarted);
+        assert_eq!(with_timeout(connection.closed()).await, ConnectionLost::Restarted);
     });
 }

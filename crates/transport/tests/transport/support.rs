@@ -6,11 +6,11 @@ use transport::{Connection, ConnectionConfig, Listener, ListenerConfig, Opening,
 use wire::identity::SecretKey;
 
 /// Any longer wait in these tests is a hang.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Awaits `future`, and panics after [`PATIENCE`].
-pub(crate) async fn soon<F: Future>(future: F) -> F::Output {
-    tokio::time::timeout(PATIENCE, future).await.expect("the wait ends within the test timeout")
+/// Awaits `future`, and panics after [`TIMEOUT`].
+pub(crate) async fn with_timeout<F: Future>(future: F) -> F::Output {
+    tokio::time::timeout(TIMEOUT, future).await.expect("the wait ends within the test timeout")
 }
 
 pub(crate) fn key(number: u8) -> SecretKey {
@@ -49,8 +49,8 @@ pub(crate) async fn pair_through(
     config: &ConnectionConfig,
 ) -> Pair {
     let (client_key, address) = (key(2), address.to_string());
-    let client = connect_with(&client_key, key(1).node_id(), &address, PATIENCE, config);
-    let (client, server) = soon(async { tokio::join!(client, listener.accept()) }).await;
+    let client = connect_with(&client_key, key(1).node_id(), &address, TIMEOUT, config);
+    let (client, server) = with_timeout(async { tokio::join!(client, listener.accept()) }).await;
     Pair {
         client: client.expect("the client connects"),
         server: server.expect("the server accepts"),
@@ -61,7 +61,7 @@ pub(crate) async fn pair_through(
 impl Pair {
     /// Opens a stream and reads its opening. Returns the client's and the server's end.
     pub(crate) async fn stream(&self, opening: &Opening) -> (Stream, Stream) {
-        soon(async {
+        with_timeout(async {
             let ours = self.client.open_stream(opening).await.expect("a stream opens");
             let mut theirs = self.server.accept_stream().await.expect("a stream arrives");
             assert_eq!(&theirs.opening().await.expect("the opening is read"), opening);

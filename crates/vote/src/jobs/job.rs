@@ -8,7 +8,7 @@ use job::{
     task::Weight,
 };
 use record::{
-    rule::Bar,
+    rule::AcceptanceRule,
     state::{JobFacts, TaskSet},
 };
 use wire::{
@@ -20,9 +20,9 @@ use super::vacancies::Vacancies;
 use crate::{
     dispatch,
     input::{Submitter, TaskTerms, Tasks},
-    lots::Lots,
+    rng::ScheduleRng,
     roster::Worker,
-    tally::{Placement, Rules, Tally},
+    tally::{Placement, Tally, TallyRules},
 };
 
 /// The maximum number of open tasks from which a worker's next task is chosen at random. More would only
@@ -58,7 +58,7 @@ pub struct Job {
     /// The settled tasks, whose tallies have been dropped.
     settled: TaskSet,
     /// How many tasks must be decided, and their outcomes held, before the next one is opened.
-    after: u64,
+    prerequisites: u64,
     /// The cached terms of the next task.
     next_terms: Option<TaskTerms>,
     /// Tasks with a vacant seat, including decided tasks whose outcome is being recomputed.
@@ -84,11 +84,11 @@ pub struct Job {
     /// Decided tasks with outstanding replicas that are allowed to finish.
     pub(crate) late: BTreeSet<u64>,
     /// Whether every live worker gets a seat, even if the policy asks for fewer replicas.
-    pub(crate) asks_everybody: bool,
+    pub(crate) seats_all_workers: bool,
     /// The number of every task's first replica.
     first_number: u32,
     /// The moving average of the time from lease to ballot. `None` before the first ballot.
-    pub(crate) usual_ms: Option<u64>,
+    pub(crate) typical_ms: Option<u64>,
     /// Whether the timer that checks for stragglers is set.
     pub(crate) tail_watched: bool,
     pub(crate) state: JobState,
@@ -108,7 +108,7 @@ impl Job {
             last_used_us: None,
             served_ms: now_ms,
             task_count: tasks.count(),
-            after: 0,
+            prerequisites: 0,
             is_question: tasks.is_question(),
             tasks: Some(tasks),
             tallies: BTreeMap::new(),
@@ -122,9 +122,9 @@ impl Job {
             lost: BTreeSet::new(),
             correcting: 0,
             late: BTreeSet::new(),
-            asks_everybody: false,
+            seats_all_workers: false,
             first_number,
-            usual_ms: None,
+            typical_ms: None,
             tail_watched: false,
             state: JobState::Running,
             submitted_ms: now_ms,
@@ -186,12 +186,12 @@ impl Job {
     /// Returns whether the next task's prerequisites are decided and held. All earlier tasks are opened, so
     /// counting is enough.
     fn is_ready(&self) -> bool {
-        self.after == 0 || self.decided >= self.after && self.unheld.is_empty()
+        self.prerequisites == 0 || self.decided >= self.prerequisites && self.unheld.is_empty()
     }
 
     /// Returns whether the next task starts a new stage whose prerequisites are complete.
     pub(crate) fn begins_stage(&self) -> bool {
-        self.after > 0 && self.next_unopened == self.after && self.has_unopened()
+        self.prerequisites > 0 && self.next_unopened == self.prerequisites && self.has_unopened()
     }
 
     pub(crate) fn wants_workers(&self) -> bool {
@@ -218,7 +218,7 @@ impl Job {
         if self.is_light_question {
             terms.weight = Weight::Question;
         }
-        if !worker.has_room(terms.weight) {
+        if !worker.has_capacity(terms.weight) {
             return None;
         }
         let terms = self.next_terms.take()?;
@@ -236,7 +236,7 @@ impl Job {
         &mut self,
         (id, worker): (&NodeId, &Worker),
         search: Search,
-        lots: &mut Lots,
+        rng: &mut ScheduleRng,
         opened: &mut Vec<u64>,
     ) -> Option<(u64, Placement)> {
         let Search { electors: workers_live, may_open, now_ms, .. } = search;
@@ -248,7 +248,7 @@ impl Job {
             opened.push(index);
         }
         loop {
-            if let Some(found) = self.draw_fitting(id, worker, choice, lots) {
+            if let Some(found) = self.draw_fitting(id, worker, choice, rng) {
                 return Some(found);
             }
             if !may_open || self.is_ahead(search) {
@@ -270,14 +270,15 @@ impl Job {
         id: &NodeId,
         worker: &Worker,
         choice: usize,
-        lots: &mut Lots,
+        rng: &mut ScheduleRng,
     ) -> Option<(u64, Placement)> {
         let mut first: Option<(u64, u64, Placement)> = None;
         let is_question = self.is_light_question;
-        let weights = || worker.room().filter(move |weight| (*weight == Weight::Question) == is_question);
+        let weights =
+            || worker.free_weights().filter(move |weight| (*weight == Weight::Question) == is_question);
         for weight in weights() {
             let mut passed = None;
-            for (stamp, index) in self.vacancies.ahead_of(id, weight) {
+            for (stamp, index) in self.vacancies.unscanned(id, weight) {
                 if let Some(placement) = self.placement(index, id, worker) {
                     if first.as_ref().is_none_or(|(before, ..)| *before > stamp) {
                         first = Some((stamp, index, placement));
@@ -287,15 +288,15 @@ impl Job {
                 passed = Some(stamp);
             }
             if let Some(stamp) = passed {
-                self.vacancies.pass(id, weight, stamp);
+                self.vacancies.mark_scanned(id, weight, stamp);
             }
         }
         let (_, index, placement) = first?;
         if choice <= 1 {
             return Some((index, placement));
         }
-        let ahead = || weights().flat_map(|weight| self.vacancies.ahead_of(id, weight).take(choice));
-        let drawn = usize::try_from(lots.below(ahead().count() as u64)).unwrap_or(0);
+        let ahead = || weights().flat_map(|weight| self.vacancies.unscanned(id, weight).take(choice));
+        let drawn = usize::try_from(rng.below(ahead().count() as u64)).unwrap_or(0);
         let found =
             ahead().skip(drawn).find_map(|(_, index)| Some((index, self.placement(index, id, worker)?)));
         Some(found.unwrap_or((index, placement)))
@@ -330,7 +331,7 @@ impl Job {
             if !self.tallies.contains_key(&self.next_unopened) {
                 let next = self.next_unopened;
                 let tasks = self.tasks.as_ref().filter(|_| next < self.task_count);
-                self.after = tasks.map_or(0, |tasks| tasks.after(next));
+                self.prerequisites = tasks.map_or(0, |tasks| tasks.prerequisites(next));
                 return;
             }
             self.next_unopened += 1;
@@ -349,10 +350,10 @@ impl Job {
         self.settled.contains(index)
     }
 
-    pub(crate) fn rules(&self, terms: &TaskTerms, workers_live: u32) -> Rules {
+    pub(crate) fn rules(&self, terms: &TaskTerms, workers_live: u32) -> TallyRules {
         let policy = &self.policy;
         let (quorum, seats, seats_max) = match policy.electorate {
-            Electorate::Sample if self.asks_everybody => {
+            Electorate::Sample if self.seats_all_workers => {
                 let seats = workers_live.max(policy.replicas);
                 (policy.quorum, seats, policy.max_replicas.max(seats))
             }
@@ -371,10 +372,10 @@ impl Job {
                 (policy.quorum.max(seats / 2 + 1), seats, seats)
             }
         };
-        let bar = Bar::new(policy, quorum, terms.ways());
+        let bar = AcceptanceRule::new(policy, quorum, terms.ways());
         // If one worker computes and the others audit, the tally starts with a single seat.
-        let seats = if bar.audit.is_some_and(|rule| rule.is_alone) { 1 } else { seats };
-        Rules { bar, seats, seats_max, lease_ms: policy.lease_ms, first_number: self.first_number }
+        let seats = if bar.audit.is_some_and(|rule| rule.is_single_prover) { 1 } else { seats };
+        TallyRules { bar, seats, seats_max, lease_ms: policy.lease_ms, first_number: self.first_number }
     }
 
     /// Returns whether every task has a verdict of any kind.
@@ -384,7 +385,7 @@ impl Job {
 
     /// The progress in thousandths, including that of open tallies.
     pub(crate) fn permille(&self) -> u16 {
-        let under_way: u64 = self
+        let in_progress: u64 = self
             .tallies
             .values()
             .rev()
@@ -392,7 +393,7 @@ impl Job {
             .filter(|tally| tally.is_open())
             .map(|tally| u64::from(tally.permille()))
             .sum();
-        let permille = (self.decided * 1000 + under_way) / self.task_count.max(1);
+        let permille = (self.decided * 1000 + in_progress) / self.task_count.max(1);
         u16::try_from(permille.min(1000)).unwrap_or(1000)
     }
 

@@ -3,24 +3,24 @@
 use std::sync::Arc;
 
 use ::job::task::Weight;
-use wire::{ballot::ReplicaId, identity::NodeId, names::JobId};
+use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId};
 
 use super::Jobs;
 use crate::{
-    input::{Output, Outputs, Rejected, TaskKey},
+    input::{Output, OutputQueue, Rejected, TaskKey},
     tally::{Placement, Tally},
 };
 
 /// The expiry timer of a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct LeaseEnd {
+pub(crate) struct LeaseTimer {
     pub(super) at_ms: u64,
     job: JobId,
     index: u64,
     number: u32,
 }
 
-impl LeaseEnd {
+impl LeaseTimer {
     fn of(replica: &ReplicaId, at_ms: u64) -> Self {
         Self { at_ms, job: replica.job, index: replica.index, number: replica.number }
     }
@@ -53,7 +53,7 @@ impl Jobs {
         (worker, operator): (NodeId, Arc<str>),
         placement: Placement,
         now_ms: u64,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
     ) -> Option<(ReplicaId, Weight)> {
         let job = self.known.get_mut(&id)?;
         let tally = job.tallies.get_mut(&index)?;
@@ -63,7 +63,7 @@ impl Jobs {
         if tally.vacant_seats() == 0 {
             job.vacancies.remove(index);
         }
-        self.lease_ends.insert(LeaseEnd::of(&replica, expires_ms));
+        self.lease_ends.insert(LeaseTimer::of(&replica, expires_ms));
         outputs.push_back(Output::Lease {
             worker,
             replica,
@@ -87,11 +87,11 @@ impl Jobs {
             if tally.outstanding().next().is_none() {
                 job.late.remove(&replica.index);
             }
-            self.parting.may_part(task_of(replica));
+            self.eviction.enqueue(task_of(replica));
         }
         // Most leases end long before their deadline, so their timers would pile up.
         if let Some(due_ms) = due_ms {
-            self.lease_ends.remove(&LeaseEnd::of(replica, due_ms));
+            self.lease_ends.remove(&LeaseTimer::of(replica, due_ms));
         }
         Some(weight)
     }
@@ -103,22 +103,22 @@ impl Jobs {
         let expires_ms = tally.resume(replica.number, now_ms)?;
         let (weight, is_filled) = (tally.terms().weight, tally.vacant_seats() == 0);
         if is_filled {
-            self.fill(task);
+            self.remove_vacancy(task);
         }
-        self.lease_ends.insert(LeaseEnd::of(replica, expires_ms));
+        self.lease_ends.insert(LeaseTimer::of(replica, expires_ms));
         Some(weight)
     }
 
     /// Handles a lease timer. Returns the replica and its worker if the lease has expired, or `None` if it
     /// was renewed or has ended.
-    pub(crate) fn lease_due(&mut self, end: LeaseEnd, now_ms: u64) -> Option<(ReplicaId, NodeId)> {
-        let LeaseEnd { job, index, number, .. } = end;
+    pub(crate) fn on_lease_timer(&mut self, end: LeaseTimer, now_ms: u64) -> Option<(ReplicaId, NodeId)> {
+        let LeaseTimer { job, index, number, .. } = end;
         let tally = self.tally_mut((job, index))?;
         let replica = ReplicaId { job, index, task: tally.terms().id, number };
         let expires_ms = tally.lease_expires_ms(number)?;
         if expires_ms > now_ms {
             tally.note_timer(number, expires_ms);
-            self.lease_ends.insert(LeaseEnd::of(&replica, expires_ms));
+            self.lease_ends.insert(LeaseTimer::of(&replica, expires_ms));
             return None;
         }
         let worker = tally.replica(number)?.worker;

@@ -1,34 +1,34 @@
 //! Stores all jobs with their tallies, leases and timers, and retains recently finished jobs for late
 //! ballots.
 //!
-//! `leases` grants and ends leases, `tail` finds the stragglers that delay the end of a job, and `parting`
+//! `leases` grants and ends leases, `stragglers` finds the stragglers that delay the end of a job, and `eviction`
 //! drops the tallies of settled tasks.
 
+mod eviction;
 mod job;
 mod leases;
-mod parting;
-mod tail;
+mod stragglers;
 mod vacancies;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ::job::policy::Policy;
-use wire::{identity::NodeId, names::JobId};
+use wire::{identity::NodeId, ids::JobId};
 
+use eviction::EvictionQueue;
 pub use job::Job;
 pub(crate) use job::{Search, VACANCIES_MAX};
-pub(crate) use leases::{LeaseEnd, task_of};
-use parting::Parting;
+pub(crate) use leases::{LeaseTimer, task_of};
 
 use crate::{
     input::{TaskKey, Tasks},
-    tally::{Correction, State, Tally},
+    tally::{Correction, Tally, TallyState},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Due {
+pub(crate) enum JobTimer {
     /// A lease may have expired.
-    Lease(LeaseEnd),
+    Lease(LeaseTimer),
     /// Check whether the job's last tasks are waiting for a straggler.
     Tail(JobId),
     /// The deadline for late ballots on a decided task.
@@ -40,34 +40,34 @@ pub(crate) struct Jobs {
     /// All known jobs in submission order.
     queue: Vec<JobId>,
     /// Finished jobs other than questions, in the order in which they finished.
-    over: VecDeque<JobId>,
+    finished: VecDeque<JobId>,
     /// Finished questions, in the order in which they finished.
-    questions_over: VecDeque<JobId>,
+    finished_questions: VecDeque<JobId>,
     /// The maximum length of each of the two lists of finished jobs.
-    kept_max: usize,
+    finished_max: usize,
     /// The number of every task's first replica.
     first_number: u32,
     /// The lease timers. They far outnumber the other timers and are usually cancelled early, so they have
     /// their own set with compact entries.
-    lease_ends: BTreeSet<LeaseEnd>,
-    timers: BTreeSet<(u64, Due)>,
-    parting: Parting,
+    lease_ends: BTreeSet<LeaseTimer>,
+    timers: BTreeSet<(u64, JobTimer)>,
+    eviction: EvictionQueue,
 }
 
 impl Jobs {
-    /// Retains up to `kept_max` finished questions and `kept_max` other finished jobs for late ballots. The
+    /// Retains up to `finished_max` finished questions and `finished_max` other finished jobs for late ballots. The
     /// oldest are evicted first.
-    pub(crate) fn new(kept_max: usize) -> Self {
+    pub(crate) fn new(finished_max: usize) -> Self {
         Self {
             known: BTreeMap::new(),
             queue: Vec::new(),
-            over: VecDeque::new(),
-            questions_over: VecDeque::new(),
-            kept_max,
+            finished: VecDeque::new(),
+            finished_questions: VecDeque::new(),
+            finished_max,
             first_number: 0,
             lease_ends: BTreeSet::new(),
             timers: BTreeSet::new(),
-            parting: Parting::default(),
+            eviction: EvictionQueue::default(),
         }
     }
 
@@ -80,18 +80,18 @@ impl Jobs {
         now_ms: u64,
     ) -> &mut Job {
         let mut job = Job::new(policy, tasks, self.first_number, now_ms);
-        job.asks_everybody = asks_everybody;
+        job.seats_all_workers = asks_everybody;
         self.queue.push(id);
         self.known.entry(id).or_insert(job)
     }
 
     /// Makes a worker that has changed rescan all vacancies, because tasks that did not fit it may fit now.
-    pub(crate) fn look_again(&mut self, worker: &NodeId) {
-        self.known.values_mut().for_each(|job| job.vacancies.look_again(worker));
+    pub(crate) fn reset_scan(&mut self, worker: &NodeId) {
+        self.known.values_mut().for_each(|job| job.vacancies.reset_scan(worker));
     }
 
     /// Sets the number of each task's first replica. Must be called before any job is added.
-    pub(crate) fn number_from(&mut self, first_number: u32) {
+    pub(crate) fn set_first_number(&mut self, first_number: u32) {
         self.first_number = first_number;
     }
 
@@ -114,7 +114,7 @@ impl Jobs {
 
     /// The number of unfinished jobs.
     pub(crate) fn open(&self) -> usize {
-        self.known.len() - self.over.len() - self.questions_over.len()
+        self.known.len() - self.finished.len() - self.finished_questions.len()
     }
 
     pub(crate) fn tallies(&self) -> usize {
@@ -138,7 +138,7 @@ impl Jobs {
         self.known.get(&id).is_some_and(|job| job.vacancies.contains(index))
     }
 
-    pub(crate) fn fill(&mut self, (id, index): TaskKey) {
+    pub(crate) fn remove_vacancy(&mut self, (id, index): TaskKey) {
         if let Some(job) = self.known.get_mut(&id) {
             job.vacancies.remove(index);
         }
@@ -158,10 +158,10 @@ impl Jobs {
         lease_ms.into_iter().chain(other_ms).min()
     }
 
-    pub(crate) fn take_timer(&mut self) -> Option<Due> {
+    pub(crate) fn take_timer(&mut self) -> Option<JobTimer> {
         let other_ms = self.timers.first().map(|(at_ms, _)| *at_ms);
         if self.lease_ends.first().is_some_and(|end| other_ms.is_none_or(|other_ms| end.at_ms <= other_ms)) {
-            return self.lease_ends.pop_first().map(Due::Lease);
+            return self.lease_ends.pop_first().map(JobTimer::Lease);
         }
         self.timers.pop_first().map(|(_, due)| due)
     }
@@ -198,22 +198,22 @@ impl Jobs {
     /// Marks a decided task as reconciled if its outcome is held and all dissenters have acknowledged.
     pub(crate) fn reconcile(&mut self, task: TaskKey) {
         let Some(tally) = self.tally_mut(task) else { return };
-        if let State::Decided(decision) = &tally.state
+        if let TallyState::Decided(decision) = &tally.state
             && decision.held
             && decision.corrections.values().all(|c| matches!(c, Correction::Acknowledged(_)))
         {
-            tally.state = State::Reconciled(decision.clone());
+            tally.state = TallyState::Reconciled(decision.clone());
         }
-        self.may_part(task);
+        self.queue_for_eviction(task);
     }
 
     /// Retains a finished job for late ballots. Returns the oldest jobs of the same kind (question or not)
     /// that exceed the limit.
-    pub(crate) fn keep_for_a_while(&mut self, id: JobId) -> Vec<JobId> {
+    pub(crate) fn retain_finished(&mut self, id: JobId) -> Vec<JobId> {
         let is_question = self.known.get(&id).is_some_and(Job::is_question);
-        let over = if is_question { &mut self.questions_over } else { &mut self.over };
-        over.push_back(id);
-        over.drain(..over.len().saturating_sub(self.kept_max)).collect()
+        let finished = if is_question { &mut self.finished_questions } else { &mut self.finished };
+        finished.push_back(id);
+        finished.drain(..finished.len().saturating_sub(self.finished_max)).collect()
     }
 
     /// The job must have no outstanding leases.
@@ -222,7 +222,7 @@ impl Jobs {
         self.queue.retain(|queued| queued != id);
         for (index, tally) in &job.tallies {
             if let Some(closes_ms) = tally.closes_ms {
-                self.timers.remove(&(closes_ms, Due::Close((*id, *index))));
+                self.timers.remove(&(closes_ms, JobTimer::Close((*id, *index))));
             }
         }
         Some(job)
@@ -232,13 +232,13 @@ impl Jobs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::samples::{self, JOB, cast, digest, lease, worker};
+    use crate::fixtures::{self, JOB, cast, digest, lease, worker};
 
     const TASK: TaskKey = (JOB, 0);
 
     #[test]
     fn a_task_has_a_vacancy_until_every_seat_is_leased_and_a_lease_that_is_renewed_does_not_expire() {
-        let (mut jobs, mut roster) = (samples::jobs(2), samples::roster(3));
+        let (mut jobs, mut roster) = (fixtures::jobs(2), fixtures::roster(3));
         let seats = jobs.get(&JOB).unwrap().policy().replicas;
         assert_eq!(seats, 3);
         let replicas: Vec<_> = (0..3)
@@ -253,16 +253,16 @@ mod tests {
         let first_ms = jobs.next_timer_ms().expect("leases end");
         let mut expired = Vec::new();
         while jobs.next_timer_ms() == Some(first_ms) {
-            let Some(Due::Lease(end)) = jobs.take_timer() else { panic!("nothing else is due") };
-            expired.extend(jobs.lease_due(end, first_ms).map(|(_, id)| id));
+            let Some(JobTimer::Lease(end)) = jobs.take_timer() else { panic!("nothing else is due") };
+            expired.extend(jobs.on_lease_timer(end, first_ms).map(|(_, id)| id));
         }
         assert_eq!(expired, [worker(1), worker(2)]);
         assert_eq!(jobs.next_timer_ms(), Some(first_ms + 5), "the first worker renewed its lease");
     }
 
     #[test]
-    fn only_who_was_leased_a_replica_may_speak_of_it() {
-        let (mut jobs, mut roster) = (samples::jobs(1), samples::roster(2));
+    fn only_the_lease_holder_may_report_on_a_replica() {
+        let (mut jobs, mut roster) = (fixtures::jobs(1), fixtures::roster(2));
         let replica = lease(&mut jobs, &mut roster, 0);
         assert!(jobs.leased_tally(&worker(0), &replica).is_ok());
         assert!(jobs.leased_tally(&worker(1), &replica).is_err());
@@ -273,11 +273,11 @@ mod tests {
     }
 
     #[test]
-    fn of_the_jobs_that_are_over_the_oldest_are_given_up_and_questions_by_themselves() {
-        let mut jobs = samples::jobs(1);
+    fn the_oldest_finished_jobs_are_evicted_first() {
+        let mut jobs = fixtures::jobs(1);
         for number in 0..6 {
-            let gone = jobs.keep_for_a_while(JobId([number; 16]));
-            assert_eq!(gone, if number < 4 { vec![] } else { vec![JobId([number - 4; 16])] });
+            let evicted = jobs.retain_finished(JobId([number; 16]));
+            assert_eq!(evicted, if number < 4 { vec![] } else { vec![JobId([number - 4; 16])] });
         }
     }
 }

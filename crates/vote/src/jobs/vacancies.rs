@@ -16,23 +16,23 @@ use wire::identity::NodeId;
 /// Open tasks with a vacant seat, and decided tasks whose outcome is being recomputed.
 #[derive(Debug, Default)]
 pub(crate) struct Vacancies {
-    places: BTreeMap<u64, Place>,
+    positions: BTreeMap<u64, VacancyPosition>,
     /// The queues of light and of heavy tasks, as `(stamp, index)`. The most recently changed task is last.
-    lines: [BTreeSet<(u64, u64)>; 2],
+    queues: [BTreeSet<(u64, u64)>; 2],
     /// The last stamp that was issued.
     stamp: u64,
     /// For each worker and queue, the stamp up to which no task fits the worker. A worker without an entry
     /// has ruled out nothing.
-    passed: BTreeMap<NodeId, [u64; 2]>,
+    scanned: BTreeMap<NodeId, [u64; 2]>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct VacancyPosition {
     stamp: u64,
-    line: usize,
+    queue: usize,
 }
 
-fn line_of(weight: Weight) -> usize {
+fn queue_of(weight: Weight) -> usize {
     match weight {
         Weight::Question | Weight::Light => 0,
         Weight::Heavy => 1,
@@ -44,37 +44,37 @@ impl Vacancies {
     pub(crate) fn insert(&mut self, index: u64, weight: Weight) {
         self.remove(index);
         self.stamp += 1;
-        let place = Place { stamp: self.stamp, line: line_of(weight) };
-        self.places.insert(index, place);
-        self.lines[place.line].insert((place.stamp, index));
+        let position = VacancyPosition { stamp: self.stamp, queue: queue_of(weight) };
+        self.positions.insert(index, position);
+        self.queues[position.queue].insert((position.stamp, index));
     }
 
     /// Returns whether the task had a vacancy.
     pub(crate) fn remove(&mut self, index: u64) -> bool {
-        let Some(place) = self.places.remove(&index) else { return false };
-        self.lines[place.line].remove(&(place.stamp, index))
+        let Some(position) = self.positions.remove(&index) else { return false };
+        self.queues[position.queue].remove(&(position.stamp, index))
     }
 
     pub(crate) fn contains(&self, index: u64) -> bool {
-        self.places.contains_key(&index)
+        self.positions.contains_key(&index)
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.places.len()
+        self.positions.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.places.is_empty()
+        self.positions.is_empty()
     }
 
     /// The lowest task index.
     pub(crate) fn first(&self) -> Option<u64> {
-        self.places.first_key_value().map(|(index, _)| *index)
+        self.positions.first_key_value().map(|(index, _)| *index)
     }
 
     /// Iterates in index order.
     pub(crate) fn indices(&self) -> impl Iterator<Item = u64> {
-        self.places.keys().copied()
+        self.positions.keys().copied()
     }
 
     pub(crate) fn clear(&mut self) {
@@ -82,20 +82,20 @@ impl Vacancies {
     }
 
     /// Returns `(stamp, index)` for the tasks of one weight that the worker has not ruled out, oldest first.
-    pub(crate) fn ahead_of(&self, worker: &NodeId, weight: Weight) -> impl Iterator<Item = (u64, u64)> {
-        let line = line_of(weight);
-        let passed = self.passed.get(worker).map_or(0, |passed| passed[line]);
-        let behind = (Bound::Excluded((passed, u64::MAX)), Bound::Unbounded);
-        self.lines[line].range(behind).copied()
+    pub(crate) fn unscanned(&self, worker: &NodeId, weight: Weight) -> impl Iterator<Item = (u64, u64)> {
+        let queue = queue_of(weight);
+        let scanned = self.scanned.get(worker).map_or(0, |scanned| scanned[queue]);
+        let behind = (Bound::Excluded((scanned, u64::MAX)), Bound::Unbounded);
+        self.queues[queue].range(behind).copied()
     }
 
     /// Records that no task of this weight up to `stamp` currently fits the worker.
-    pub(crate) fn pass(&mut self, worker: &NodeId, weight: Weight, stamp: u64) {
-        self.passed.entry(*worker).or_default()[line_of(weight)] = stamp;
+    pub(crate) fn mark_scanned(&mut self, worker: &NodeId, weight: Weight, stamp: u64) {
+        self.scanned.entry(*worker).or_default()[queue_of(weight)] = stamp;
     }
 
     /// Resets the scan position of a worker that has changed or left.
-    pub(crate) fn look_again(&mut self, worker: &NodeId) {
-        self.passed.remove(worker);
+    pub(crate) fn reset_scan(&mut self, worker: &NodeId) {
+        self.scanned.remove(worker);
     }
 }

@@ -7,7 +7,7 @@ use super::Machine;
 use crate::{
     dispatch,
     input::{Output, Rejected, TaskKey},
-    tally::{Count, Tally, Trial},
+    tally::{AuditTrial, CountResult, Tally},
 };
 
 /// The maximum number of times that one input recounts a task. Each recount follows a change to the trials.
@@ -16,26 +16,26 @@ const STEPS_MAX: usize = 1024;
 impl Machine {
     /// Counts a task's ballots and audits, and advances its trials. Returns the first result that is not a
     /// step of a trial.
-    pub(super) fn count(&mut self, task: TaskKey) -> Count {
+    pub(super) fn count(&mut self, task: TaskKey) -> CountResult {
         if self.jobs.tally(task).is_some_and(Tally::is_trial_lost) {
             self.cancel_audits(task);
             self.jobs.tally_mut(task).into_iter().for_each(Tally::end_trial);
         }
         for _ in 0..STEPS_MAX {
-            let Some(tally) = self.jobs.tally_mut(task) else { return Count::Open };
+            let Some(tally) = self.jobs.tally_mut(task) else { return CountResult::Open };
             match tally.count() {
-                Count::Try(order) => self.try_prover(task, order),
-                Count::NeedsAudit => {
+                CountResult::StartTrial(order) => self.try_prover(task, order),
+                CountResult::NeedsAudit => {
                     if let Some(trial) = tally.trial_mut() {
                         trial.seats += 1;
                     }
                     dispatch::admit_insiders(tally, &self.roster);
                 }
-                Count::GiveUp(prover) => tally.give_up_trial(&prover),
+                CountResult::AbandonTrial(prover) => tally.give_up_trial(&prover),
                 other => return other,
             }
         }
-        Count::Open
+        CountResult::Open
     }
 
     /// Starts the trial of an outcome, and cancels the outstanding audits of any other.
@@ -45,9 +45,9 @@ impl Machine {
         if tally.begin_trial(order) {
             return dispatch::admit_insiders(tally, &self.roster);
         }
-        let ((job, index), witness) = (task, tally.terms().audits.need_witness());
+        let ((job, index), witness) = (task, tally.terms().audits.needs_witness());
         if self.roster.is_present(&order.prover) {
-            self.outputs.push_back(Output::Obtain { job, index, order, witness });
+            self.outputs.push_back(Output::FetchEvidence { job, index, order, witness });
         } else {
             self.note_withheld(task, order.prover);
         }
@@ -58,16 +58,16 @@ impl Machine {
         let is_awaited = !self.roster.is_present(&prover) && !self.config.electorate_closed;
         if let Some(tally) = self.jobs.tally_mut(task) {
             tally.evidence_withheld(prover, is_awaited);
-            self.settlement.expect_from(prover, task);
+            self.settlement.add_holder(prover, task);
         }
     }
 
     /// Makes a returned prover eligible to deliver its evidence again. Returns `false` if the task is not
     /// open.
-    pub(super) fn try_again(&mut self, prover: NodeId, task: TaskKey, now_ms: u64) -> bool {
+    pub(super) fn retry_prover(&mut self, prover: NodeId, task: TaskKey, now_ms: u64) -> bool {
         let Some(tally) = self.jobs.tally_mut(task).filter(|tally| tally.is_open()) else { return false };
-        tally.prover_is_back(&prover);
-        self.settlement.expect_no_more(prover, task);
+        tally.prover_reconnected(&prover);
+        self.settlement.remove_holder(prover, task);
         self.evaluate(task, now_ms);
         true
     }
@@ -115,7 +115,7 @@ impl Machine {
     /// Handles a trial for which no auditor is available. First admits the workers that computed the same
     /// outcome as auditors. Abandons the trial if that changes nothing.
     pub(super) fn give_up_trial(&mut self, task: TaskKey, prover: NodeId, now_ms: u64) {
-        let is_open_to_all = |tally: &Tally| tally.trial().is_some_and(|trial: &Trial| trial.insiders);
+        let is_open_to_all = |tally: &Tally| tally.trial().is_some_and(|trial: &AuditTrial| trial.insiders);
         if let Some(tally) = self.jobs.tally_mut(task) {
             let was_open_to_all = is_open_to_all(tally);
             dispatch::admit_insiders(tally, &self.roster);
@@ -123,18 +123,18 @@ impl Machine {
                 tally.give_up_trial(&prover);
             }
         }
-        self.schedule.suspect(task);
+        self.schedule.recheck_fillable(task);
         self.evaluate(task, now_ms);
     }
 
     /// Returns whether a ballot matches its lease: a value for a computation, or a finding on the assigned
     /// outcome for an audit.
-    pub(super) fn keeps_to(said: &Ballot, order: Option<AuditOrder>) -> bool {
-        match (said.audit, order) {
+    pub(super) fn matches_order(ballot: &Ballot, order: Option<AuditOrder>) -> bool {
+        match (ballot.audit, order) {
             (None, None) => true,
             (Some(audited), Some(order)) => {
                 (audited.outcome, audited.prover) == (order.outcome, order.prover)
-                    && (said.digest == audited.outcome || said.digest == audited.rejection())
+                    && (ballot.digest == audited.outcome || ballot.digest == audited.rejection())
             }
             (None, Some(_)) | (Some(_), None) => false,
         }

@@ -29,7 +29,8 @@ impl Machine {
     /// its worker, so it costs what the worker measured, but no more than the age of its lease.
     pub(super) fn charge(&mut self, replica: &ReplicaId, usage: Usage, now_ms: u64) {
         let Some(job) = self.jobs.get_mut(&replica.job) else { return };
-        let Some(tally) = job.tallies.get_mut(&replica.index).filter(|tally| tally.is_out(replica.number))
+        let Some(tally) =
+            job.tallies.get_mut(&replica.index).filter(|tally| tally.is_outstanding(replica.number))
         else {
             return;
         };

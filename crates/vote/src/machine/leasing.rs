@@ -3,30 +3,30 @@
 
 use std::sync::Arc;
 
-use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, memory::TooLarge, names::JobId};
+use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, ids::JobId, memory::TooLarge};
 
 use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
-    jobs::{LeaseEnd, task_of},
+    jobs::{LeaseTimer, task_of},
     schedule::{Assignment, Next},
-    tally::{Count, Issued, Tally},
+    tally::{CountResult, IssuedReplica, Tally},
 };
 
 /// The maximum number of scheduling steps per input. Remaining work continues at the next wake-up.
-const LOOKS_MAX: usize = 4096;
+const STEPS_MAX: usize = 4096;
 
 impl Machine {
     /// Leases one replica at a time to workers with free capacity, in random order, until nothing fits.
     /// Returns `true` if the step limit was reached first.
-    pub(super) fn lease_out(&mut self, now_ms: u64) -> bool {
-        self.schedule.heed(&mut self.roster);
+    pub(super) fn grant_leases(&mut self, now_ms: u64) -> bool {
+        self.schedule.sync_capacity(&mut self.roster);
         self.schedule.begin(&self.jobs);
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..STEPS_MAX {
             match self.schedule.next(&mut self.jobs, &self.roster, now_ms) {
                 Next::Assign(assignment) => self.assign(assignment, now_ms),
-                Next::LookOn => {}
-                Next::Rest => {
+                Next::Continue => {}
+                Next::Done => {
                     self.give_up_unfillable(now_ms);
                     return false;
                 }
@@ -36,15 +36,15 @@ impl Machine {
     }
 
     fn assign(&mut self, assignment: Assignment, now_ms: u64) {
-        let Assignment { worker, task, placement, looks_on } = assignment;
+        let Assignment { worker, task, placement, keeps_searching } = assignment;
         let Some(operator) = self.roster.get(&worker).map(|known| Arc::clone(&known.operator)) else {
             return;
         };
         let leased = self.jobs.lease(task, (worker, operator), placement, now_ms, &mut self.outputs);
         let Some((replica, weight)) = leased else { return };
-        self.roster.take_lease(&worker, replica, weight);
+        self.roster.add_lease(&worker, replica, weight);
         self.charge(&replica, Usage::Leased, now_ms);
-        self.schedule.assigned(worker, task, looks_on, &mut self.jobs, &self.roster);
+        self.schedule.assigned(worker, task, keeps_searching, &mut self.jobs, &self.roster);
     }
 
     /// Ends a lease in both its tally and the roster.
@@ -55,7 +55,7 @@ impl Machine {
     }
 
     /// Ends a lease before its ballot has arrived, and sends the worker a cancellation.
-    fn take_back(&mut self, replica: ReplicaId, worker: NodeId, now_ms: u64) {
+    fn revoke_lease(&mut self, replica: ReplicaId, worker: NodeId, now_ms: u64) {
         self.end_lease(&replica, &worker);
         self.outputs.push_back(Output::Cancel { worker, replica });
         self.evaluate(task_of(&replica), now_ms);
@@ -78,18 +78,18 @@ impl Machine {
             }
         }
         for (replica, worker) in leases {
-            self.take_back(replica, worker, now_ms);
+            self.revoke_lease(replica, worker, now_ms);
         }
         Ok(())
     }
 
     /// Cancels the outstanding replicas that match the predicate.
-    pub(super) fn cancel_where(&mut self, task: TaskKey, is_meant: impl Fn(&Issued) -> bool) {
+    pub(super) fn cancel_where(&mut self, task: TaskKey, should_cancel: impl Fn(&IssuedReplica) -> bool) {
         let Some(tally) = self.jobs.tally(task) else { return };
         let ((job, index), id) = (task, tally.terms().id);
-        let meant = tally.outstanding().filter(|(_, issued)| is_meant(issued));
-        let meant: Vec<_> = meant.map(|(number, issued)| (number, issued.worker)).collect();
-        for (number, worker) in meant {
+        let cancelled = tally.outstanding().filter(|(_, issued)| should_cancel(issued));
+        let cancelled: Vec<_> = cancelled.map(|(number, issued)| (number, issued.worker)).collect();
+        for (number, worker) in cancelled {
             let replica = ReplicaId { job, index, task: id, number };
             self.end_lease(&replica, &worker);
             self.outputs.push_back(Output::Cancel { worker, replica });
@@ -119,10 +119,10 @@ impl Machine {
     ) -> Result<(), Rejected> {
         let tally = self.leased_tally(&worker, &replica)?;
         // The failure of a replica that was already cancelled does not count against the worker.
-        if !tally.is_out(replica.number) {
+        if !tally.is_outstanding(replica.number) {
             return Ok(());
         }
-        if TooLarge::is_told_by(&reason) {
+        if TooLarge::matches_reason(&reason) {
             // A lack of memory does not count against the task, which waits for a larger worker.
             tally.decline(replica.number, reason);
             self.roster.note_too_large(&worker, replica.task);
@@ -137,23 +137,23 @@ impl Machine {
     pub(super) fn heartbeat(
         &mut self,
         worker: NodeId,
-        under_way: &[(ReplicaId, u16)],
+        in_progress: &[(ReplicaId, u16)],
         now_ms: u64,
     ) -> Result<(), Rejected> {
         self.check_known(&worker)?;
-        for (replica, permille) in under_way {
+        for (replica, permille) in in_progress {
             let Ok(tally) = self.jobs.leased_tally(&worker, replica) else { continue };
             if tally.renew(replica.number, *permille, now_ms) {
                 self.evaluate(task_of(replica), now_ms);
             }
             self.charge(replica, Usage::Running, now_ms);
         }
-        self.heard(worker, now_ms);
+        self.on_worker_message(worker, now_ms);
         // The first heartbeat after standby lists the replicas that the worker is still computing. Resume
         // those whose seat is still vacant, and cancel the others.
         if self.roster.take_inventory(&worker) {
             let leases = self.roster.leases(&worker);
-            let mut freed: Vec<ReplicaId> = under_way.iter().map(|(replica, _)| *replica).collect();
+            let mut freed: Vec<ReplicaId> = in_progress.iter().map(|(replica, _)| *replica).collect();
             freed.retain(|replica| !leases.contains(replica));
             self.resume_leases(worker, &freed, now_ms);
         }
@@ -162,15 +162,16 @@ impl Machine {
 
     /// Reinstates the leases of a returned worker if their seats are still vacant, and cancels the others.
     pub(super) fn resume_leases(&mut self, worker: NodeId, resumes: &[ReplicaId], now_ms: u64) {
-        let shut = self.standings().shut(&worker);
+        let quarantined = self.standings().quarantined_engines(&worker);
         for replica in resumes {
             let is_paused = self.jobs.get(&replica.job).is_some_and(|job| job.is_paused);
             let Ok(tally) = self.jobs.leased_tally(&worker, replica) else {
                 self.outputs.push_back(Output::Cancel { worker, replica: *replica });
                 continue;
             };
-            let is_shut = tally.replica(replica.number).is_some_and(|issued| shut.has(issued.engine));
-            if is_shut || is_paused || tally.vacant_seats() == 0 || !tally.may_ask(&worker) {
+            let is_quarantined =
+                tally.replica(replica.number).is_some_and(|issued| quarantined.contains(issued.engine));
+            if is_quarantined || is_paused || tally.vacant_seats() == 0 || !tally.may_ask(&worker) {
                 if !tally.ballots().contains_key(&worker) {
                     tally.dismiss(replica.number);
                     self.outputs.push_back(Output::Cancel { worker, replica: *replica });
@@ -178,7 +179,7 @@ impl Machine {
                 continue;
             }
             let Some(weight) = self.jobs.resume_lease(replica, now_ms) else { continue };
-            self.roster.take_lease(&worker, *replica, weight);
+            self.roster.add_lease(&worker, *replica, weight);
             self.schedule.seated(worker, task_of(replica), &self.roster);
         }
     }
@@ -201,32 +202,32 @@ impl Machine {
         for replica in self.roster.leases(&worker) {
             let issued = self.jobs.tally(task_of(&replica)).and_then(|tally| tally.replica(replica.number));
             if issued.is_some_and(|issued| issued.engine == engine) {
-                self.take_back(replica, worker, now_ms);
+                self.revoke_lease(replica, worker, now_ms);
             }
         }
     }
 
-    pub(super) fn lease_due(&mut self, end: LeaseEnd, now_ms: u64) {
-        if let Some((replica, worker)) = self.jobs.lease_due(end, now_ms) {
-            self.take_back(replica, worker, now_ms);
+    pub(super) fn on_lease_timer(&mut self, end: LeaseTimer, now_ms: u64) {
+        if let Some((replica, worker)) = self.jobs.on_lease_timer(end, now_ms) {
+            self.revoke_lease(replica, worker, now_ms);
         }
     }
 
     /// Cancels the job's stragglers, so that other workers take their seats.
-    pub(super) fn tail_due(&mut self, job: JobId, now_ms: u64) {
-        for (replica, worker) in self.jobs.late_replicas(job, &self.roster, now_ms) {
+    pub(super) fn on_straggler_timer(&mut self, job: JobId, now_ms: u64) {
+        for (replica, worker) in self.jobs.stragglers(job, &self.roster, now_ms) {
             if let Some(tally) = self.jobs.tally_mut(task_of(&replica)) {
                 tally.note_expired(worker);
             }
-            self.take_back(replica, worker, now_ms);
+            self.revoke_lease(replica, worker, now_ms);
         }
     }
 
     /// In a closed electorate, abandons the seats that no known worker can take. Abandoning a trial may start
     /// another trial or open a seat for computing, hence the loop.
     fn give_up_unfillable(&mut self, now_ms: u64) {
-        for _ in 0..LOOKS_MAX {
-            if !self.schedule.has_suspects() {
+        for _ in 0..STEPS_MAX {
+            if !self.schedule.has_rechecks() {
                 return;
             }
             for task in self.schedule.take_unfillable(&self.jobs, &self.roster) {
@@ -243,19 +244,19 @@ impl Machine {
                 self.lose_outcome(task);
             }
             // An outstanding replica may still deliver the outcome.
-            return self.jobs.fill(task);
+            return self.jobs.remove_vacancy(task);
         }
         if let Some(prover) = tally.trial().map(|trial| trial.order.prover) {
             return self.give_up_trial(task, prover, now_ms);
         }
         tally.give_up_vacant_seats();
-        let is_won = matches!(tally.count(), Count::Won(_));
+        let is_won = matches!(tally.count(), CountResult::Won(_));
         if is_answered && !is_won {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
             return self.end_if_done(task.0);
         }
-        self.jobs.fill(task);
+        self.jobs.remove_vacancy(task);
         if is_won {
             self.evaluate(task, now_ms);
         }

@@ -27,13 +27,13 @@ use record::{
         standings::{Standing, Standings},
     },
 };
-use wire::{ballot::ReplicaId, identity::NodeId, limits::WORKERS_MAX, names::JobId, status::JobProgress};
+use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId, limits::WORKERS_MAX, status::JobProgress};
 
 use crate::{
-    input::{Input, Output, Outputs, Rejected},
+    input::{Input, Output, OutputQueue, Rejected},
     jobs::{self, Job, Jobs},
-    liveness::Rhythm,
-    lots::Lots,
+    liveness::LivenessConfig,
+    rng::ScheduleRng,
     roster::{self, Roster, WorkerRecord},
     schedule::Schedule,
     settlement::{self, Settlement},
@@ -50,31 +50,31 @@ pub struct Config {
     pub electorate_closed: bool,
     /// How many finished questions, and how many other finished jobs, are retained for late ballots. The
     /// oldest are evicted first.
-    pub jobs_kept_max: usize,
+    pub finished_jobs_max: usize,
     /// With this many known workers, disconnected workers without pending corrections are evicted.
     pub workers_known_max: usize,
     /// The failure detector's settings. With `None`, a worker counts as absent only when the driver reports
     /// its disconnection.
-    pub liveness: Option<Rhythm>,
+    pub liveness: Option<LivenessConfig>,
     /// Whether the last tasks of a job are taken away from workers that are far slower than the others.
-    pub relets_late: bool,
+    pub reassigns_stragglers: bool,
     /// Whether an engine that is wrong several times in a row is quarantined.
     pub quarantines: bool,
     /// Whether every worker computes every task and the job waits for all ballots. Demonstrations use this to
     /// expose every wrong worker.
-    pub hears_everybody: bool,
+    pub awaits_all_workers: bool,
 }
 
 impl Default for Config {
     fn default() -> Self {
         Self {
             electorate_closed: false,
-            jobs_kept_max: RECENT_JOBS_MAX,
+            finished_jobs_max: RECENT_JOBS_MAX,
             workers_known_max: 4 * WORKERS_MAX,
             liveness: None,
-            relets_late: true,
+            reassigns_stragglers: true,
             quarantines: true,
-            hears_everybody: false,
+            awaits_all_workers: false,
         }
     }
 }
@@ -89,14 +89,14 @@ pub struct Sizes {
     pub tallies: usize,
     pub timers: usize,
     /// Unacknowledged corrections.
-    pub debts: usize,
+    pub pending_corrections: usize,
     /// Outputs that have not been polled yet.
     pub outputs: usize,
 }
 
 /// Returns the worker for which an input is a sign of life. A join is excluded because it starts a new
 /// failure detector.
-fn speaker(input: &Input) -> Option<NodeId> {
+fn sender_of(input: &Input) -> Option<NodeId> {
     match input {
         Input::BallotCast { ballot, .. } => Some(ballot.ballot().worker),
         Input::ReplicaFailed { worker, .. }
@@ -118,7 +118,7 @@ fn speaker(input: &Input) -> Option<NodeId> {
 }
 
 /// Returns the sender and the replica of an input that concerns one replica.
-fn spoken_of(input: &Input) -> Option<(NodeId, ReplicaId)> {
+fn replica_of(input: &Input) -> Option<(NodeId, ReplicaId)> {
     match input {
         Input::BallotCast { ballot, .. } => Some((ballot.ballot().worker, ballot.ballot().replica)),
         Input::ReplicaFailed { worker, replica, .. }
@@ -140,10 +140,10 @@ pub struct Machine {
     jobs: Jobs,
     schedule: Schedule,
     settlement: Settlement,
-    outputs: Outputs,
+    outputs: OutputQueue,
     /// Set to the current time when an input leaves follow-up work undone, which requests an immediate
     /// wake-up.
-    behind_ms: Option<u64>,
+    backlog_ms: Option<u64>,
 }
 
 impl Machine {
@@ -156,11 +156,11 @@ impl Machine {
             now_ms: 0,
             suspects: BTreeSet::new(),
             roster: Roster::new(config.liveness),
-            jobs: Jobs::new(config.jobs_kept_max.min(RECENT_JOBS_MAX)),
-            schedule: Schedule::new(Lots::new(seed), config.electorate_closed),
+            jobs: Jobs::new(config.finished_jobs_max.min(RECENT_JOBS_MAX)),
+            schedule: Schedule::new(ScheduleRng::new(seed), config.electorate_closed),
             settlement: Settlement::default(),
             outputs: VecDeque::new(),
-            behind_ms: None,
+            backlog_ms: None,
             config,
         }
     }
@@ -171,13 +171,13 @@ impl Machine {
     /// Returns [`Rejected`] if the input is invalid. The input then changes nothing.
     pub fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         self.now_ms = now_ms;
-        self.part(now_ms);
-        let speaker = speaker(&input);
+        self.evict_settled(now_ms);
+        let sender = sender_of(&input);
         if !self.is_about_settled(&input)? {
-            self.take(input, now_ms)?;
+            self.apply_input(input, now_ms)?;
         }
-        if let Some(worker) = speaker {
-            self.heard(worker, now_ms);
+        if let Some(worker) = sender {
+            self.on_worker_message(worker, now_ms);
         }
         self.follow_up(now_ms);
         Ok(())
@@ -202,14 +202,14 @@ impl Machine {
         &self.state
     }
 
-    fn take(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
+    fn apply_input(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match input {
             Input::WorkerJoined { worker, operator, engines, slots, abilities, resumes } => {
                 self.worker_joined(worker, operator, engines, (slots, abilities), now_ms);
                 self.resume_leases(worker, &resumes, now_ms);
             }
             Input::WorkerLost { worker } => {
-                self.roster.lose(&worker)?;
+                self.roster.disconnect(&worker)?;
                 self.stand_by(worker, now_ms);
             }
             Input::JobSubmitted { submitted, tasks } => {
@@ -220,7 +220,7 @@ impl Machine {
                 if tasks.count() == 0 {
                     return Err(Rejected::EmptyJob(job));
                 }
-                self.jobs.add(job, submitted.policy.clone(), tasks, self.config.hears_everybody, now_ms);
+                self.jobs.add(job, submitted.policy.clone(), tasks, self.config.awaits_all_workers, now_ms);
                 self.append(Record::Submitted(*submitted));
                 self.schedule.add(job, &self.jobs);
             }
@@ -231,7 +231,7 @@ impl Machine {
             Input::ReplicaFailed { worker, replica, reason } => {
                 self.replica_failed(worker, replica, reason, now_ms)?;
             }
-            Input::Heartbeat { worker, under_way } => self.heartbeat(worker, &under_way, now_ms)?,
+            Input::Heartbeat { worker, in_progress } => self.heartbeat(worker, &in_progress, now_ms)?,
             Input::OutcomeHeld { job, index } => self.outcome_held((job, index), now_ms)?,
             Input::OutcomeWithheld { job, index, worker } => {
                 self.outcome_withheld((job, index), worker)?;
@@ -261,7 +261,7 @@ impl Machine {
         if let Input::OutcomeHeld { job, index } | Input::OutcomeWithheld { job, index, .. } = input {
             return Ok(self.jobs.is_settled((*job, *index)));
         }
-        let Some((worker, replica)) = spoken_of(input) else { return Ok(false) };
+        let Some((worker, replica)) = replica_of(input) else { return Ok(false) };
         if !self.jobs.is_settled((replica.job, replica.index)) {
             return Ok(false);
         }
@@ -276,46 +276,48 @@ impl Machine {
         self.roster.get(worker).map(|_| ()).ok_or(Rejected::UnknownWorker(*worker))
     }
 
-    fn part(&mut self, now_ms: u64) {
-        self.jobs.part(now_ms, |task| self.schedule.forget(&task));
+    fn evict_settled(&mut self, now_ms: u64) {
+        self.jobs.evict_settled(now_ms, |task| self.schedule.remove_task(&task));
     }
 
     /// Applies quarantines and grants leases after an input. The work per call is bounded, and the remainder
     /// runs at the next wake-up.
     fn follow_up(&mut self, now_ms: u64) {
-        self.shut_out_faulty(now_ms);
-        let is_behind = self.lease_out(now_ms) || !self.suspects.is_empty();
-        self.behind_ms = is_behind.then_some(now_ms);
+        self.quarantine_faulty(now_ms);
+        let is_behind = self.grant_leases(now_ms) || !self.suspects.is_empty();
+        self.backlog_ms = is_behind.then_some(now_ms);
     }
 
     /// Fires all timers that are due at `now_ms`.
     pub fn handle_timeout(&mut self, now_ms: u64) {
         self.now_ms = now_ms;
-        self.part(now_ms);
+        self.evict_settled(now_ms);
         while let Some(at_ms) = self.next_timer_ms().filter(|at_ms| *at_ms <= now_ms) {
             if self.jobs.next_timer_ms() == Some(at_ms) {
                 match self.jobs.take_timer() {
-                    Some(jobs::Due::Lease(end)) => self.lease_due(end, now_ms),
-                    Some(jobs::Due::Tail(job)) => self.tail_due(job, now_ms),
-                    Some(jobs::Due::Close(task)) => self.closing_due(task),
+                    Some(jobs::JobTimer::Lease(end)) => self.on_lease_timer(end, now_ms),
+                    Some(jobs::JobTimer::Tail(job)) => self.on_straggler_timer(job, now_ms),
+                    Some(jobs::JobTimer::Close(task)) => self.on_close_timer(task),
                     None => break,
                 }
             } else if self.settlement.next_timer_ms() == Some(at_ms) {
                 match self.settlement.take_timer() {
-                    Some(settlement::Due::Correction(task, worker)) => {
-                        self.correction_due(task, &worker, now_ms);
+                    Some(settlement::SettlementTimer::Correction(task, worker)) => {
+                        self.on_correction_timer(task, &worker, now_ms);
                     }
-                    Some(settlement::Due::Outcome(task)) => self.outcome_due(task),
+                    Some(settlement::SettlementTimer::Outcome(task)) => self.on_outcome_timer(task),
                     None => break,
                 }
             } else {
                 match self.roster.take_timer() {
-                    Some((due_ms, roster::Due::Liveness(worker))) => {
-                        if self.roster.liveness_due(worker, due_ms, now_ms, &mut self.outputs) {
+                    Some((due_ms, roster::RosterTimer::Liveness(worker))) => {
+                        if self.roster.on_liveness_timer(worker, due_ms, now_ms, &mut self.outputs) {
                             self.stand_by(worker, now_ms);
                         }
                     }
-                    Some((_, roster::Due::Quarantine(worker, engine))) => self.let_back(worker, engine),
+                    Some((_, roster::RosterTimer::Quarantine(worker, engine))) => {
+                        self.end_quarantine(worker, engine)
+                    }
                     None => break,
                 }
             }
@@ -325,7 +327,7 @@ impl Machine {
 
     /// Returns when [`Machine::handle_timeout`] should be called next.
     pub fn next_timeout_ms(&self) -> Option<u64> {
-        self.next_timer_ms().into_iter().chain(self.behind_ms).chain(self.jobs.parts_at_ms()).min()
+        self.next_timer_ms().into_iter().chain(self.backlog_ms).chain(self.jobs.next_eviction_ms()).min()
     }
 
     fn next_timer_ms(&self) -> Option<u64> {
@@ -394,7 +396,7 @@ impl Machine {
             jobs: self.jobs.len(),
             tallies: self.jobs.tallies(),
             timers: self.jobs.timers() + self.settlement.timers() + self.roster.timers(),
-            debts: self.settlement.debts(),
+            pending_corrections: self.settlement.pending_corrections(),
             outputs: self.outputs.len(),
         }
     }

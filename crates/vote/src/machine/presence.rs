@@ -24,17 +24,24 @@ impl Machine {
         // The leases of the previous connection do not carry over.
         self.free_leases_of(id, now_ms);
         if self.roster.get(&id).is_none() {
-            self.roster.forget_absent(self.config.workers_known_max, |worker| self.settlement.owes(worker));
+            self.roster
+                .evict_absent(self.config.workers_known_max, |worker| self.settlement.has_pending(worker));
         }
-        self.roster.join(id, operator, engines, (slots, abilities, self.state.standings().shut(&id)), now_ms);
-        self.settle_debts(id, now_ms);
-        self.schedule.look_anew(id, &mut self.jobs, &self.roster);
+        self.roster.join(
+            id,
+            operator,
+            engines,
+            (slots, abilities, self.state.standings().quarantined_engines(&id)),
+            now_ms,
+        );
+        self.resync_worker(id, now_ms);
+        self.schedule.restart_search(id, &mut self.jobs, &self.roster);
     }
 
     /// Records a sign of life. A worker that was on standby receives the corrections that it missed.
-    pub(super) fn heard(&mut self, id: NodeId, now_ms: u64) {
-        if self.roster.hear(id, now_ms, &mut self.outputs) {
-            self.settle_debts(id, now_ms);
+    pub(super) fn on_worker_message(&mut self, id: NodeId, now_ms: u64) {
+        if self.roster.record_message(id, now_ms, &mut self.outputs) {
+            self.resync_worker(id, now_ms);
         }
     }
 
@@ -45,51 +52,53 @@ impl Machine {
         for (job, _) in self.settlement.leave(&id, &mut self.jobs, &mut self.roster) {
             self.end_if_done(job);
         }
-        self.schedule.pardon_where_nobody_is_left();
+        self.schedule.recheck_lapsed();
     }
 
     /// Quarantines the faulty engines of the workers whose standing has changed.
-    pub(super) fn shut_out_faulty(&mut self, now_ms: u64) {
+    pub(super) fn quarantine_faulty(&mut self, now_ms: u64) {
         while let Some((worker, job)) = self.suspects.pop_first() {
             for engine in ENGINES {
-                let fault = self.standing(&worker).and_then(|standing| standing.with(engine).fault());
+                let fault = self.standing(&worker).and_then(|standing| standing.engine(engine).fault());
                 let Some(reason) = fault.filter(|_| self.config.quarantines) else { continue };
                 self.append(Record::Quarantined(Quarantined { worker, engine, reason, job }));
                 self.outputs.push_back(Output::Quarantine { worker, engine, reason });
-                self.follow_standing(worker);
+                self.sync_standing(worker);
                 self.free_leases_on(worker, engine, now_ms);
             }
         }
     }
 
-    pub(super) fn let_back(&mut self, worker: NodeId, engine: Engine) {
+    pub(super) fn end_quarantine(&mut self, worker: NodeId, engine: Engine) {
         self.append(Record::Readmitted { worker, engine });
         self.outputs.push_back(Output::Readmit { worker, engine });
-        self.follow_standing(worker);
+        self.sync_standing(worker);
     }
 
-    fn follow_standing(&mut self, worker: NodeId) {
+    fn sync_standing(&mut self, worker: NodeId) {
         let standing = self.state.standings().get(&worker);
-        if standing.is_some_and(|standing| self.roster.follow_standing(worker, standing, self.now_ms)) {
+        if standing.is_some_and(|standing| self.roster.sync_standing(worker, standing, self.now_ms)) {
             self.standing_changed(worker);
         }
     }
 
     pub(super) fn readmitted(&mut self, worker: NodeId) -> Result<(), Rejected> {
-        let shut: Vec<Engine> =
-            ENGINES.into_iter().filter(|engine| self.standings().shut(&worker).has(*engine)).collect();
-        if shut.is_empty() {
+        let quarantined: Vec<Engine> = ENGINES
+            .into_iter()
+            .filter(|engine| self.standings().quarantined_engines(&worker).contains(*engine))
+            .collect();
+        if quarantined.is_empty() {
             return Err(Rejected::NotQuarantined(worker));
         }
-        for engine in shut {
-            self.let_back(worker, engine);
+        for engine in quarantined {
+            self.end_quarantine(worker, engine);
         }
         Ok(())
     }
 
     /// Reschedules after a change in which tasks a worker may take.
     pub(super) fn standing_changed(&mut self, worker: NodeId) {
-        self.schedule.look_anew(worker, &mut self.jobs, &self.roster);
-        self.schedule.pardon_where_nobody_is_left();
+        self.schedule.restart_search(worker, &mut self.jobs, &self.roster);
+        self.schedule.recheck_lapsed();
     }
 }

@@ -16,13 +16,13 @@ impl Machine {
     /// Requests the accepted outcome from a winner, or has it recomputed if no winner is left to ask.
     pub(super) fn fetch_outcome(&mut self, task: TaskKey) {
         if !self.settlement.fetch(task, &mut self.jobs, &self.roster, &mut self.outputs) {
-            self.look_for_outcome(task);
+            self.recompute_outcome(task);
         }
     }
 
     /// Keeps a vacancy on a decided task whose outcome must be recomputed. Marks the outcome as lost when all
     /// attempts are used up.
-    pub(super) fn look_for_outcome(&mut self, task: TaskKey) {
+    pub(super) fn recompute_outcome(&mut self, task: TaskKey) {
         let Some(job) = self.jobs.get(&task.0) else { return };
         let Some(tally) = job.tally(task.1) else { return };
         let is_missing = tally.decision().is_some_and(|decision| decision.rerun && !decision.held);
@@ -31,18 +31,18 @@ impl Machine {
         } else if is_missing && tally.outstanding().next().is_none() {
             self.lose_outcome(task);
         } else {
-            self.jobs.fill(task);
+            self.jobs.remove_vacancy(task);
         }
     }
 
     pub(super) fn lose_outcome(&mut self, task: TaskKey) {
-        self.settlement.lose(task, &mut self.jobs, &mut self.roster);
+        self.settlement.mark_lost(task, &mut self.jobs, &mut self.roster);
         self.end_if_done(task.0);
     }
 
     pub(super) fn outcome_held(&mut self, task: TaskKey, now_ms: u64) -> Result<(), Rejected> {
         self.check_decided(task)?;
-        self.hold(task, now_ms);
+        self.mark_held(task, now_ms);
         self.end_if_done(task.0);
         Ok(())
     }
@@ -53,9 +53,9 @@ impl Machine {
         decision.map(|_| ()).ok_or(Rejected::UnknownTask { job: id, index })
     }
 
-    pub(super) fn hold(&mut self, task: TaskKey, now_ms: u64) {
+    pub(super) fn mark_held(&mut self, task: TaskKey, now_ms: u64) {
         let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
-        if self.settlement.hold(task, jobs, roster, outputs, now_ms) {
+        if self.settlement.mark_held(task, jobs, roster, outputs, now_ms) {
             // Several workers were recomputing the outcome, and one copy is enough.
             self.cancel_outstanding(task);
         }
@@ -90,7 +90,7 @@ impl Machine {
             let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
             self.settlement.dissent(task, worker, jobs, roster, outputs, now_ms);
         } else if !decision.held && outcome_held {
-            self.hold(task, now_ms);
+            self.mark_held(task, now_ms);
             self.end_if_done(task.0);
         } else if !decision.held {
             self.fetch_outcome(task);
@@ -105,8 +105,8 @@ impl Machine {
         now_ms: u64,
     ) -> Result<(), Rejected> {
         self.check_known(&worker)?;
-        let (task, said) = (task_of(&replica), (worker, digest));
-        if self.settlement.acknowledge(task, said, &mut self.jobs, &mut self.roster, now_ms)? {
+        let (task, ack) = (task_of(&replica), (worker, digest));
+        if self.settlement.acknowledge(task, ack, &mut self.jobs, &mut self.roster, now_ms)? {
             let record = Record::Corrected { job: task.0, index: task.1, worker, accepted: digest };
             self.append(record);
             self.end_if_done(task.0);
@@ -115,15 +115,15 @@ impl Machine {
     }
 
     /// Stops the job from waiting for a correction that was not acknowledged in time.
-    pub(super) fn correction_due(&mut self, task: TaskKey, worker: &NodeId, now_ms: u64) {
-        if Settlement::give_up(task, worker, &mut self.jobs, &mut self.roster, now_ms) {
+    pub(super) fn on_correction_timer(&mut self, task: TaskKey, worker: &NodeId, now_ms: u64) {
+        if Settlement::expire_correction(task, worker, &mut self.jobs, &mut self.roster, now_ms) {
             self.end_if_done(task.0);
         }
     }
 
     /// Handles an accepted outcome that no holder delivered in time: asks a present winner again, or has the
     /// outcome recomputed.
-    pub(super) fn outcome_due(&mut self, task: TaskKey) {
+    pub(super) fn on_outcome_timer(&mut self, task: TaskKey) {
         if self.is_unheld(task) && self.jobs.get(&task.0).is_some_and(|job| !job.state().is_over()) {
             self.fetch_outcome(task);
         }
@@ -131,11 +131,11 @@ impl Machine {
 
     /// Sends a returned worker the corrections that it missed, and requests the missing outcomes and evidence
     /// that it may hold.
-    pub(super) fn settle_debts(&mut self, worker: NodeId, now_ms: u64) {
+    pub(super) fn resync_worker(&mut self, worker: NodeId, now_ms: u64) {
         let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
-        self.settlement.remind(worker, jobs, roster, outputs, now_ms);
-        for task in self.settlement.expected_of(worker) {
-            if self.try_again(worker, task, now_ms) {
+        self.settlement.resend_corrections(worker, jobs, roster, outputs, now_ms);
+        for task in self.settlement.held_by(worker) {
+            if self.retry_prover(worker, task, now_ms) {
                 continue;
             }
             match self.jobs.tally_mut(task).and_then(Tally::decision_mut) {
@@ -143,7 +143,7 @@ impl Machine {
                     decision.asked.remove(&worker);
                     self.fetch_outcome(task);
                 }
-                _ => self.settlement.expect_no_more(worker, task),
+                _ => self.settlement.remove_holder(worker, task),
             }
         }
     }

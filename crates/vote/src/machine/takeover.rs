@@ -10,7 +10,7 @@ use record::{
     ledger::{Decided, Entry, Record},
     state::{RecentTask, State},
 };
-use wire::{ballot::CountedBallot, identity::NodeId, names::JobId};
+use wire::{ballot::CountedBallot, identity::NodeId, ids::JobId};
 
 use super::Machine;
 use crate::{
@@ -100,7 +100,9 @@ impl Takeover {
                 Some(tasks) => {
                     (index < tasks.count()).then(|| tasks.terms(index)).filter(|terms| terms.id == id)
                 }
-                None => Some(TaskTerms { id, audits: job::task::Audits::Members, ..TaskTerms::impossible() }),
+                None => {
+                    Some(TaskTerms { id, audits: job::task::AuditMethod::Members, ..TaskTerms::impossible() })
+                }
             };
             let terms = terms.ok_or(TakeoverError::UnknownTask { job, index })?;
             let (recent, mut late) = (votes.recent.get(&index), Vec::new());
@@ -125,7 +127,7 @@ impl Machine {
         if self.state.members().workers.is_empty() && self.state.jobs().next().is_none() {
             return;
         }
-        self.jobs.number_from(u32::try_from(1 + self.schedule.draw(FIRST_NUMBER_MAX)).unwrap_or(1));
+        self.jobs.set_first_number(u32::try_from(1 + self.schedule.draw(FIRST_NUMBER_MAX)).unwrap_or(1));
         self.roster.restore(&self.state, now_ms);
 
         let mut jobs: Vec<_> =
@@ -139,7 +141,7 @@ impl Machine {
             // An earlier leader's clock may have been ahead.
             let submitted_ms = facts.submitted_ms.min(now_ms);
             let job =
-                self.jobs.add(id, votes.policy.clone(), tasks, self.config.hears_everybody, submitted_ms);
+                self.jobs.add(id, votes.policy.clone(), tasks, self.config.awaits_all_workers, submitted_ms);
             job.restore(votes.decided.clone(), facts.decided());
             if let Some(end) = facts.end {
                 job.end(end.state);
@@ -151,14 +153,14 @@ impl Machine {
             self.restore_task(task, now_ms);
         }
         for id in ended.into_values() {
-            self.keep_for_a_while(id);
+            self.retain_finished(id);
         }
         for id in self.jobs.iter().map(|(id, _)| id).collect::<Vec<_>>() {
             self.end_if_done(id);
         }
         // The previous leader may have crashed between a verdict and the resulting quarantine.
         self.suspects.extend(self.state.standings().iter().map(|(worker, _)| (*worker, None)));
-        self.shut_out_faulty(now_ms);
+        self.quarantine_faulty(now_ms);
     }
 
     fn restore_task(&mut self, unsettled: UnsettledTask, now_ms: u64) {
@@ -173,7 +175,7 @@ impl Machine {
         }
         job.unsettle(decided.index, tally);
         for worker in uncorrected {
-            self.settlement.owe(worker, task, &mut self.jobs, &mut self.roster);
+            self.settlement.add_pending(worker, task, &mut self.jobs, &mut self.roster);
         }
         self.settlement.resume(task, &mut self.jobs, &mut self.roster, now_ms);
         // The leases were lost with the previous leader, so no late ballots are awaited.

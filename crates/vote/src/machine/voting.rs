@@ -10,7 +10,7 @@ use record::{
 use wire::{
     ballot::{AuthenticBallot, CountedBallot},
     digest::Digest,
-    names::JobId,
+    ids::JobId,
     status::JobState,
 };
 
@@ -18,7 +18,7 @@ use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
     jobs::{Job, task_of},
-    tally::{Correction, Count, Decision, Effect, State, Tally},
+    tally::{CastEffect, Correction, CountResult, Decision, Tally, TallyState},
 };
 
 impl Machine {
@@ -29,21 +29,21 @@ impl Machine {
         compute_us: u64,
         now_ms: u64,
     ) -> Result<(), Rejected> {
-        let said = ballot.ballot();
-        let (worker, replica, digest) = (said.worker, said.replica, said.digest);
+        let body = ballot.ballot();
+        let (worker, replica, digest) = (body.worker, body.replica, body.digest);
         let task = task_of(&replica);
         let leased = self.leased_tally(&worker, &replica)?.replica(replica.number);
         let age_ms = leased.map(|issued| issued.age_ms(now_ms));
         let order = leased.and_then(|issued| issued.audit);
         let leased = leased.map(|issued| issued.formula);
         let record = self.roster.get(&worker).ok_or(Rejected::UnknownWorker(worker))?;
-        let domain = &said.domain;
+        let domain = &body.domain;
         let engine = domain.engine;
         let has_engine = record.has_device(engine, &domain.device);
         if *domain.operator != *record.operator
             || leased != Some(domain.formula)
             || !has_engine
-            || !Self::keeps_to(said, order)
+            || !Self::matches_order(body, order)
         {
             let claim = format!(
                 "operator `{}`, engine {} on `{}`, formula {}",
@@ -61,17 +61,17 @@ impl Machine {
         let effect = tally.cast(ballot, outcome_held, compute_us);
         job.open_disputes += u64::from(was_open && tally.was_disputed() && !was_disputed);
         self.roster.note_pace(&worker, weight, compute_us);
-        if self.config.relets_late {
+        if self.config.reassigns_stragglers {
             self.jobs.note_age(task.0, age_ms, now_ms);
         }
         if let Some(late) = late {
-            if effect != Effect::Repeated {
+            if effect != CastEffect::Repeated {
                 self.append(Record::Late(late));
                 self.suspects.insert((worker, Some(task.0)));
             }
             self.outputs.push_back(Output::Counted { worker, replica });
         }
-        if effect == Effect::Counted && !was_open && order.is_none() {
+        if effect == CastEffect::Counted && !was_open && order.is_none() {
             self.late_ballot(task, (worker, digest), outcome_held, now_ms);
         }
         self.evaluate(task, now_ms);
@@ -82,21 +82,24 @@ impl Machine {
     pub(super) fn evaluate(&mut self, task: TaskKey, now_ms: u64) {
         let Some(tally) = self.jobs.tally(task) else { return };
         if !tally.is_open() {
-            self.look_for_outcome(task);
+            self.recompute_outcome(task);
             return self.end_if_done(task.0);
         }
         match self.count(task) {
-            Count::Won(digest) => return self.decide(task, digest, now_ms),
-            Count::Hopeless => {
+            CountResult::Won(digest) => return self.decide(task, digest, now_ms),
+            CountResult::Hopeless => {
                 self.exhaust(task, Verdict::Undecided);
                 return self.end_if_done(task.0);
             }
-            Count::NeedsSeats(more) => {
+            CountResult::NeedsSeats(more) => {
                 if let Some(tally) = self.jobs.tally_mut(task) {
                     tally.grow(more);
                 }
             }
-            Count::Open | Count::Try(_) | Count::NeedsAudit | Count::GiveUp(_) => {}
+            CountResult::Open
+            | CountResult::StartTrial(_)
+            | CountResult::NeedsAudit
+            | CountResult::AbandonTrial(_) => {}
         }
         let Some(tally) = self.jobs.tally(task) else { return };
         if tally.is_spent() {
@@ -105,10 +108,10 @@ impl Machine {
             return self.end_if_done(task.0);
         }
         if tally.vacant_seats() > 0 {
-            self.schedule.pardon_if_nobody_is_left(task, &mut self.jobs, &self.roster);
+            self.schedule.pardon_if_stuck(task, &mut self.jobs, &self.roster);
             self.schedule.post(task, &mut self.jobs);
         } else {
-            self.jobs.fill(task);
+            self.jobs.remove_vacancy(task);
         }
     }
 
@@ -128,7 +131,7 @@ impl Machine {
         tally.end_trial();
         let corrections: BTreeMap<_, _> =
             dissenters.iter().map(|worker| (*worker, Correction::Waiting)).collect();
-        tally.state = State::Decided(Decision {
+        tally.state = TallyState::Decided(Decision {
             accepted,
             decided_ms: now_ms,
             held: false,
@@ -140,12 +143,12 @@ impl Machine {
         job.correcting += dissenters.len() as u64;
         job.unheld.insert(index);
         for worker in dissenters {
-            self.settlement.owe(worker, task, &mut self.jobs, &mut self.roster);
+            self.settlement.add_pending(worker, task, &mut self.jobs, &mut self.roster);
         }
         self.let_finish(task, now_ms);
-        self.write_verdict(task, Verdict::Accepted(accepted));
+        self.record_verdict(task, Verdict::Accepted(accepted));
         if held {
-            self.hold(task, now_ms);
+            self.mark_held(task, now_ms);
         } else {
             self.fetch_outcome(task);
         }
@@ -158,15 +161,15 @@ impl Machine {
         let (id, index) = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tallies.get_mut(&index) else { return };
-        self.settlement.forget_givers(task, tally);
-        tally.state = State::Exhausted(verdict.clone());
+        self.settlement.clear_holders(task, tally);
+        tally.state = TallyState::Exhausted(verdict.clone());
         job.vacancies.remove(index);
-        self.write_verdict(task, verdict);
-        self.jobs.may_part(task);
+        self.record_verdict(task, verdict);
+        self.jobs.queue_for_eviction(task);
     }
 
     /// Records and announces a verdict.
-    fn write_verdict(&mut self, task: TaskKey, verdict: Verdict) {
+    fn record_verdict(&mut self, task: TaskKey, verdict: Verdict) {
         let (id, index) = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tally(index) else { return };
@@ -193,26 +196,26 @@ impl Machine {
     /// no outstanding replicas. A question finishes at its verdict, although its late ballots get the same
     /// grace period.
     fn let_finish(&mut self, task: TaskKey, now_ms: u64) {
-        let waits_for_all = self.config.hears_everybody;
+        let waits_for_all = self.config.awaits_all_workers;
         let Some(job) = self.jobs.get(&task.0) else { return };
         let Some(tally) = job.tally(task.1) else { return };
         // Light tasks queue at their workers, so cancel these replicas if other tasks of the job need
         // workers.
-        let is_wanted = tally.terms().weight == Weight::Light && job.wants_workers() && !waits_for_all;
+        let frees_workers = tally.terms().weight == Weight::Light && job.wants_workers() && !waits_for_all;
         // Audits are always cancelled, because they yield no value.
-        self.cancel_where(task, |issued| is_wanted || issued.audit.is_some());
+        self.cancel_where(task, |issued| frees_workers || issued.audit.is_some());
         let Some(job) = self.jobs.get_mut(&task.0) else { return };
         if job.tally(task.1).is_none_or(|tally| tally.outstanding().next().is_none()) {
             return;
         }
         job.late.insert(task.1);
         if !waits_for_all {
-            self.jobs.close_in_time(task, now_ms);
+            self.jobs.set_close_timer(task, now_ms);
         }
     }
 
     /// Ends the grace period for late ballots on a decided task.
-    pub(super) fn closing_due(&mut self, task: TaskKey) {
+    pub(super) fn on_close_timer(&mut self, task: TaskKey) {
         let decision = self.jobs.tally(task).and_then(|tally| tally.decision());
         // Do not cancel replicas that are recomputing a missing outcome.
         if !decision.is_some_and(|decision| decision.rerun && !decision.held) {
@@ -253,7 +256,7 @@ impl Machine {
         job.end(state);
         self.append(Record::Over { job: id, state });
         self.outputs.push_back(Output::JobOver { job: id, state });
-        self.keep_for_a_while(id);
+        self.retain_finished(id);
     }
 
     pub(super) fn abandon(&mut self, id: JobId) -> Result<(), Rejected> {
@@ -276,15 +279,15 @@ impl Machine {
 
     /// Retains a finished job for late ballots, and evicts the oldest job of the same kind if there are too
     /// many.
-    pub(super) fn keep_for_a_while(&mut self, id: JobId) {
+    pub(super) fn retain_finished(&mut self, id: JobId) {
         self.schedule.remove(id, &self.jobs);
-        for gone in self.jobs.keep_for_a_while(id) {
-            let late = self.jobs.get(&gone).map(|job| job.late.clone()).unwrap_or_default();
+        for evicted in self.jobs.retain_finished(id) {
+            let late = self.jobs.get(&evicted).map(|job| job.late.clone()).unwrap_or_default();
             for index in late {
-                self.cancel_outstanding((gone, index));
+                self.cancel_outstanding((evicted, index));
             }
-            if let Some(job) = self.jobs.remove(&gone) {
-                self.settlement.forget_job(gone, &job, &mut self.roster);
+            if let Some(job) = self.jobs.remove(&evicted) {
+                self.settlement.remove_job(evicted, &job, &mut self.roster);
             }
         }
     }

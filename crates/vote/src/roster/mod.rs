@@ -14,16 +14,16 @@ use std::{
 use job::task::Weight;
 use record::state::{
     State,
-    standings::{Shut, Standing},
+    standings::{QuarantinedEngines, Standing},
 };
 use wire::{
-    ballot::ReplicaId, domain::Engine, identity::NodeId, message::EngineIntroduction, names::TaskId,
+    ballot::ReplicaId, domain::Engine, identity::NodeId, ids::TaskId, message::EngineIntroduction,
     status::Liveness,
 };
 
 use crate::{
-    input::{Abilities, Output, Outputs, Rejected, TaskKey},
-    liveness::{Rhythm, Watch},
+    input::{Abilities, Output, OutputQueue, Rejected, TaskKey},
+    liveness::{FailureDetector, LivenessConfig},
 };
 pub use worker::WorkerRecord;
 pub(crate) use worker::{Worker, smoothed};
@@ -31,7 +31,7 @@ pub(crate) use worker::{Worker, smoothed};
 pub(crate) const ENGINES: [Engine; 2] = [Engine::Cpu, Engine::Gpu];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Due {
+pub(crate) enum RosterTimer {
     /// The worker may have been silent for too long.
     Liveness(NodeId),
     /// The quarantine of an engine ends.
@@ -46,24 +46,24 @@ pub(crate) struct Roster {
     /// The number of leases of all workers.
     leased: usize,
     /// `None` if failure detection is off.
-    rhythm: Option<Rhythm>,
-    timers: BTreeSet<(u64, Due)>,
+    liveness: Option<LivenessConfig>,
+    timers: BTreeSet<(u64, RosterTimer)>,
     /// The deadline of each quarantine timer.
     quarantine_ends: BTreeMap<(NodeId, Engine), u64>,
     /// Workers whose free capacity may have changed.
-    stirred: Vec<NodeId>,
+    changed: Vec<NodeId>,
 }
 
 impl Roster {
-    pub(crate) fn new(rhythm: Option<Rhythm>) -> Self {
+    pub(crate) fn new(config: Option<LivenessConfig>) -> Self {
         Self {
             workers: BTreeMap::new(),
             electors: 0,
             leased: 0,
-            rhythm,
+            liveness: config,
             timers: BTreeSet::new(),
             quarantine_ends: BTreeMap::new(),
-            stirred: Vec::new(),
+            changed: Vec::new(),
         }
     }
 
@@ -95,8 +95,8 @@ impl Roster {
     }
 
     /// Returns the workers whose free capacity may have changed since the last call.
-    pub(crate) fn take_stirred(&mut self) -> Vec<NodeId> {
-        mem::take(&mut self.stirred)
+    pub(crate) fn take_changed(&mut self) -> Vec<NodeId> {
+        mem::take(&mut self.changed)
     }
 
     /// Modifies a worker and keeps the count of electors up to date.
@@ -105,14 +105,14 @@ impl Roster {
         self.electors -= u32::from(worker.is_elector());
         change(worker);
         self.electors += u32::from(worker.is_elector());
-        self.stirred.push(*id);
+        self.changed.push(*id);
     }
 
     /// If at least `known_max` workers are known, evicts the disconnected ones that have no pending
     /// corrections.
-    pub(crate) fn forget_absent(&mut self, known_max: usize, is_owed: impl Fn(&NodeId) -> bool) {
+    pub(crate) fn evict_absent(&mut self, known_max: usize, has_pending: impl Fn(&NodeId) -> bool) {
         if self.workers.len() >= known_max {
-            self.workers.retain(|id, worker| worker.connected || is_owed(id));
+            self.workers.retain(|id, worker| worker.connected || has_pending(id));
         }
     }
 
@@ -122,7 +122,7 @@ impl Roster {
             self.enrol(*id, enrolment.operator.clone(), enrolment.engines.clone());
         }
         for (id, standing) in state.standings().iter() {
-            self.follow_standing(*id, standing, now_ms);
+            self.sync_standing(*id, standing, now_ms);
         }
     }
 
@@ -136,7 +136,7 @@ impl Roster {
         id: NodeId,
         operator: String,
         engines: Vec<EngineIntroduction>,
-        (slots, abilities, shut): (u32, Abilities, Shut),
+        (slots, abilities, quarantined): (u32, Abilities, QuarantinedEngines),
         now_ms: u64,
     ) {
         self.workers.entry(id).or_insert_with(Worker::unknown);
@@ -145,14 +145,14 @@ impl Roster {
             worker.abilities = abilities;
             (worker.connected, worker.liveness) = (true, Liveness::Alive);
             worker.owes_inventory = false;
-            worker.shut = shut;
+            worker.quarantined = quarantined;
         });
         self.unwatch(&id);
-        let Some(rhythm) = self.rhythm else { return };
+        let Some(config) = self.liveness else { return };
         let Some(worker) = self.workers.get_mut(&id) else { return };
-        let watch = Watch::new(rhythm, now_ms);
-        let due_ms = watch.suspect_at_ms();
-        worker.watch = Some(watch);
+        let detector = FailureDetector::new(config, now_ms);
+        let due_ms = detector.suspect_at_ms();
+        worker.detector = Some(detector);
         self.set_timer(id, due_ms);
     }
 
@@ -166,7 +166,7 @@ impl Roster {
         changes
     }
 
-    pub(crate) fn lose(&mut self, id: &NodeId) -> Result<(), Rejected> {
+    pub(crate) fn disconnect(&mut self, id: &NodeId) -> Result<(), Rejected> {
         if !self.workers.contains_key(id) {
             return Err(Rejected::UnknownWorker(*id));
         }
@@ -177,34 +177,34 @@ impl Roster {
 
     fn unwatch(&mut self, id: &NodeId) {
         let Some(worker) = self.workers.get_mut(id) else { return };
-        worker.watch = None;
-        if let Some(due_ms) = worker.watch_timer_ms.take() {
-            self.timers.remove(&(due_ms, Due::Liveness(*id)));
+        worker.detector = None;
+        if let Some(due_ms) = worker.liveness_timer_ms.take() {
+            self.timers.remove(&(due_ms, RosterTimer::Liveness(*id)));
         }
     }
 
     fn set_timer(&mut self, id: NodeId, due_ms: u64) {
         let Some(worker) = self.workers.get_mut(&id) else { return };
-        if let Some(before_ms) = worker.watch_timer_ms.replace(due_ms) {
-            self.timers.remove(&(before_ms, Due::Liveness(id)));
+        if let Some(before_ms) = worker.liveness_timer_ms.replace(due_ms) {
+            self.timers.remove(&(before_ms, RosterTimer::Liveness(id)));
         }
-        self.timers.insert((due_ms, Due::Liveness(id)));
+        self.timers.insert((due_ms, RosterTimer::Liveness(id)));
     }
 
-    fn set_liveness(&mut self, id: NodeId, liveness: Liveness, outputs: &mut Outputs) {
+    fn set_liveness(&mut self, id: NodeId, liveness: Liveness, outputs: &mut OutputQueue) {
         self.change(&id, |worker| worker.liveness = liveness);
-        outputs.push_back(Output::Note { worker: id, liveness });
+        outputs.push_back(Output::LivenessChanged { worker: id, liveness });
     }
 
     /// Records a message from a worker and marks the worker as alive. Returns whether it was on standby.
-    pub(crate) fn hear(&mut self, id: NodeId, now_ms: u64, outputs: &mut Outputs) -> bool {
-        if self.rhythm.is_none() {
+    pub(crate) fn record_message(&mut self, id: NodeId, now_ms: u64, outputs: &mut OutputQueue) -> bool {
+        if self.liveness.is_none() {
             return false;
         }
         let Some(worker) = self.workers.get_mut(&id) else { return false };
-        let Some(watch) = &mut worker.watch else { return false };
-        watch.heard(now_ms);
-        let (before, due_ms) = (worker.liveness, watch.suspect_at_ms());
+        let Some(detector) = &mut worker.detector else { return false };
+        detector.record_message(now_ms);
+        let (before, due_ms) = (worker.liveness, detector.suspect_at_ms());
         if before == Liveness::Alive {
             return false;
         }
@@ -221,30 +221,30 @@ impl Roster {
         self.timers.len()
     }
 
-    pub(crate) fn take_timer(&mut self) -> Option<(u64, Due)> {
+    pub(crate) fn take_timer(&mut self) -> Option<(u64, RosterTimer)> {
         self.timers.pop_first()
     }
 
     /// Handles a liveness timer that was set for `due_ms`. Returns whether the worker has just gone on
     /// standby.
-    pub(crate) fn liveness_due(
+    pub(crate) fn on_liveness_timer(
         &mut self,
         id: NodeId,
         due_ms: u64,
         now_ms: u64,
-        outputs: &mut Outputs,
+        outputs: &mut OutputQueue,
     ) -> bool {
         let Some(worker) = self.workers.get_mut(&id) else { return false };
-        worker.watch_timer_ms = None;
-        let Some(watch) = &mut worker.watch else { return false };
-        if let Some(rhythm) = self.rhythm
-            && now_ms.saturating_sub(due_ms) > rhythm.pause_ms()
+        worker.liveness_timer_ms = None;
+        let Some(detector) = &mut worker.detector else { return false };
+        if let Some(config) = self.liveness
+            && now_ms.saturating_sub(due_ms) > config.pause_ms()
         {
             // The timer fired late, so the coordinator was stalled and could not receive messages. That is
             // not the worker's fault.
-            watch.excuse(now_ms);
+            detector.reset_silence(now_ms);
         }
-        let (suspect_at_ms, standby_at_ms) = (watch.suspect_at_ms(), watch.standby_at_ms());
+        let (suspect_at_ms, standby_at_ms) = (detector.suspect_at_ms(), detector.standby_at_ms());
         match worker.liveness {
             Liveness::Alive if suspect_at_ms > now_ms => self.set_timer(id, suspect_at_ms),
             Liveness::Suspect if standby_at_ms > now_ms => self.set_timer(id, standby_at_ms),
@@ -273,16 +273,16 @@ impl Roster {
         self.workers.get_mut(id).is_some_and(|worker| mem::take(&mut worker.owes_inventory))
     }
 
-    pub(crate) fn take_lease(&mut self, id: &NodeId, replica: ReplicaId, weight: Weight) {
+    pub(crate) fn add_lease(&mut self, id: &NodeId, replica: ReplicaId, weight: Weight) {
         if let Some(worker) = self.workers.get_mut(id) {
-            self.leased += usize::from(worker.take(replica, weight));
+            self.leased += usize::from(worker.add_lease(replica, weight));
         }
     }
 
     pub(crate) fn end_lease(&mut self, id: &NodeId, replica: &ReplicaId, weight: Weight) {
         if let Some(worker) = self.workers.get_mut(id) {
-            self.leased -= usize::from(worker.release(replica, weight));
-            self.stirred.push(*id);
+            self.leased -= usize::from(worker.remove_lease(replica, weight));
+            self.changed.push(*id);
         }
     }
 
@@ -294,7 +294,7 @@ impl Roster {
     pub(crate) fn catch_up(&mut self, id: &NodeId, task: TaskKey) {
         if let Some(worker) = self.workers.get_mut(id) {
             worker.catching_up.insert(task);
-            self.stirred.push(*id);
+            self.changed.push(*id);
         }
     }
 
@@ -304,7 +304,7 @@ impl Roster {
             && worker.catching_up.remove(&task)
             && worker.catching_up.is_empty()
         {
-            self.stirred.push(*id);
+            self.changed.push(*id);
         }
     }
 
@@ -324,20 +324,21 @@ impl Roster {
 
     /// Updates a worker's usable engines and quarantine timers from its standing. Returns whether the usable
     /// engines changed.
-    pub(crate) fn follow_standing(&mut self, id: NodeId, standing: &Standing, now_ms: u64) -> bool {
+    pub(crate) fn sync_standing(&mut self, id: NodeId, standing: &Standing, now_ms: u64) -> bool {
         for engine in ENGINES {
-            let (record, due) = (standing.with(engine), Due::Quarantine(id, engine));
+            let (record, due) = (standing.engine(engine), RosterTimer::Quarantine(id, engine));
             if let Some(quarantine) = record.quarantine {
                 // The clock that began the quarantine may have been ahead.
-                let end_ms = quarantine.until_ms.min(now_ms.saturating_add(record.pause_ms()));
+                let end_ms = quarantine.until_ms.min(now_ms.saturating_add(record.quarantine_ms()));
                 self.timers.insert((*self.quarantine_ends.entry((id, engine)).or_insert(end_ms), due));
             } else if let Some(end_ms) = self.quarantine_ends.remove(&(id, engine)) {
                 self.timers.remove(&(end_ms, due));
             }
         }
-        let is_changed = self.workers.get(&id).is_some_and(|worker| worker.shut != standing.shut());
+        let is_changed =
+            self.workers.get(&id).is_some_and(|worker| worker.quarantined != standing.quarantined_engines());
         if is_changed {
-            self.change(&id, |worker| worker.shut = standing.shut());
+            self.change(&id, |worker| worker.quarantined = standing.quarantined_engines());
         }
         is_changed
     }
@@ -345,7 +346,7 @@ impl Roster {
 
 #[cfg(test)]
 mod tests {
-    use record::state::standings::{Finding, Standings};
+    use record::state::standings::{EngineEvidence, Standings};
 
     use super::*;
 
@@ -355,62 +356,68 @@ mod tests {
         ENGINES.map(|engine| EngineIntroduction { engine, device: format!("{engine} device") }).to_vec()
     }
 
-    fn joined(rhythm: Option<Rhythm>) -> Roster {
-        let mut roster = Roster::new(rhythm);
-        roster.join(WORKER, "alice".to_owned(), introduced(), (2, Abilities::default(), Shut::default()), 0);
+    fn joined(config: Option<LivenessConfig>) -> Roster {
+        let mut roster = Roster::new(config);
+        roster.join(
+            WORKER,
+            "alice".to_owned(),
+            introduced(),
+            (2, Abilities::default(), QuarantinedEngines::default()),
+            0,
+        );
         roster
     }
 
     #[test]
-    fn whoever_is_silent_is_suspect_then_on_standby_and_an_elector_again_once_it_is_heard() {
-        let (mut roster, mut outputs) = (joined(Some(Rhythm::default())), Outputs::new());
+    fn a_silent_worker_becomes_suspect_then_standby_and_recovers_on_its_next_message() {
+        let (mut roster, mut outputs) = (joined(Some(LivenessConfig::default())), OutputQueue::new());
         assert_eq!(roster.electors(), 1);
         let mut went_away = false;
         while !went_away {
             let (at_ms, due) = roster.take_timer().expect("a worker has a timer until it is on standby");
-            let Due::Liveness(id) = due else { panic!("no engine is in quarantine") };
-            went_away = roster.liveness_due(id, at_ms, at_ms, &mut outputs);
+            let RosterTimer::Liveness(id) = due else { panic!("no engine is in quarantine") };
+            went_away = roster.on_liveness_timer(id, at_ms, at_ms, &mut outputs);
         }
         assert_eq!((roster.electors(), roster.is_present(&WORKER)), (0, false));
-        assert!(roster.hear(WORKER, 1_000_000, &mut outputs), "it was on standby");
+        assert!(roster.record_message(WORKER, 1_000_000, &mut outputs), "it was on standby");
         assert_eq!((roster.electors(), roster.is_present(&WORKER)), (1, true));
         let noted = outputs.iter().map(|output| match output {
-            Output::Note { liveness, .. } => *liveness,
+            Output::LivenessChanged { liveness, .. } => *liveness,
             other => panic!("{other:?} is not a liveness change"),
         });
         assert_eq!(noted.collect::<Vec<_>>(), [Liveness::Suspect, Liveness::Standby, Liveness::Alive]);
     }
 
     #[test]
-    fn an_engine_that_equivocated_is_to_be_shut_out_once_and_a_worker_without_open_engines_is_no_elector() {
+    fn equivocation_quarantines_each_engine_once_and_a_fully_quarantined_worker_is_no_elector() {
         let (mut roster, mut standings) = (joined(None), Standings::default());
-        standings.note(WORKER, Engine::Cpu, Finding::Equivocated);
+        standings.note(WORKER, Engine::Cpu, EngineEvidence::Equivocated);
         for engine in ENGINES {
             let reason =
-                standings.get(&WORKER).unwrap().with(engine).fault().expect("both engines are at fault");
+                standings.get(&WORKER).unwrap().engine(engine).fault().expect("both engines are at fault");
             standings.quarantine(WORKER, engine, reason, 0);
-            assert_eq!(standings.get(&WORKER).unwrap().with(engine).fault(), None);
-            assert!(roster.follow_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
+            assert_eq!(standings.get(&WORKER).unwrap().engine(engine).fault(), None);
+            assert!(roster.sync_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
         }
         assert_eq!(roster.electors(), 0);
-        let Some((_, Due::Quarantine(worker, engine))) = roster.take_timer() else {
+        let Some((_, RosterTimer::Quarantine(worker, engine))) = roster.take_timer() else {
             panic!("a quarantine ends by itself")
         };
         standings.readmit(worker, engine);
-        assert!(roster.follow_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
+        assert!(roster.sync_standing(WORKER, standings.get(&WORKER).unwrap(), 0));
         assert_eq!((roster.electors(), roster.timers()), (1, 1));
     }
 
     #[test]
-    fn beyond_the_bound_only_those_are_known_who_are_here_or_owed_something() {
+    fn eviction_spares_connected_workers_and_those_with_pending_corrections() {
         let mut roster = joined(None);
         let (owed, gone) = (NodeId([1; 32]), NodeId([2; 32]));
         for id in [owed, gone] {
             roster.enrol(id, "bob".to_owned(), introduced());
         }
-        roster.forget_absent(4, |id| *id == owed);
+        roster.evict_absent(4, |id| *id == owed);
         assert_eq!(roster.len(), 3, "the limit is not reached");
-        roster.forget_absent(3, |id| *id == owed);
+        roster.evict_absent(3, |id| *id == owed);
         assert!(roster.get(&gone).is_none() && roster.get(&owed).is_some() && roster.is_present(&WORKER));
     }
 }

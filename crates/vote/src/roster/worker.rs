@@ -4,15 +4,15 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use job::task::Weight;
-use record::state::standings::{Shut, Standing};
+use record::state::standings::{QuarantinedEngines, Standing};
 use wire::{
-    ballot::ReplicaId, domain::Engine, limits::SLOTS_MAX, message::EngineIntroduction, names::TaskId,
+    ballot::ReplicaId, domain::Engine, ids::TaskId, limits::SLOTS_MAX, message::EngineIntroduction,
     status::Liveness,
 };
 
 use crate::{
     input::{Abilities, TaskKey},
-    liveness::Watch,
+    liveness::FailureDetector,
 };
 
 /// The maximum number of light leases per slot. One heavy lease fills a slot.
@@ -50,11 +50,11 @@ pub(crate) struct Worker {
     pub(crate) connected: bool,
     pub(crate) liveness: Liveness,
     /// The quarantined engines.
-    pub(crate) shut: Shut,
+    pub(crate) quarantined: QuarantinedEngines,
     /// `None` while the worker is disconnected, or if failure detection is off.
-    pub(crate) watch: Option<Watch>,
+    pub(crate) detector: Option<FailureDetector>,
     /// The deadline of the liveness timer.
-    pub(crate) watch_timer_ms: Option<u64>,
+    pub(crate) liveness_timer_ms: Option<u64>,
     /// Whether the worker was on standby and has not yet reported which replicas it is still computing.
     pub(crate) owes_inventory: bool,
     /// Tasks whose correction was resent and is not acknowledged yet. The worker gets no new leases until
@@ -109,9 +109,9 @@ impl Worker {
             engines: Vec::new(),
             connected: false,
             liveness: Liveness::Standby,
-            shut: Shut::default(),
-            watch: None,
-            watch_timer_ms: None,
+            quarantined: QuarantinedEngines::default(),
+            detector: None,
+            liveness_timer_ms: None,
             owes_inventory: false,
             catching_up: BTreeSet::new(),
             leases: BTreeSet::new(),
@@ -155,14 +155,14 @@ impl Worker {
     }
 
     /// The engines that are not quarantined.
-    pub(crate) fn open_engines(&self) -> impl Iterator<Item = &(Engine, Arc<str>)> {
-        self.engines.iter().filter(|(engine, _)| !self.shut.has(*engine))
+    pub(crate) fn usable_engines(&self) -> impl Iterator<Item = &(Engine, Arc<str>)> {
+        self.engines.iter().filter(|(engine, _)| !self.quarantined.contains(*engine))
     }
 
     /// Returns whether the worker can vote: it is alive, is not draining, and has an engine outside
     /// quarantine.
     pub(crate) fn is_elector(&self) -> bool {
-        self.is_alive() && !self.is_draining && self.open_engines().next().is_some()
+        self.is_alive() && !self.is_draining && self.usable_engines().next().is_some()
     }
 
     /// Returns whether the worker may get new leases: it is an elector and has acknowledged the corrections
@@ -172,7 +172,7 @@ impl Worker {
     }
 
     /// Returns whether a task of this weight may be leased to the worker now.
-    pub(crate) fn has_room(&self, weight: Weight) -> bool {
+    pub(crate) fn has_capacity(&self, weight: Weight) -> bool {
         self.fits(weight) && self.takes_leases()
     }
 
@@ -180,13 +180,15 @@ impl Worker {
         self.heavy > 0
     }
 
-    pub(crate) fn has_any_room(&self) -> bool {
-        self.room().next().is_some()
+    pub(crate) fn has_any_capacity(&self) -> bool {
+        self.free_weights().next().is_some()
     }
 
     /// The weights for which the worker has free capacity.
-    pub(crate) fn room(&self) -> impl Iterator<Item = Weight> {
-        [Weight::Question, Weight::Light, Weight::Heavy].into_iter().filter(|weight| self.has_room(*weight))
+    pub(crate) fn free_weights(&self) -> impl Iterator<Item = Weight> {
+        [Weight::Question, Weight::Light, Weight::Heavy]
+            .into_iter()
+            .filter(|weight| self.has_capacity(*weight))
     }
 
     /// A heavy task may take a slot as soon as one light task leaves it. If it waited for all of them, a job
@@ -229,7 +231,7 @@ impl Worker {
     }
 
     /// Adds a lease. Returns whether it is new.
-    pub(super) fn take(&mut self, replica: ReplicaId, weight: Weight) -> bool {
+    pub(super) fn add_lease(&mut self, replica: ReplicaId, weight: Weight) -> bool {
         let is_new = self.leases.insert(replica);
         if is_new {
             *self.count_of(weight) += 1;
@@ -238,7 +240,7 @@ impl Worker {
     }
 
     /// Removes a lease. Returns whether the worker held it.
-    pub(super) fn release(&mut self, replica: &ReplicaId, weight: Weight) -> bool {
+    pub(super) fn remove_lease(&mut self, replica: &ReplicaId, weight: Weight) -> bool {
         let was_leased = self.leases.remove(replica);
         if was_leased {
             let count = self.count_of(weight);

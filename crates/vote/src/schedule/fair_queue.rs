@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use job::Priority;
 
 /// The ids of an account, a user and a job.
-pub(super) type Path = [Id; 3];
+pub(super) type QueuePath = [Id; 3];
 type Id = [u8; 16];
 
 /// The most credit that a node keeps while no free worker can compute its tasks.
@@ -52,7 +52,7 @@ impl FairQueue {
     }
 
     /// The jobs that may want workers, in service order.
-    pub(super) fn waiting(&self) -> impl Iterator<Item = Path> {
+    pub(super) fn waiting(&self) -> impl Iterator<Item = QueuePath> {
         self.waiting_children().flat_map(|account| {
             account
                 .waiting_children()

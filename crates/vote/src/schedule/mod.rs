@@ -1,7 +1,7 @@
 //! Decides which worker gets a seat on which open task.
 //!
 //! A searching worker scans only the vacancies that changed since its last scan. A task that changes is
-//! offered to the workers that found nothing ([`crowds`]). The cost of an input therefore depends on its
+//! offered to the workers that found nothing ([`pools`]). The cost of an input therefore depends on its
 //! effects, not on the number of workers or open tasks. The next worker is chosen at random, and takes a task
 //! from the first job in the [`fair_queue`].
 //!
@@ -11,9 +11,9 @@
 //! may compute. The number of pardons is bounded, so a task with only silent workers eventually waits instead
 //! of retrying.
 
-mod crowds;
 mod fair_queue;
-mod walk;
+mod pools;
+mod scan;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -21,26 +21,26 @@ use std::{
 };
 
 use ::job::task::Weight;
-use wire::{identity::NodeId, names::JobId};
+use wire::{identity::NodeId, ids::JobId};
 
 use crate::{
     dispatch,
     input::TaskKey,
     jobs::{Job, Jobs, Search, VACANCIES_MAX},
-    lots::Lots,
+    rng::ScheduleRng,
     roster::{Roster, Worker},
     tally::{Placement, Tally},
 };
-use crowds::{Crowds, Turn};
-use fair_queue::{FairQueue, Path};
-use walk::Walk;
+use fair_queue::{FairQueue, QueuePath};
+use pools::{PoolMask, WorkerPools};
+use scan::TaskScan;
 
 /// The weight for which a worker needs capacity to take from each queue. Workers reserve capacity for
 /// questions, so questions have their own queue.
 const QUEUES: [Weight; 2] = [Weight::Question, Weight::Light];
 
 /// Returns the index of a job's queue and the job's path in it.
-fn queued(id: JobId, job: &Job) -> (usize, Path) {
+fn queued(id: JobId, job: &Job) -> (usize, QueuePath) {
     (usize::from(!job.is_light_question()), [job.submitter.account, job.submitter.user, id.0])
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct Assignment {
     pub(crate) task: TaskKey,
     pub(crate) placement: Placement,
     /// Whether the worker was idle and should now search for more tasks.
-    pub(crate) looks_on: bool,
+    pub(crate) keeps_searching: bool,
 }
 
 /// The result of one scheduling step.
@@ -68,9 +68,9 @@ pub(crate) enum Next {
     /// The caller must lease this seat and then call [`Schedule::assigned`].
     Assign(Assignment),
     /// No assignment in this step, but more steps remain.
-    LookOn,
+    Continue,
     /// No task fits any worker.
-    Rest,
+    Done,
 }
 
 #[derive(Debug)]
@@ -82,41 +82,41 @@ pub(crate) struct Schedule {
     /// Jobs that have too many vacancies to open more tasks.
     full: BTreeSet<JobId>,
     /// The workers with free capacity.
-    crowds: Crowds,
+    pools: WorkerPools,
     /// Pending offers to idle workers.
     offers: VecDeque<Offer>,
     /// Tasks with a vacancy that may need a pardon for an expired lease, or that await an auditor that did
     /// not compute the outcome.
     lapsed: BTreeSet<TaskKey>,
     /// The progress of rechecking those tasks after a worker has left.
-    lapsed_walk: Walk,
+    lapsed_scan: TaskScan,
     /// In a closed electorate, the tasks whose vacancies may have become impossible to fill.
-    suspects: BTreeSet<TaskKey>,
+    maybe_unfillable: BTreeSet<TaskKey>,
     /// Whether no more workers can join.
     is_closed: bool,
-    lots: Lots,
+    rng: ScheduleRng,
 }
 
 impl Schedule {
     /// `is_closed` means that no more workers can join.
-    pub(crate) fn new(lots: Lots, is_closed: bool) -> Self {
+    pub(crate) fn new(rng: ScheduleRng, is_closed: bool) -> Self {
         Self {
             queues: Default::default(),
             shares: BTreeMap::new(),
             full: BTreeSet::new(),
-            crowds: Crowds::default(),
+            pools: WorkerPools::default(),
             offers: VecDeque::new(),
             lapsed: BTreeSet::new(),
-            lapsed_walk: Walk::default(),
-            suspects: BTreeSet::new(),
+            lapsed_scan: TaskScan::default(),
+            maybe_unfillable: BTreeSet::new(),
             is_closed,
-            lots,
+            rng,
         }
     }
 
     /// Returns a uniform random number below `bound`.
     pub(crate) fn draw(&mut self, bound: u64) -> u64 {
-        self.lots.below(bound)
+        self.rng.below(bound)
     }
 
     /// Enqueues a job that is new or has tasks to lease again.
@@ -155,54 +155,54 @@ impl Schedule {
         job.vacancies.insert(index, weight);
         let (queue, path) = queued(id, job);
         self.queues[queue].enqueue(&path, job.priority);
-        self.suspect((id, index));
+        self.recheck_fillable((id, index));
         self.offer(Offer::Task((id, index)), weight);
     }
 
     /// Queues an offer if an idle worker has capacity for this weight.
     fn offer(&mut self, offer: Offer, weight: Weight) {
-        if self.crowds.any_idle(weight) {
+        if self.pools.any_idle(weight) {
             self.offers.push_back(offer);
         }
     }
 
     /// In a closed electorate, marks a changed task for [`Schedule::take_unfillable`] to check.
-    pub(crate) fn suspect(&mut self, task: TaskKey) {
+    pub(crate) fn recheck_fillable(&mut self, task: TaskKey) {
         if self.is_closed {
-            self.suspects.insert(task);
+            self.maybe_unfillable.insert(task);
         }
     }
 
     /// Drops the state of a settled task.
-    pub(crate) fn forget(&mut self, task: &TaskKey) {
+    pub(crate) fn remove_task(&mut self, task: &TaskKey) {
         self.lapsed.remove(task);
     }
 
     /// Regroups the workers whose free capacity may have changed.
-    pub(crate) fn heed(&mut self, roster: &mut Roster) {
-        for id in roster.take_stirred() {
+    pub(crate) fn sync_capacity(&mut self, roster: &mut Roster) {
+        for id in roster.take_changed() {
             match roster.get(&id) {
-                Some(worker) if worker.has_any_room() => self.crowds.wake(id, worker),
-                _ => self.crowds.remove(&id),
+                Some(worker) if worker.has_any_capacity() => self.pools.wake(id, worker),
+                _ => self.pools.remove(&id),
             }
         }
     }
 
     /// Restarts the search of a worker that has changed, because the set of tasks that fit it may differ now.
-    pub(crate) fn look_anew(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster) {
-        jobs.look_again(&id);
-        self.crowds.remove(&id);
-        if roster.get(&id).is_some_and(Worker::has_any_room) {
-            self.crowds.look(id);
+    pub(crate) fn restart_search(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster) {
+        jobs.reset_scan(&id);
+        self.pools.remove(&id);
+        if roster.get(&id).is_some_and(Worker::has_any_capacity) {
+            self.pools.mark_searching(id);
         }
         if self.is_closed {
-            self.suspects.extend(jobs.vacancies());
+            self.maybe_unfillable.extend(jobs.vacancies());
         }
     }
 
     /// Starts a scheduling round.
     pub(crate) fn begin(&mut self, jobs: &Jobs) {
-        self.crowds.begin_round(Turn::of_looking());
+        self.pools.begin_round(PoolMask::searching());
         if self.full.is_empty() {
             return;
         }
@@ -218,29 +218,29 @@ impl Schedule {
 
     /// Runs one scheduling step, which handles one worker or one task.
     pub(crate) fn next(&mut self, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Next {
-        if let Some(task) = self.lapsed_walk.next(&self.lapsed) {
-            self.pardon_if_nobody_is_left(task, jobs, roster);
-            return Next::LookOn;
+        if let Some(task) = self.lapsed_scan.next(&self.lapsed) {
+            self.pardon_if_stuck(task, jobs, roster);
+            return Next::Continue;
         }
         if let Some(offer) = self.offers.front().copied() {
-            return self.make_offer(offer, jobs, roster, now_ms).map_or(Next::LookOn, Next::Assign);
+            return self.make_offer(offer, jobs, roster, now_ms).map_or(Next::Continue, Next::Assign);
         }
-        if !self.is_anybody_wanted(jobs) {
-            return Next::Rest;
+        if !self.has_demand(jobs) {
+            return Next::Done;
         }
-        let turn = Turn::of_looking();
-        let drawn = self.crowds.draw(turn, &mut self.lots).or_else(|| {
-            self.crowds.begin_round(turn);
-            self.crowds.draw(turn, &mut self.lots)
+        let pools = PoolMask::searching();
+        let drawn = self.pools.draw(pools, &mut self.rng).or_else(|| {
+            self.pools.begin_round(pools);
+            self.pools.draw(pools, &mut self.rng)
         });
         match drawn {
-            Some(id) => self.look(id, jobs, roster, now_ms).map_or(Next::LookOn, Next::Assign),
-            None => Next::Rest,
+            Some(id) => self.search(id, jobs, roster, now_ms).map_or(Next::Continue, Next::Assign),
+            None => Next::Done,
         }
     }
 
     /// Returns whether any job needs workers, and dequeues the leading jobs that do not.
-    fn is_anybody_wanted(&mut self, jobs: &Jobs) -> bool {
+    fn has_demand(&mut self, jobs: &Jobs) -> bool {
         for queue in &mut self.queues {
             let first = |queue: &FairQueue| queue.waiting().next();
             while let Some(path) = first(queue) {
@@ -255,15 +255,15 @@ impl Schedule {
     }
 
     /// Searches for a task for this worker. Marks the worker as idle if there is none.
-    fn look(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Option<Assignment> {
-        let worker = roster.get(&id).filter(|worker| worker.has_any_room());
+    fn search(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Option<Assignment> {
+        let worker = roster.get(&id).filter(|worker| worker.has_any_capacity());
         let found = worker.and_then(|worker| self.find((&id, worker), jobs, roster.electors(), now_ms));
         if let Some((task, placement)) = found {
-            return Some(Assignment { worker: id, task, placement, looks_on: false });
+            return Some(Assignment { worker: id, task, placement, keeps_searching: false });
         }
         match worker {
-            Some(worker) => self.crowds.idle(id, worker),
-            None => self.crowds.remove(&id),
+            Some(worker) => self.pools.mark_idle(id, worker),
+            None => self.pools.remove(&id),
         }
         None
     }
@@ -278,14 +278,14 @@ impl Schedule {
     ) -> Option<(TaskKey, Placement)> {
         for (queue, weight) in QUEUES.into_iter().enumerate() {
             let waiting = self.queues[queue].waiting().take(2).count();
-            if waiting == 0 || !worker.1.has_room(weight) {
+            if waiting == 0 || !worker.1.has_capacity(weight) {
                 continue;
             }
             // Workers that finish in lockstep could each stay with one job, and no task would reach its
             // quorum. So a worker that is far ahead in the first job joins the open tasks of later jobs
             // before it opens more.
-            let modest = (waiting > 1).then(|| 4 * (worker.1.leases.len() + 1));
-            for ahead_max in modest.into_iter().chain([VACANCIES_MAX]) {
+            let small_lead = (waiting > 1).then(|| 4 * (worker.1.leases.len() + 1));
+            for ahead_max in small_lead.into_iter().chain([VACANCIES_MAX]) {
                 let found =
                     self.find_in(queue, worker, jobs, Search { electors, ahead_max, may_open: true, now_ms });
                 if found.is_some() {
@@ -310,9 +310,9 @@ impl Schedule {
                 filled.push((path, jobs.get(&id).is_none_or(|job| job.state().is_over())));
                 continue;
             };
-            let mut news = Vec::new();
-            let fit = job.find(worker, search, &mut self.lots, &mut news);
-            opened.extend(news.into_iter().map(|index| (id, index)));
+            let mut newly_opened = Vec::new();
+            let fit = job.find(worker, search, &mut self.rng, &mut newly_opened);
+            opened.extend(newly_opened.into_iter().map(|index| (id, index)));
             if let Some((index, placement)) = fit {
                 found = Some((path, (id, index), placement));
                 break;
@@ -328,7 +328,7 @@ impl Schedule {
             self.queues[queue].dequeue(&path, is_over);
         }
         for task in opened {
-            self.suspect(task);
+            self.recheck_fillable(task);
             self.offer(Offer::Task(task), QUEUES[queue]);
         }
         let (path, task, placement) = found?;
@@ -346,57 +346,57 @@ impl Schedule {
         roster: &Roster,
         now_ms: u64,
     ) -> Option<Assignment> {
-        let turn = match offer {
+        let pools = match offer {
             Offer::Task(task) => jobs
                 .tally(task)
                 .filter(|_| jobs.has_vacancy(task) && jobs.get(&task.0).is_some_and(Job::wants_workers))
-                .map(|tally| Turn::of_able(tally.engines_wanted(), tally.terms().weight)),
+                .map(|tally| PoolMask::capable_of(tally.engines_wanted(), tally.terms().weight)),
             Offer::Job(id) => jobs
                 .get(&id)
                 .filter(|job| job.wants_workers())
-                .map(|job| Turn::with_room(QUEUES[queued(id, job).0])),
+                .map(|job| PoolMask::with_capacity_for(QUEUES[queued(id, job).0])),
         };
-        let Some(id) = turn.and_then(|turn| self.crowds.draw(turn, &mut self.lots)) else {
+        let Some(id) = pools.and_then(|pools| self.pools.draw(pools, &mut self.rng)) else {
             self.offers.pop_front();
-            self.crowds.begin_round(Turn::of_all());
+            self.pools.begin_round(PoolMask::all());
             return None;
         };
         match offer {
-            Offer::Task(task) => self.ask(id, task, jobs, roster),
+            Offer::Task(task) => self.offer_task(id, task, jobs, roster),
             Offer::Job(_) => {
-                let found = self.look(id, jobs, roster, now_ms)?;
-                Some(Assignment { looks_on: true, ..found })
+                let found = self.search(id, jobs, roster, now_ms)?;
+                Some(Assignment { keeps_searching: true, ..found })
             }
         }
     }
 
     /// Returns an assignment of this task to the worker, if the task fits.
-    fn ask(&mut self, id: NodeId, task: TaskKey, jobs: &Jobs, roster: &Roster) -> Option<Assignment> {
+    fn offer_task(&mut self, id: NodeId, task: TaskKey, jobs: &Jobs, roster: &Roster) -> Option<Assignment> {
         let tally = jobs.tally(task)?;
         let Some(worker) = roster.get(&id) else {
-            self.crowds.remove(&id);
+            self.pools.remove(&id);
             return None;
         };
-        if !worker.has_room(tally.terms().weight) {
-            self.keep(id, roster);
+        if !worker.has_capacity(tally.terms().weight) {
+            self.regroup(id, roster);
             return None;
         }
         let placement = dispatch::place(tally, &id, worker).ok()?;
-        Some(Assignment { worker: id, task, placement, looks_on: false })
+        Some(Assignment { worker: id, task, placement, keeps_searching: false })
     }
 
     /// Regroups a worker whose free capacity has decreased.
-    fn keep(&mut self, id: NodeId, roster: &Roster) {
+    fn regroup(&mut self, id: NodeId, roster: &Roster) {
         match roster.get(&id) {
-            Some(worker) if worker.has_any_room() => self.crowds.stay(id, worker),
-            _ => self.crowds.remove(&id),
+            Some(worker) if worker.has_any_capacity() => self.pools.stay(id, worker),
+            _ => self.pools.remove(&id),
         }
     }
 
     /// Records that a worker took a seat, through an assignment or by resuming a lease.
     pub(crate) fn seated(&mut self, id: NodeId, task: TaskKey, roster: &Roster) {
-        self.keep(id, roster);
-        self.suspect(task);
+        self.regroup(id, roster);
+        self.recheck_fillable(task);
     }
 
     /// Records that an assignment was leased.
@@ -404,24 +404,24 @@ impl Schedule {
         &mut self,
         id: NodeId,
         task: TaskKey,
-        looks_on: bool,
+        keeps_searching: bool,
         jobs: &mut Jobs,
         roster: &Roster,
     ) {
         self.seated(id, task, roster);
-        if looks_on && roster.get(&id).is_some_and(Worker::has_any_room) {
-            self.crowds.look(id);
+        if keeps_searching && roster.get(&id).is_some_and(Worker::has_any_capacity) {
+            self.pools.mark_searching(id);
         }
         if !self.lapsed.is_empty() || jobs.tally(task).is_some_and(Tally::may_pardon) {
             // This may have been the last eligible worker. The other seats must not stay vacant until it
             // answers.
-            self.pardon_if_nobody_is_left(task, jobs, roster);
+            self.pardon_if_stuck(task, jobs, roster);
         }
     }
 
     /// Widens the candidates for a vacancy that no live worker may take. Workers that computed the outcome on
     /// trial may then audit it, and workers whose leases expired may try again.
-    pub(crate) fn pardon_if_nobody_is_left(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &Roster) {
+    pub(crate) fn pardon_if_stuck(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &Roster) {
         let Some(tally) = jobs.tally_mut(task) else {
             self.lapsed.remove(&task);
             return;
@@ -452,8 +452,8 @@ impl Schedule {
 
     /// Schedules a recheck of the tasks that may need a pardon. A worker that left or fell silent may have
     /// been their last candidate.
-    pub(crate) fn pardon_where_nobody_is_left(&mut self) {
-        self.lapsed_walk.begin();
+    pub(crate) fn recheck_lapsed(&mut self) {
+        self.lapsed_scan.begin();
     }
 
     /// In a closed electorate, returns the tasks with a vacancy that no known worker can take. That depends
@@ -463,12 +463,12 @@ impl Schedule {
             let tally = jobs.tally(*task).filter(|_| jobs.has_vacancy(*task));
             tally.is_some_and(|tally| roster.iter().all(|(id, w)| dispatch::place(tally, id, w).is_err()))
         };
-        mem::take(&mut self.suspects).into_iter().filter(fits_nobody).collect()
+        mem::take(&mut self.maybe_unfillable).into_iter().filter(fits_nobody).collect()
     }
 
     /// Returns whether [`Schedule::take_unfillable`] has tasks to check.
-    pub(crate) fn has_suspects(&self) -> bool {
-        !self.suspects.is_empty()
+    pub(crate) fn has_rechecks(&self) -> bool {
+        !self.maybe_unfillable.is_empty()
     }
 }
 
@@ -478,40 +478,40 @@ mod tests {
 
     use super::*;
     use crate::{
-        input::Outputs,
-        samples::{self, JOB, worker},
+        fixtures::{self, JOB, worker},
+        input::OutputQueue,
     };
 
     /// Runs the schedule until no task fits any worker. Returns the task index and the worker of each
     /// assignment.
     fn seat(schedule: &mut Schedule, jobs: &mut Jobs, roster: &mut Roster) -> Vec<(u64, NodeId)> {
-        let (mut seated, mut outputs) = (Vec::new(), Outputs::new());
-        schedule.heed(roster);
+        let (mut seated, mut outputs) = (Vec::new(), OutputQueue::new());
+        schedule.sync_capacity(roster);
         schedule.begin(jobs);
         loop {
             match schedule.next(jobs, roster, 0) {
-                Next::Assign(Assignment { worker: id, task, placement, looks_on }) => {
+                Next::Assign(Assignment { worker: id, task, placement, keeps_searching }) => {
                     let seat = (id, Arc::clone(&roster.get(&id).unwrap().operator));
                     let (replica, weight) = jobs.lease(task, seat, placement, 0, &mut outputs).unwrap();
-                    roster.take_lease(&id, replica, weight);
-                    schedule.assigned(id, task, looks_on, jobs, roster);
+                    roster.add_lease(&id, replica, weight);
+                    schedule.assigned(id, task, keeps_searching, jobs, roster);
                     seated.push((task.1, id));
                 }
-                Next::LookOn => {}
-                Next::Rest => return seated,
+                Next::Continue => {}
+                Next::Done => return seated,
             }
         }
     }
 
     fn schedule(is_closed: bool) -> Schedule {
-        let mut schedule = Schedule::new(Lots::new([3; 32]), is_closed);
-        schedule.add(JOB, &samples::jobs(1));
+        let mut schedule = Schedule::new(ScheduleRng::new([3; 32]), is_closed);
+        schedule.add(JOB, &fixtures::jobs(1));
         schedule
     }
 
     #[test]
-    fn every_seat_is_taken_and_nobody_has_two_at_one_task() {
-        let (mut schedule, mut jobs, mut roster) = (schedule(false), samples::jobs(2), samples::roster(5));
+    fn every_seat_is_filled_and_no_worker_has_two_on_one_task() {
+        let (mut schedule, mut jobs, mut roster) = (schedule(false), fixtures::jobs(2), fixtures::roster(5));
         let mut voters: BTreeMap<u64, BTreeSet<NodeId>> = BTreeMap::new();
         let seated = seat(&mut schedule, &mut jobs, &mut roster);
         assert_eq!(seated.len(), 6, "two tasks have three seats each");
@@ -522,8 +522,8 @@ mod tests {
     }
 
     #[test]
-    fn whoever_found_nothing_is_asked_when_a_seat_is_free_again() {
-        let (mut schedule, mut jobs, mut roster) = (schedule(false), samples::jobs(1), samples::roster(4));
+    fn an_idle_worker_is_offered_a_seat_that_becomes_vacant() {
+        let (mut schedule, mut jobs, mut roster) = (schedule(false), fixtures::jobs(1), fixtures::roster(4));
         let seated = seat(&mut schedule, &mut jobs, &mut roster);
         assert_eq!(seated.len(), 3);
         let idle = (0..4).map(worker).find(|id| seated.iter().all(|(_, seated)| seated != id)).unwrap();
@@ -541,10 +541,10 @@ mod tests {
     }
 
     #[test]
-    fn only_where_nobody_can_join_a_seat_that_none_can_take_is_unfillable() {
+    fn a_seat_is_unfillable_only_in_a_closed_electorate() {
         for is_closed in [false, true] {
             let (mut schedule, mut jobs, mut roster) =
-                (schedule(is_closed), samples::jobs(1), samples::roster(2));
+                (schedule(is_closed), fixtures::jobs(1), fixtures::roster(2));
             assert_eq!(seat(&mut schedule, &mut jobs, &mut roster).len(), 2);
             let unfillable = schedule.take_unfillable(&jobs, &roster);
             assert_eq!(unfillable, if is_closed { vec![(JOB, 0)] } else { vec![] });

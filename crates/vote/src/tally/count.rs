@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use record::rule::Shortfall;
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, message::AuditOrder};
 
-use super::{Cast, Issued, Tally};
+use super::{CastBallot, IssuedReplica, Tally};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Count {
+pub enum CountResult {
     /// Outstanding ballots or vacant seats may still decide the task.
     Open,
     Won(Digest),
@@ -18,15 +18,15 @@ pub enum Count {
     /// No digest can win within the seat limit.
     Hopeless,
     /// This outcome could win and must be audited first.
-    Try(AuditOrder),
+    StartTrial(AuditOrder),
     /// The auditors disagree, so one more is needed.
     NeedsAudit,
     /// This prover's trial has run out of auditors without a result.
-    GiveUp(NodeId),
+    AbandonTrial(NodeId),
 }
 
 impl Tally {
-    fn ballots_for(&self, digest: &Digest) -> impl Iterator<Item = &Cast> {
+    fn ballots_for(&self, digest: &Digest) -> impl Iterator<Item = &CastBallot> {
         self.ballots.values().filter(move |cast| cast.ballot.ballot().digest == *digest)
     }
 
@@ -58,7 +58,7 @@ impl Tally {
     }
 
     #[must_use]
-    pub fn count(&self) -> Count {
+    pub fn count(&self) -> CountResult {
         match (&self.trials, self.hearing()) {
             (Some(trials), Some(hearing)) => self.count_with_audits(trials, &hearing),
             _ => self.count_computed(),
@@ -66,23 +66,23 @@ impl Tally {
     }
 
     /// Counts without regard to audits.
-    pub(super) fn count_computed(&self) -> Count {
+    pub(super) fn count_computed(&self) -> CountResult {
         let cast = self.cast_count();
         let (remaining, vacant) = self.remaining();
         let seats = cast + remaining;
         let mut fewest_more = None;
         for (digest, agreeing) in self.digests() {
-            if self.rules.bar.majority(&digest, self.computed(), remaining).is_ok() {
-                return Count::Won(digest);
+            if self.rules.bar.check_majority(&digest, self.computed(), remaining).is_ok() {
+                return CountResult::Won(digest);
             }
             let for_votes = self.rules.bar.needed(cast - agreeing, 0).saturating_sub(agreeing + remaining);
             let more = for_votes.max(self.missing_spread(&digest).saturating_sub(vacant));
             fewest_more = Some(fewest_more.map_or(more, |fewest: u32| fewest.min(more)));
         }
         match fewest_more {
-            None | Some(0) => Count::Open,
-            Some(more) if seats + more <= self.rules.seats_max => Count::NeedsSeats(more),
-            Some(_) => Count::Hopeless,
+            None | Some(0) => CountResult::Open,
+            Some(more) if seats + more <= self.rules.seats_max => CountResult::NeedsSeats(more),
+            Some(_) => CountResult::Hopeless,
         }
     }
 
@@ -99,22 +99,22 @@ impl Tally {
     }
 
     /// The ballots of the digest with the most votes.
-    fn strongest(&self) -> Vec<&Cast> {
-        let strongest = self.digests().into_iter().max_by_key(|(_, agreeing)| *agreeing);
-        strongest.map(|(digest, _)| self.ballots_for(&digest).collect()).unwrap_or_default()
+    fn leading_ballots(&self) -> Vec<&CastBallot> {
+        let leading = self.digests().into_iter().max_by_key(|(_, agreeing)| *agreeing);
+        leading.map(|(digest, _)| self.ballots_for(&digest).collect()).unwrap_or_default()
     }
 
     /// If the leading digest has the quorum but lacks spread, returns the axis, the values that its ballots
     /// have there, and the required number of values.
-    pub(crate) fn too_much_alike(&self) -> Option<(Axis, Vec<String>, u32)> {
-        let strongest = self.strongest();
+    pub(crate) fn spread_shortfall(&self) -> Option<(Axis, Vec<String>, u32)> {
+        let leading = self.leading_ballots();
         let bar = &self.rules.bar;
-        let agreeing = u32::try_from(strongest.len()).unwrap_or(u32::MAX);
-        match bar.differ(&strongest.iter().map(|cast| cast.ballot.ballot())) {
-            Err(Shortfall::Alike { axis, needed, .. }) if agreeing >= bar.quorum => {
-                let shown: BTreeSet<String> =
-                    strongest.iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain)).collect();
-                Some((axis, shown.into_iter().collect(), needed))
+        let agreeing = u32::try_from(leading.len()).unwrap_or(u32::MAX);
+        match bar.check_diversity(&leading.iter().map(|cast| cast.ballot.ballot())) {
+            Err(Shortfall::NotDiverse { axis, needed, .. }) if agreeing >= bar.quorum => {
+                let values: BTreeSet<String> =
+                    leading.iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain)).collect();
+                Some((axis, values.into_iter().collect(), needed))
             }
             _ => None,
         }
@@ -122,23 +122,23 @@ impl Tally {
 
     /// The values on an axis that occur only in ballots against the leading digest.
     pub(crate) fn values_against(&self, axis: Axis) -> Vec<String> {
-        let value = |cast: &Cast| axis.value_in(&cast.ballot.ballot().domain);
-        let strongest = self.strongest();
-        let shown: BTreeSet<String> = strongest.iter().map(|cast| value(cast)).collect();
+        let value = |cast: &CastBallot| axis.value_in(&cast.ballot.ballot().domain);
+        let leading = self.leading_ballots();
+        let values: BTreeSet<String> = leading.iter().map(|cast| value(cast)).collect();
         let others: BTreeSet<String> = self.ballots.values().map(value).collect();
-        others.difference(&shown).cloned().collect()
+        others.difference(&values).cloned().collect()
     }
 
     /// The values on an axis among the leading digest's ballots and the outstanding leases. The next replica
     /// should add a different one.
     pub(crate) fn values_on(&self, axis: Axis) -> Vec<String> {
-        let strongest = self.strongest();
-        let cast = strongest.into_iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain));
+        let leading = self.leading_ballots();
+        let cast = leading.into_iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain));
         cast.chain(self.outstanding().map(|(_, issued)| issued.value_on(axis))).collect()
     }
 
     /// Returns whether any ballot or outstanding lease has this value on this axis.
-    pub(crate) fn anyone_on(&self, axis: Axis, value: &str) -> bool {
+    pub(crate) fn has_value_on(&self, axis: Axis, value: &str) -> bool {
         self.ballots.values().any(|cast| axis.value_in(&cast.ballot.ballot().domain) == value)
             || self.outstanding().any(|(_, issued)| match axis {
                 Axis::Operator => *issued.operator == *value,
@@ -148,7 +148,7 @@ impl Tally {
     }
 }
 
-impl Issued {
+impl IssuedReplica {
     pub(crate) fn value_on(&self, axis: Axis) -> String {
         match axis {
             Axis::Operator => self.operator.to_string(),

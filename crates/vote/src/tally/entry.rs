@@ -3,19 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use job::policy::Policy;
-use record::{ledger::Decided, rule::Bar, verdict::Verdict};
+use record::{ledger::Decided, rule::AcceptanceRule, verdict::Verdict};
 use wire::{
     ballot::{AuthenticBallot, CountedBallot, ReplicaId},
     identity::NodeId,
 };
 
-use super::{Cast, Correction, Decision, Rules, State, Tally, trials::Trials};
+use super::{CastBallot, Correction, Decision, Tally, TallyRules, TallyState, trials::AuditState};
 use crate::input::{TaskKey, TaskTerms};
 
 impl Tally {
     pub(crate) fn to_record(&self, (job, index): TaskKey, policy: &Policy, verdict: Verdict) -> Decided {
-        let counted =
-            |cast: &Cast| CountedBallot { ballot: cast.ballot.signed().clone(), compute_us: cast.compute_us };
+        let counted = |cast: &CastBallot| CountedBallot {
+            ballot: cast.ballot.signed().clone(),
+            compute_us: cast.compute_us,
+        };
         Decided {
             job,
             index,
@@ -27,22 +29,22 @@ impl Tally {
             ballots: self.ballots.values().map(counted).collect(),
             equivocations: self.equivocations.values().cloned().collect(),
             audits: self.audits().iter().filter(|cast| !cast.late).map(counted).collect(),
-            ways: policy.rests_on_ways().then(|| self.terms.ways().into()),
+            ways: policy.depends_on_capabilities().then(|| self.terms.ways().into()),
         }
     }
 
     /// Every worker that has voted, including equivocators, with its replica.
     pub(crate) fn voters(&self) -> impl Iterator<Item = (NodeId, ReplicaId)> {
         let all = self.ballots.values().chain(self.audits()).map(|cast| cast.ballot.ballot());
-        let counted = all.map(|said| (said.worker, said.replica));
-        let doubled = self.equivocations.iter().filter(|(worker, _)| !self.ballots.contains_key(worker));
-        counted.chain(doubled.map(|(worker, [first, _])| (*worker, first.ballot.replica)))
+        let counted = all.map(|ballot| (ballot.worker, ballot.replica));
+        let equivocators = self.equivocations.iter().filter(|(worker, _)| !self.ballots.contains_key(worker));
+        counted.chain(equivocators.map(|(worker, [first, _])| (*worker, first.ballot.replica)))
     }
 
     /// Restores a finished tally from its record, its late ballots and its uncorrected dissenters.
     pub(crate) fn restored(
         terms: TaskTerms,
-        rules: Rules,
+        rules: TallyRules,
         (record, decided_ms): (&Decided, u64),
         late: Vec<CountedBallot>,
         uncorrected: &[NodeId],
@@ -50,33 +52,34 @@ impl Tally {
         // The signatures were checked before the record was written, and the ledger's hashes protect it.
         let authentic = |counted: &CountedBallot| {
             let ballot = Box::new(AuthenticBallot::assume_authentic(counted.ballot.clone()));
-            let cast = Cast { ballot, compute_us: counted.compute_us, late: false, outcome_held: false };
+            let cast =
+                CastBallot { ballot, compute_us: counted.compute_us, late: false, outcome_held: false };
             (counted.ballot.ballot.worker, cast)
         };
-        let ballots: BTreeMap<NodeId, Cast> = record.ballots.iter().map(authentic).collect();
+        let ballots: BTreeMap<NodeId, CastBallot> = record.ballots.iter().map(authentic).collect();
         let audits = record.audits.iter().map(|counted| authentic(counted).1).collect();
-        let trials = rules.bar.audit.map(|rule| Box::new(Trials::restored(rule, audits)));
+        let trials = rules.bar.audit.map(|rule| Box::new(AuditState::restored(rule, audits)));
         let equivocations = record.equivocations.iter().map(|pair| (pair[0].ballot.worker, pair.clone()));
         let state = match &record.verdict {
-            Verdict::Accepted(accepted) => State::Decided(Decision {
+            Verdict::Accepted(accepted) => TallyState::Decided(Decision {
                 accepted: *accepted,
                 decided_ms,
                 held: false,
-                corrections: uncorrected.iter().map(|worker| (*worker, Correction::Unheard)).collect(),
+                corrections: uncorrected.iter().map(|worker| (*worker, Correction::Undelivered)).collect(),
                 asked: BTreeSet::new(),
                 rerun: false,
             }),
-            ended @ (Verdict::Undecided | Verdict::Failed(_)) => State::Exhausted(ended.clone()),
+            ended @ (Verdict::Undecided | Verdict::Failed(_)) => TallyState::Exhausted(ended.clone()),
         };
         let mut tally = Self {
             terms,
             trials,
             seats: u32::try_from(ballots.len()).unwrap_or(u32::MAX),
-            rules: Rules { bar: Bar { quorum: record.quorum, ..rules.bar }, ..rules },
+            rules: TallyRules { bar: AcceptanceRule { quorum: record.quorum, ..rules.bar }, ..rules },
             issued: Vec::new(),
             ballots,
             equivocations: equivocations.collect(),
-            excused: BTreeSet::new(),
+            excluded: BTreeSet::new(),
             expired: BTreeMap::new(),
             pardoned: 0,
             failures: Vec::new(),

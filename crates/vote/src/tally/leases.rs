@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use wire::{identity::NodeId, limits::LEASE_RENEWALS_MAX, message::AuditOrder};
 
-use super::{Issued, Lease, PARDONS_MAX, Placement, Tally};
+use super::{ActiveLease, IssuedReplica, PARDONS_MAX, Placement, Tally};
 
 /// The maximum number of leases of one task per worker, so that a flapping worker cannot use up the task's
 /// attempts.
@@ -22,18 +22,18 @@ const SEATS_FOR_ATTEMPTS_MIN: u32 = 4;
 const IDLE_RENEWALS_MAX: u32 = 16;
 
 impl Tally {
-    fn place(&self, number: u32) -> Option<usize> {
+    fn index_of(&self, number: u32) -> Option<usize> {
         usize::try_from(number.checked_sub(self.rules.first_number)?).ok()
     }
 
     /// Returns `None` unless this machine leased the replica.
-    pub(crate) fn replica(&self, number: u32) -> Option<&Issued> {
-        self.issued.get(self.place(number)?)
+    pub(crate) fn replica(&self, number: u32) -> Option<&IssuedReplica> {
+        self.issued.get(self.index_of(number)?)
     }
 
-    pub(crate) fn replica_mut(&mut self, number: u32) -> Option<&mut Issued> {
-        let place = self.place(number)?;
-        self.issued.get_mut(place)
+    pub(crate) fn replica_mut(&mut self, number: u32) -> Option<&mut IssuedReplica> {
+        let index = self.index_of(number)?;
+        self.issued.get_mut(index)
     }
 
     /// The number of replicas that this machine has leased.
@@ -56,7 +56,7 @@ impl Tally {
     /// Counts one worker's attempts at computing (`None`) or at one audit.
     pub(super) fn leases_of(&self, worker: &NodeId, audit: Option<AuditOrder>) -> u32 {
         let is_like =
-            |issued: &&Issued| issued.worker == *worker && issued.audit == audit && !issued.declined;
+            |issued: &&IssuedReplica| issued.worker == *worker && issued.audit == audit && !issued.declined;
         let leases = self.issued.iter().filter(is_like).count();
         u32::try_from(leases).unwrap_or(u32::MAX)
     }
@@ -71,22 +71,22 @@ impl Tally {
         now_ms: u64,
     ) -> (u32, u64) {
         let expires_ms = now_ms + self.rules.lease_ms;
-        let lease = Some(Lease::until(expires_ms));
+        let lease = Some(ActiveLease::until(expires_ms));
         let first_number = self.rules.first_number;
-        let again = self.issued.iter_mut().zip(first_number..).find(|(issued, _)| {
+        let interrupted = self.issued.iter_mut().zip(first_number..).find(|(issued, _)| {
             issued.interrupted
                 && (issued.worker, issued.engine, issued.formula) == (worker, engine, formula)
                 && issued.audit == audit
                 && (&issued.operator, &issued.device) == (&operator, &device)
         });
-        if let Some((issued, number)) = again {
+        if let Some((issued, number)) = interrupted {
             issued.lease = lease;
             (issued.leased_ms, issued.charged_us) = (now_ms, 0);
             (issued.interrupted, issued.declined) = (false, false);
             return (number, expires_ms);
         }
         let number = first_number.saturating_add(self.issued_count());
-        self.issued.push(Issued {
+        self.issued.push(IssuedReplica {
             worker,
             operator,
             engine,
@@ -103,7 +103,7 @@ impl Tally {
     }
 
     /// Returns whether the worker has an interrupted replica that it may get again.
-    pub(super) fn may_have_again(&self, worker: &NodeId) -> bool {
+    pub(super) fn has_interrupted(&self, worker: &NodeId) -> bool {
         self.issued.iter().any(|issued| issued.worker == *worker && issued.interrupted)
     }
 
@@ -127,11 +127,11 @@ impl Tally {
         let issued = self.replica_mut(number)?;
         issued.interrupted = false;
         (issued.leased_ms, issued.charged_us) = (now_ms, 0);
-        issued.lease = Some(Lease::until(expires_ms));
+        issued.lease = Some(ActiveLease::until(expires_ms));
         Some(expires_ms)
     }
 
-    pub(crate) fn is_out(&self, number: u32) -> bool {
+    pub(crate) fn is_outstanding(&self, number: u32) -> bool {
         self.replica(number).is_some_and(|issued| issued.lease.is_some())
     }
 
@@ -157,7 +157,7 @@ impl Tally {
         let lease_ms = self.rules.lease_ms;
         let is_audited = self.rules.bar.audit.is_some();
         let mut furthest = self.permille;
-        let mut is_given_up = false;
+        let mut is_stalled = false;
         if let Some(lease) = self.replica_mut(number).and_then(|issued| issued.lease.as_mut())
             && lease.renewals < LEASE_RENEWALS_MAX
         {
@@ -167,10 +167,10 @@ impl Tally {
             lease.permille = before.max(permille.min(1000));
             lease.idle_renewals = if lease.permille > before { 0 } else { lease.idle_renewals + 1 };
             furthest = furthest.max(lease.permille);
-            is_given_up = is_audited && lease.idle_renewals == IDLE_RENEWALS_MAX;
+            is_stalled = is_audited && lease.idle_renewals == IDLE_RENEWALS_MAX;
         }
         self.permille = furthest;
-        is_given_up
+        is_stalled
     }
 
     pub(crate) fn lease_expires_ms(&self, number: u32) -> Option<u64> {
@@ -197,11 +197,11 @@ impl Tally {
     }
 }
 
-impl Issued {
+impl IssuedReplica {
     /// Returns whether the worker has repeatedly renewed without progress. If the task depends on this worker
     /// alone, to compute or to audit, a second worker is then asked as well. A later ballot from the stalled
     /// worker still counts.
-    pub(super) fn is_idle(&self) -> bool {
+    pub(super) fn is_stalled(&self) -> bool {
         self.lease.as_ref().is_some_and(|lease| lease.idle_renewals >= IDLE_RENEWALS_MAX)
     }
 

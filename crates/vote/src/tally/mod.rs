@@ -14,7 +14,7 @@ use std::{
     sync::Arc,
 };
 
-use record::{rule::Bar, verdict::Verdict};
+use record::{rule::AcceptanceRule, verdict::Verdict};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
     digest::Digest,
@@ -26,24 +26,24 @@ use wire::{
 
 use crate::input::TaskTerms;
 
-pub use count::Count;
+pub use count::CountResult;
 use leases::LEASES_PER_WORKER_MAX;
-pub(crate) use trials::Trial;
-use trials::Trials;
+use trials::AuditState;
+pub(crate) use trials::AuditTrial;
 
 /// After a verdict, late ballots are awaited for the task's duration divided by this number.
-const LATE_PART: u64 = 10;
+const GRACE_DIVISOR: u64 = 10;
 /// The minimum wait for late ballots.
-const LATE_MS_MIN: u64 = 1000;
+const GRACE_MS_MIN: u64 = 1000;
 
 /// The maximum number of expired leases on one task that a worker is pardoned when no other worker is
 /// eligible.
 const PARDONS_MAX: u32 = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rules {
+pub struct TallyRules {
     /// What a digest needs to win.
-    pub bar: Bar,
+    pub bar: AcceptanceRule,
     /// The initial number of seats.
     pub seats: u32,
     pub seats_max: u32,
@@ -55,7 +55,7 @@ pub struct Rules {
 
 /// A replica that has been leased at least once.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Issued {
+pub struct IssuedReplica {
     pub worker: NodeId,
     pub operator: Arc<str>,
     pub engine: Engine,
@@ -63,7 +63,7 @@ pub struct Issued {
     pub formula: Formula,
     /// The outcome to audit, if this replica is an audit.
     pub audit: Option<AuditOrder>,
-    lease: Option<Lease>,
+    lease: Option<ActiveLease>,
     leased_ms: u64,
     /// The workers' time that its submitter was charged for this lease so far.
     pub(crate) charged_us: u64,
@@ -75,7 +75,7 @@ pub struct Issued {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Lease {
+struct ActiveLease {
     expires_ms: u64,
     /// The deadline of the expiry timer. A renewal does not move it.
     timer_ms: u64,
@@ -85,7 +85,7 @@ struct Lease {
     permille: u16,
 }
 
-impl Lease {
+impl ActiveLease {
     fn until(expires_ms: u64) -> Self {
         Self { expires_ms, timer_ms: expires_ms, renewals: 0, idle_renewals: 0, permille: 0 }
     }
@@ -103,7 +103,7 @@ pub struct Placement {
 
 /// A counted ballot.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cast {
+pub struct CastBallot {
     /// Boxed, because a map node reserves space for many entries and most tasks have only three ballots.
     pub ballot: Box<AuthenticBallot>,
     pub compute_us: u64,
@@ -119,17 +119,15 @@ pub enum Correction {
     /// The driver does not hold the accepted outcome yet, so there is nothing to send.
     Waiting,
     /// Sent, and the acknowledgement is awaited until the deadline.
-    Sent {
-        deadline_ms: u64,
-    },
+    Sent { deadline_ms: u64 },
     /// Acknowledged at this time, in milliseconds.
     Acknowledged(u64),
     /// The worker missed the deadline or left. The correction is resent when the worker returns.
-    Unheard,
+    Undelivered,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum State {
+pub enum TallyState {
     /// All ballots so far agree.
     Collecting,
     /// There are two different digests.
@@ -159,7 +157,7 @@ pub struct Decision {
 
 /// The result of casting a ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Effect {
+pub enum CastEffect {
     Counted,
     /// The worker has already voted, and nothing changed.
     Repeated,
@@ -171,12 +169,12 @@ pub enum Effect {
 #[derive(Debug)]
 pub struct Tally {
     terms: TaskTerms,
-    rules: Rules,
+    rules: TallyRules,
     seats: u32,
-    issued: Vec<Issued>,
-    ballots: BTreeMap<NodeId, Cast>,
+    issued: Vec<IssuedReplica>,
+    ballots: BTreeMap<NodeId, CastBallot>,
     equivocations: BTreeMap<NodeId, [SignedBallot; 2]>,
-    excused: BTreeSet<NodeId>,
+    excluded: BTreeSet<NodeId>,
     /// How many leases each worker has let expire.
     expired: BTreeMap<NodeId, u32>,
     /// The number of expired leases that each worker is pardoned.
@@ -193,23 +191,23 @@ pub struct Tally {
     permille: u16,
     opened_ms: u64,
     /// `None` unless the policy requires audits. Boxed, because most tasks have none.
-    trials: Option<Box<Trials>>,
-    pub(crate) state: State,
+    trials: Option<Box<AuditState>>,
+    pub(crate) state: TallyState,
 }
 
 impl Tally {
     #[must_use]
-    pub fn new(terms: TaskTerms, rules: Rules, now_ms: u64) -> Self {
+    pub fn new(terms: TaskTerms, rules: TallyRules, now_ms: u64) -> Self {
         let rule = rules.bar.audit;
         Self {
             terms,
-            trials: rule.map(|rule| Box::new(Trials::new(rule))),
+            trials: rule.map(|rule| Box::new(AuditState::new(rule))),
             seats: rules.seats,
             rules,
             issued: Vec::new(),
             ballots: BTreeMap::new(),
             equivocations: BTreeMap::new(),
-            excused: BTreeSet::new(),
+            excluded: BTreeSet::new(),
             expired: BTreeMap::new(),
             pardoned: 0,
             failures: Vec::new(),
@@ -219,7 +217,7 @@ impl Tally {
             disputed: false,
             permille: 0,
             opened_ms: now_ms,
-            state: State::Collecting,
+            state: TallyState::Collecting,
         }
     }
 
@@ -227,11 +225,11 @@ impl Tally {
         &self.terms
     }
 
-    pub fn rules(&self) -> &Rules {
+    pub fn rules(&self) -> &TallyRules {
         &self.rules
     }
 
-    pub fn state(&self) -> &State {
+    pub fn state(&self) -> &TallyState {
         &self.state
     }
 
@@ -244,7 +242,7 @@ impl Tally {
         self.disputed
     }
 
-    pub fn ballots(&self) -> &BTreeMap<NodeId, Cast> {
+    pub fn ballots(&self) -> &BTreeMap<NodeId, CastBallot> {
         &self.ballots
     }
 
@@ -254,7 +252,7 @@ impl Tally {
     }
 
     /// Every replica that was ever leased, in the order of their numbers.
-    pub fn issued(&self) -> &[Issued] {
+    pub fn issued(&self) -> &[IssuedReplica] {
         &self.issued
     }
 
@@ -266,22 +264,22 @@ impl Tally {
     /// Returns `None` unless a digest has won.
     pub fn decision(&self) -> Option<&Decision> {
         match &self.state {
-            State::Decided(decision) | State::Reconciled(decision) => Some(decision),
-            State::Collecting | State::Disputed | State::Exhausted(_) => None,
+            TallyState::Decided(decision) | TallyState::Reconciled(decision) => Some(decision),
+            TallyState::Collecting | TallyState::Disputed | TallyState::Exhausted(_) => None,
         }
     }
 
     pub(crate) fn decision_mut(&mut self) -> Option<&mut Decision> {
         match &mut self.state {
-            State::Decided(decision) | State::Reconciled(decision) => Some(decision),
-            State::Collecting | State::Disputed | State::Exhausted(_) => None,
+            TallyState::Decided(decision) | TallyState::Reconciled(decision) => Some(decision),
+            TallyState::Collecting | TallyState::Disputed | TallyState::Exhausted(_) => None,
         }
     }
 
     /// The workers that voted for the accepted digest, before or after the verdict.
     pub(crate) fn winners(&self) -> impl Iterator<Item = NodeId> {
         let accepted = self.decision().map(|decision| decision.accepted);
-        let agrees = move |cast: &Cast| Some(cast.ballot.ballot().digest) == accepted;
+        let agrees = move |cast: &CastBallot| Some(cast.ballot.ballot().digest) == accepted;
         self.ballots.iter().filter(move |(_, cast)| agrees(cast)).map(|(worker, _)| *worker)
     }
 
@@ -309,11 +307,11 @@ impl Tally {
 
     /// Returns whether the task has no verdict yet.
     pub fn is_open(&self) -> bool {
-        matches!(self.state, State::Collecting | State::Disputed)
+        matches!(self.state, TallyState::Collecting | TallyState::Disputed)
     }
 
     /// The replicas under lease, with their numbers.
-    pub fn outstanding(&self) -> impl Iterator<Item = (u32, &Issued)> {
+    pub fn outstanding(&self) -> impl Iterator<Item = (u32, &IssuedReplica)> {
         (self.rules.first_number..).zip(&self.issued).filter(|(_, issued)| issued.lease.is_some())
     }
 
@@ -335,18 +333,18 @@ impl Tally {
             return 0;
         }
         match &self.state {
-            State::Collecting | State::Disputed => {
+            TallyState::Collecting | TallyState::Disputed => {
                 if let Some(trial) = self.trial() {
                     return self.vacant_audits(trial);
                 }
                 self.seats.saturating_sub(self.cast_count() + self.awaited_count())
             }
-            State::Decided(decision) if decision.rerun && !decision.held => {
+            TallyState::Decided(decision) if decision.rerun && !decision.held => {
                 // A quorum of workers includes an honest one, so the others cannot block the outcome by never
                 // answering.
                 self.rules.bar.quorum.saturating_sub(self.outstanding_count())
             }
-            State::Decided(_) | State::Reconciled(_) | State::Exhausted(_) => 0,
+            TallyState::Decided(_) | TallyState::Reconciled(_) | TallyState::Exhausted(_) => 0,
         }
     }
 
@@ -354,16 +352,16 @@ impl Tally {
     /// this task, have more expired leases than are pardoned, or have used up its leases on this task.
     pub fn may_ask(&self, worker: &NodeId) -> bool {
         !self.ballots.contains_key(worker)
-            && !self.excused.contains(worker)
+            && !self.excluded.contains(worker)
             && self.expired.get(worker).is_none_or(|times| *times <= self.pardoned)
             && !self.outstanding().any(|(_, issued)| issued.worker == *worker)
-            && (self.leases_of(worker, None) < LEASES_PER_WORKER_MAX || self.may_have_again(worker))
+            && (self.leases_of(worker, None) < LEASES_PER_WORKER_MAX || self.has_interrupted(worker))
     }
 
     /// The formulas that may be assigned. If one worker computes alone, only auditable formulas qualify.
     pub(crate) fn formulas(&self) -> impl Iterator<Item = Formula> {
         let is_alone = self.is_alone();
-        let may = move |formula: &Formula| !is_alone || self.terms.audits.cover(*formula);
+        let may = move |formula: &Formula| !is_alone || self.terms.audits.covers(*formula);
         self.terms.formulas.iter().copied().filter(may)
     }
 
@@ -377,12 +375,12 @@ impl Tally {
     pub(crate) fn closes_at_ms(&self, ended_ms: u64) -> u64 {
         let first_ms = self.issued.iter().map(|issued| issued.leased_ms).min().unwrap_or(ended_ms);
         let took_ms = ended_ms.saturating_sub(first_ms);
-        ended_ms.saturating_add((took_ms / LATE_PART).max(LATE_MS_MIN))
+        ended_ms.saturating_add((took_ms / GRACE_DIVISOR).max(GRACE_MS_MIN))
     }
 
     /// Records why a worker failed the task, and excludes the worker from it.
     pub(crate) fn fail(&mut self, worker: NodeId, reason: String) {
-        if self.excused.insert(worker) && self.failures.len() < 16 {
+        if self.excluded.insert(worker) && self.failures.len() < 16 {
             self.failures.push(reason);
         }
     }
@@ -401,43 +399,48 @@ impl Tally {
     }
 
     /// Counts a ballot. The caller has checked that the replica was leased to its worker.
-    pub(crate) fn cast(&mut self, ballot: AuthenticBallot, outcome_held: bool, compute_us: u64) -> Effect {
-        let said = ballot.ballot();
-        let (worker, digest, number) = (said.worker, said.digest, said.replica.number);
+    pub(crate) fn cast(
+        &mut self,
+        ballot: AuthenticBallot,
+        outcome_held: bool,
+        compute_us: u64,
+    ) -> CastEffect {
+        let body = ballot.ballot();
+        let (worker, digest, number) = (body.worker, body.digest, body.replica.number);
         if self.equivocations.contains_key(&worker) {
-            return Effect::Repeated;
+            return CastEffect::Repeated;
         }
         self.end_lease(number);
-        if said.audit.is_some() {
+        if body.audit.is_some() {
             return self.cast_as_auditor(ballot, compute_us);
         }
         if let Some(earlier) = self.ballots.get(&worker) {
             let before = earlier.ballot.ballot();
             if before.replica.number != number || before.digest == digest {
-                return Effect::Repeated;
+                return CastEffect::Repeated;
             }
             if self.is_open() {
                 let first = earlier.ballot.signed().clone();
                 self.ballots.remove(&worker);
                 self.strike_audits(&worker);
                 self.equivocations.insert(worker, [first, ballot.signed().clone()]);
-                self.excused.insert(worker);
+                self.excluded.insert(worker);
             } else {
                 // The verdict rests on the ballots as they were counted, so the first one stays. The pair
                 // still proves the equivocation.
                 self.equivocations.insert(worker, [earlier.ballot.signed().clone(), ballot.signed().clone()]);
             }
-            return Effect::Equivocated;
+            return CastEffect::Equivocated;
         }
         let late = !self.is_open();
-        let contradicts = |cast: &Cast| cast.ballot.ballot().digest != digest;
+        let contradicts = |cast: &CastBallot| cast.ballot.ballot().digest != digest;
         let is_disputed = self.is_open() && self.ballots.values().any(contradicts);
-        self.ballots.insert(worker, Cast { ballot: Box::new(ballot), compute_us, late, outcome_held });
+        self.ballots.insert(worker, CastBallot { ballot: Box::new(ballot), compute_us, late, outcome_held });
         if is_disputed {
             self.disputed = true;
-            self.state = State::Disputed;
+            self.state = TallyState::Disputed;
         }
-        Effect::Counted
+        CastEffect::Counted
     }
 
     pub(crate) fn grow(&mut self, more: u32) {
@@ -466,10 +469,10 @@ impl Tally {
         // An audited task has one seat, but one failure proves nothing. Require as many failures as a vote
         // would need ballots.
         let votes = self.rules.seats.max(self.rules.bar.quorum).min(16) as usize;
-        let nobody_can = self.ballots.is_empty() && self.failures.len() >= votes;
+        let all_failed = self.ballots.is_empty() && self.failures.len() >= votes;
         self.is_open()
             && self.outstanding().next().is_none()
             && self.trial().is_none()
-            && (self.attempts_at(None) >= self.attempts_max() || nobody_can)
+            && (self.attempts_at(None) >= self.attempts_max() || all_failed)
     }
 }

@@ -4,13 +4,13 @@
 //! Once an outcome could win, one of the workers that computed it becomes its *prover*. The driver fetches
 //! the prover's outcome and witness, and other workers audit them. An outcome that passes enough audits wins.
 //! A prover that a quorum of auditors rejects is struck out, and its ballot does not count. The next
-//! candidate is then tried, and if none is left, another worker computes the task. [`Hearing`] evaluates the
+//! candidate is then tried, and if none is left, another worker computes the task. [`AuditTally`] evaluates the
 //! audits, by the same rule that verifies a certificate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::{policy::AuditRule, task::Audits};
-use record::audit::Hearing;
+use job::{policy::AuditRule, task::AuditMethod};
+use record::audit::AuditTally;
 use wire::{
     ballot::{AuthenticBallot, Ballot},
     digest::Digest,
@@ -19,22 +19,22 @@ use wire::{
     message::AuditOrder,
 };
 
-use super::{Cast, Count, Effect, Issued, LEASES_PER_WORKER_MAX, Tally};
+use super::{CastBallot, CastEffect, CountResult, IssuedReplica, LEASES_PER_WORKER_MAX, Tally};
 
 /// How often a prover is asked for its evidence on one connection. The first request may have hit a dying
 /// connection.
-const ASKED_PER_CONNECTION: u32 = 2;
+const REQUESTS_PER_CONNECTION: u32 = 2;
 /// How often a prover is asked for its evidence across all its connections.
-const ASKED_MAX: u32 = 8;
+const REQUESTS_MAX: u32 = 8;
 
 /// The audit state of a task whose policy requires audits.
 #[derive(Debug)]
-pub(super) struct Trials {
+pub(super) struct AuditState {
     rule: AuditRule,
-    audits: Vec<Cast>,
-    current: Option<Trial>,
+    audits: Vec<CastBallot>,
+    current: Option<AuditTrial>,
     /// Provers whose trial was abandoned without a result.
-    hopeless: BTreeSet<NodeId>,
+    abandoned: BTreeSet<NodeId>,
     /// Provers whose evidence did not arrive.
     withheld: BTreeMap<NodeId, Withheld>,
     /// The outcomes that the driver has fetched for trials.
@@ -54,13 +54,13 @@ struct Withheld {
 
 impl Withheld {
     fn may_be_asked(self) -> bool {
-        !self.is_awaited && self.since_connected < ASKED_PER_CONNECTION && self.times < ASKED_MAX
+        !self.is_awaited && self.since_connected < REQUESTS_PER_CONNECTION && self.times < REQUESTS_MAX
     }
 }
 
 /// The audits in progress on one prover's outcome.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Trial {
+pub(crate) struct AuditTrial {
     pub(crate) order: AuditOrder,
     /// Whether the driver holds the evidence that auditors need.
     pub(crate) is_ready: bool,
@@ -70,20 +70,20 @@ pub(crate) struct Trial {
     pub(crate) insiders: bool,
 }
 
-impl Trials {
+impl AuditState {
     pub(super) fn new(rule: AuditRule) -> Self {
         Self {
             rule,
             audits: Vec::new(),
             current: None,
-            hopeless: BTreeSet::new(),
+            abandoned: BTreeSet::new(),
             withheld: BTreeMap::new(),
             held: BTreeSet::new(),
         }
     }
 
     /// Restores the audits that were counted before a restart.
-    pub(super) fn restored(rule: AuditRule, audits: Vec<Cast>) -> Self {
+    pub(super) fn restored(rule: AuditRule, audits: Vec<CastBallot>) -> Self {
         Self { audits, ..Self::new(rule) }
     }
 }
@@ -91,13 +91,13 @@ impl Trials {
 impl Tally {
     /// Returns whether one worker computes and the others only audit.
     pub(super) fn is_alone(&self) -> bool {
-        self.trials.as_ref().is_some_and(|trials| trials.rule.is_alone)
+        self.trials.as_ref().is_some_and(|trials| trials.rule.is_single_prover)
     }
 
     /// Returns whether a worker that uses this formula must retain a witness for a possible audit.
     pub(crate) fn wants_witness(&self, formula: wire::formula::Formula) -> bool {
         let audits = self.terms.audits;
-        self.trials.is_some() && audits.need_witness() && audits.cover(formula)
+        self.trials.is_some() && audits.needs_witness() && audits.covers(formula)
     }
 
     /// The engines that can do the task's current work, computing or auditing. Only audits of series sums
@@ -107,37 +107,37 @@ impl Tally {
             return self.terms.engines;
         }
         match self.terms.audits {
-            Audits::Residues => &[Engine::Cpu, Engine::Gpu],
-            Audits::Members | Audits::Nothing => &[Engine::Cpu],
+            AuditMethod::Residues => &[Engine::Cpu, Engine::Gpu],
+            AuditMethod::Members | AuditMethod::Nothing => &[Engine::Cpu],
         }
     }
 
     /// The number of this trial's audits that were leased to this engine.
-    pub(crate) fn auditors_on(&self, trial: &Trial, engine: Engine) -> usize {
+    pub(crate) fn auditors_on(&self, trial: &AuditTrial, engine: Engine) -> usize {
         let asked = self.issued.iter().filter(|issued| issued.audit == Some(trial.order));
         asked.filter(|issued| issued.engine == engine).count()
     }
 
     /// Returns whether `issued` is an audit whose ballot has arrived.
-    pub(super) fn has_audited(&self, issued: &Issued) -> bool {
-        let is_its = |cast: &Cast| {
-            let said = cast.ballot.ballot();
-            said.worker == issued.worker
-                && said.audit.map(|audited| audited.prover) == issued.audit.map(|order| order.prover)
+    pub(super) fn has_audited(&self, issued: &IssuedReplica) -> bool {
+        let matches_lease = |cast: &CastBallot| {
+            let body = cast.ballot.ballot();
+            body.worker == issued.worker
+                && body.audit.map(|audited| audited.prover) == issued.audit.map(|order| order.prover)
         };
-        issued.audit.is_some() && self.audits().iter().any(is_its)
+        issued.audit.is_some() && self.audits().iter().any(matches_lease)
     }
 
     /// The counted audits in order of arrival.
-    pub fn audits(&self) -> &[Cast] {
+    pub fn audits(&self) -> &[CastBallot] {
         self.trials.as_ref().map_or(&[], |trials| &trials.audits)
     }
 
-    pub(crate) fn trial(&self) -> Option<&Trial> {
+    pub(crate) fn trial(&self) -> Option<&AuditTrial> {
         self.trials.as_ref()?.current.as_ref()
     }
 
-    pub(crate) fn trial_mut(&mut self) -> Option<&mut Trial> {
+    pub(crate) fn trial_mut(&mut self) -> Option<&mut AuditTrial> {
         self.trials.as_mut()?.current.as_mut()
     }
 
@@ -147,9 +147,9 @@ impl Tally {
     }
 
     /// Evaluates the ballots and audits. Returns `None` if the policy requires no audits.
-    pub fn hearing(&self) -> Option<Hearing> {
+    pub fn hearing(&self) -> Option<AuditTally> {
         let trials = self.trials.as_ref()?;
-        Some(Hearing::new(trials.rule, self.computed(), self.audited()))
+        Some(AuditTally::new(trials.rule, self.computed(), self.audited()))
     }
 
     /// The audit ballots that arrived before the verdict.
@@ -159,11 +159,11 @@ impl Tally {
 
     /// Starts a trial. Returns whether the driver already holds the evidence.
     pub(crate) fn begin_trial(&mut self, order: AuditOrder) -> bool {
-        let needs_witness = self.terms.audits.need_witness();
+        let needs_witness = self.terms.audits.needs_witness();
         let Some(trials) = &mut self.trials else { return false };
         // A witness is specific to its prover, so it must be fetched even if the outcome is held.
         let is_ready = !needs_witness && trials.held.contains(&order.outcome);
-        trials.current = Some(Trial { order, is_ready, seats: trials.rule.passes, insiders: false });
+        trials.current = Some(AuditTrial { order, is_ready, seats: trials.rule.passes, insiders: false });
         is_ready
     }
 
@@ -185,14 +185,14 @@ impl Tally {
         let withheld = trials.withheld.entry(prover).or_default();
         withheld.times += 1;
         withheld.since_connected += 1;
-        withheld.is_awaited = is_awaited && withheld.times < ASKED_MAX;
+        withheld.is_awaited = is_awaited && withheld.times < REQUESTS_MAX;
         if trials.current.is_some_and(|trial| trial.order.prover == prover) {
             trials.current = None;
         }
     }
 
     /// Resets the per-connection request count of a prover that has reconnected.
-    pub(crate) fn prover_is_back(&mut self, prover: &NodeId) {
+    pub(crate) fn prover_reconnected(&mut self, prover: &NodeId) {
         let withheld = self.trials.as_mut().and_then(|trials| trials.withheld.get_mut(prover));
         if let Some(withheld) = withheld {
             *withheld = Withheld { since_connected: 0, is_awaited: false, ..*withheld };
@@ -208,7 +208,7 @@ impl Tally {
     /// Abandons a prover's trial because its auditors disagree or no auditor is left.
     pub(crate) fn give_up_trial(&mut self, prover: &NodeId) {
         let Some(trials) = &mut self.trials else { return };
-        trials.hopeless.insert(*prover);
+        trials.abandoned.insert(*prover);
         if trials.current.is_some_and(|trial| trial.order.prover == *prover) {
             trials.current = None;
         }
@@ -224,8 +224,9 @@ impl Tally {
         let has_ballot = self.ballots.contains_key(&prover);
         !has_ballot
             || self.hearing().is_some_and(|hearing| {
-                let majority = || self.rules.bar.majority(&outcome, self.computed(), self.remaining().0);
-                hearing.is_struck(&prover) || (hearing.asks_for_majority() && majority().is_err())
+                let majority =
+                    || self.rules.bar.check_majority(&outcome, self.computed(), self.remaining().0);
+                hearing.is_disqualified(&prover) || (hearing.needs_majority() && majority().is_err())
             })
     }
 
@@ -236,30 +237,30 @@ impl Tally {
     }
 
     /// Counts an audit ballot. The caller has checked that the audit was leased to its worker.
-    pub(super) fn cast_as_auditor(&mut self, ballot: AuthenticBallot, compute_us: u64) -> Effect {
-        let said = ballot.ballot();
-        let (worker, digest, number) = (said.worker, said.digest, said.replica.number);
+    pub(super) fn cast_as_auditor(&mut self, ballot: AuthenticBallot, compute_us: u64) -> CastEffect {
+        let body = ballot.ballot();
+        let (worker, digest, number) = (body.worker, body.digest, body.replica.number);
         if let Some(earlier) = self.audit_of(&worker, number) {
             if earlier.ballot.ballot().digest == digest {
-                return Effect::Repeated;
+                return CastEffect::Repeated;
             }
             let pair = [earlier.ballot.signed().clone(), ballot.signed().clone()];
             self.equivocations.insert(worker, pair);
             if self.is_open() {
                 self.strike_audits(&worker);
                 self.ballots.remove(&worker);
-                self.excused.insert(worker);
+                self.excluded.insert(worker);
             }
-            return Effect::Equivocated;
+            return CastEffect::Equivocated;
         }
         let late = !self.is_open();
-        self.cast_audit(Cast { ballot: Box::new(ballot), compute_us, late, outcome_held: false });
-        Effect::Counted
+        self.cast_audit(CastBallot { ballot: Box::new(ballot), compute_us, late, outcome_held: false });
+        CastEffect::Counted
     }
 
     /// Stores an audit. The caller has checked that it matches its lease.
-    fn cast_audit(&mut self, cast: Cast) {
-        let is_rejection = !cast.ballot.ballot().is_for_its_outcome();
+    fn cast_audit(&mut self, cast: CastBallot) {
+        let is_rejection = !cast.ballot.ballot().supports_outcome();
         if is_rejection && !cast.late {
             self.disputed = true;
         }
@@ -268,10 +269,10 @@ impl Tally {
         }
     }
 
-    fn audit_of(&self, worker: &NodeId, number: u32) -> Option<&Cast> {
+    fn audit_of(&self, worker: &NodeId, number: u32) -> Option<&CastBallot> {
         self.audits().iter().find(|cast| {
-            let said = cast.ballot.ballot();
-            said.worker == *worker && said.replica.number == number
+            let body = cast.ballot.ballot();
+            body.worker == *worker && body.replica.number == number
         })
     }
 
@@ -279,26 +280,26 @@ impl Tally {
     pub(super) fn strike_audits(&mut self, worker: &NodeId) {
         if let Some(trials) = &mut self.trials {
             trials.audits.retain(|cast| {
-                let said = cast.ballot.ballot();
-                said.worker != *worker && said.audit.is_none_or(|audited| audited.prover != *worker)
+                let body = cast.ballot.ballot();
+                body.worker != *worker && body.audit.is_none_or(|audited| audited.prover != *worker)
             });
         }
     }
 
     /// The trial's outstanding audits, excluding stalled ones.
-    pub(crate) fn awaited_audits(&self, trial: &Trial) -> impl Iterator<Item = &Issued> {
+    pub(crate) fn awaited_audits(&self, trial: &AuditTrial) -> impl Iterator<Item = &IssuedReplica> {
         let order = trial.order;
         let issued = self.outstanding().map(|(_, issued)| issued);
-        issued.filter(move |issued| issued.audit == Some(order) && !issued.is_idle())
+        issued.filter(move |issued| issued.audit == Some(order) && !issued.is_stalled())
     }
 
     /// The number of outstanding computations that the tally waits for. If workers compute one after another,
     /// stalled ones are excluded.
     pub(super) fn awaited_count(&self) -> u32 {
         let computing = self.outstanding().filter(|(_, issued)| issued.audit.is_none());
-        let idle = computing.filter(|(_, issued)| issued.is_idle()).count();
+        let idle = computing.filter(|(_, issued)| issued.is_stalled()).count();
         let out = self.outstanding_count();
-        let all_are_awaited = || self.hearing().is_none_or(|hearing| hearing.asks_for_majority());
+        let all_are_awaited = || self.hearing().is_none_or(|hearing| hearing.needs_majority());
         if idle == 0 || all_are_awaited() {
             return out;
         }
@@ -306,7 +307,7 @@ impl Tally {
     }
 
     /// Returns how many of the trial's audits are counted and how many are awaited.
-    fn audits_of_trial(&self, trial: &Trial) -> (u32, u32) {
+    fn audits_of_trial(&self, trial: &AuditTrial) -> (u32, u32) {
         let is_of = |ballot: &Ballot| {
             ballot.audit.is_some_and(|audited| {
                 (audited.prover, audited.outcome) == (trial.order.prover, trial.order.outcome)
@@ -318,7 +319,7 @@ impl Tally {
     }
 
     /// The number of vacant auditor seats.
-    pub(super) fn vacant_audits(&self, trial: &Trial) -> u32 {
+    pub(super) fn vacant_audits(&self, trial: &AuditTrial) -> u32 {
         if !trial.is_ready {
             return 0;
         }
@@ -328,28 +329,28 @@ impl Tally {
 
     /// Returns whether this worker may audit the outcome on trial. A worker that computed the same outcome
     /// qualifies only `with_insiders`.
-    pub(crate) fn may_audit(&self, worker: &NodeId, trial: &Trial, with_insiders: bool) -> bool {
+    pub(crate) fn may_audit(&self, worker: &NodeId, trial: &AuditTrial, with_insiders: bool) -> bool {
         let order = &trial.order;
         let computed_it =
             self.ballots.get(worker).is_some_and(|cast| cast.ballot.ballot().digest == order.outcome);
         let has_audited = self.audits().iter().any(|cast| {
-            let said = cast.ballot.ballot();
-            said.worker == *worker && said.audit.is_some_and(|audited| audited.prover == order.prover)
+            let body = cast.ballot.ballot();
+            body.worker == *worker && body.audit.is_some_and(|audited| audited.prover == order.prover)
         });
         *worker != order.prover
             && (with_insiders || !computed_it)
             && !has_audited
             && !self.outstanding().any(|(_, issued)| issued.worker == *worker)
-            && !self.excused.contains(worker)
+            && !self.excluded.contains(worker)
             && self.expired.get(worker).is_none_or(|times| *times <= self.pardoned)
             && (self.leases_of(worker, Some(trial.order)) < LEASES_PER_WORKER_MAX
-                || self.may_have_again(worker))
+                || self.has_interrupted(worker))
     }
 
     /// Returns whether the prover or an auditor of the trial has this value on this axis.
-    pub(crate) fn anyone_in_trial_on(&self, trial: &Trial, axis: Axis, value: &str) -> bool {
+    pub(crate) fn trial_has_value_on(&self, trial: &AuditTrial, axis: Axis, value: &str) -> bool {
         let prover = self.ballots.get(&trial.order.prover);
-        let of_trial = |cast: &&Cast| {
+        let of_trial = |cast: &&CastBallot| {
             cast.ballot.ballot().audit.is_some_and(|audited| audited.prover == trial.order.prover)
         };
         let signed = prover.into_iter().chain(self.audits().iter().filter(of_trial));
@@ -360,47 +361,54 @@ impl Tally {
                 .any(|(_, issued)| issued.value_on(axis) == value)
     }
 
-    pub(super) fn count_with_audits(&self, trials: &Trials, hearing: &Hearing) -> Count {
+    pub(super) fn count_with_audits(&self, trials: &AuditState, hearing: &AuditTally) -> CountResult {
         let (bar, (remaining, _)) = (&self.rules.bar, self.remaining());
         let wins = |digest: &Digest| bar.winners(digest, self.computed(), self.audited(), remaining).is_ok();
         if let Some((winner, _)) = self.digests().into_iter().find(|(digest, _)| wins(digest)) {
-            return Count::Won(winner);
+            return CountResult::Won(winner);
         }
-        if let Some(trial) = trials.current.as_ref().filter(|trial| !hearing.is_struck(&trial.order.prover)) {
+        if let Some(trial) =
+            trials.current.as_ref().filter(|trial| !hearing.is_disqualified(&trial.order.prover))
+        {
             let (counted, out) = self.audits_of_trial(trial);
             let is_spent = self.attempts_at(Some(trial.order)) >= self.attempts_max();
             return if !trial.is_ready || out > 0 || (counted < trial.seats && !is_spent) {
-                Count::Open
+                CountResult::Open
             } else if trial.seats < self.rules.seats_max && !is_spent {
-                Count::NeedsAudit
+                CountResult::NeedsAudit
             } else {
-                Count::GiveUp(trial.order.prover)
+                CountResult::AbandonTrial(trial.order.prover)
             };
         }
-        let candidate = match hearing.asks_for_majority().then(|| self.count_computed()) {
-            Some(Count::Won(winner)) => self.next_prover(trials, hearing, Some(&winner)),
+        let candidate = match hearing.needs_majority().then(|| self.count_computed()) {
+            Some(CountResult::Won(winner)) => self.next_prover(trials, hearing, Some(&winner)),
             Some(other) => return other,
             None => self.next_prover(trials, hearing, None),
         };
         if let Some(order) = candidate {
-            return Count::Try(order);
+            return CountResult::StartTrial(order);
         }
         // No prover is left to try, so another worker must compute the task.
         let seats = self.seats.max(self.cast_count() + self.awaited_count());
         if seats > self.cast_count() {
-            Count::Open
+            CountResult::Open
         } else if seats < self.rules.seats_max {
-            Count::NeedsSeats(1)
+            CountResult::NeedsSeats(1)
         } else if trials.withheld.values().any(|withheld| withheld.is_awaited) {
-            Count::Open
+            CountResult::Open
         } else {
-            Count::Hopeless
+            CountResult::Hopeless
         }
     }
 
     /// Chooses the next prover: an eligible worker with an auditable outcome that has the most agreeing
     /// ballots.
-    fn next_prover(&self, trials: &Trials, hearing: &Hearing, of: Option<&Digest>) -> Option<AuditOrder> {
+    fn next_prover(
+        &self,
+        trials: &AuditState,
+        hearing: &AuditTally,
+        of: Option<&Digest>,
+    ) -> Option<AuditOrder> {
         let digests = self.digests();
         let agreeing = |digest: &Digest| {
             digests.iter().find(|(known, _)| known == digest).map_or(0, |(_, agreeing)| *agreeing)
@@ -408,20 +416,20 @@ impl Tally {
         self.ballots
             .iter()
             .filter(|(worker, cast)| {
-                let said = cast.ballot.ballot();
-                !hearing.is_struck(worker)
-                    && !trials.hopeless.contains(worker)
+                let body = cast.ballot.ballot();
+                !hearing.is_disqualified(worker)
+                    && !trials.abandoned.contains(worker)
                     && trials.withheld.get(worker).is_none_or(|withheld| withheld.may_be_asked())
-                    && self.terms.audits.cover(said.domain.formula)
-                    && of.is_none_or(|outcome| *outcome == said.digest)
+                    && self.terms.audits.covers(body.domain.formula)
+                    && of.is_none_or(|outcome| *outcome == body.digest)
             })
             // Provers that withheld their evidence come last.
             .max_by_key(|(worker, cast)| {
                 (!trials.withheld.contains_key(worker), agreeing(&cast.ballot.ballot().digest))
             })
             .map(|(worker, cast)| {
-                let said = cast.ballot.ballot();
-                AuditOrder { outcome: said.digest, prover: *worker, formula: said.domain.formula }
+                let body = cast.ballot.ballot();
+                AuditOrder { outcome: body.digest, prover: *worker, formula: body.domain.formula }
             })
     }
 }

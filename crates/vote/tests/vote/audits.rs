@@ -4,7 +4,7 @@
 use job::policy::{Auditing, Mode, Policy};
 use proptest::prelude::*;
 use record::{ledger::Record, verdict::Verdict};
-use vote::{Input, Rejected, tally::Issued};
+use vote::{Input, Rejected, tally::IssuedReplica};
 use wire::{
     ballot::Ballot,
     domain::{Axis, Engine},
@@ -14,7 +14,7 @@ use wire::{
     status::JobState,
 };
 
-use crate::cluster::{AsAuditor, Behaviour, Cluster, JOB, lie, truth};
+use crate::cluster::{FakeAuditor, FakeBehaviour, JOB, VoteCluster, lie, truth};
 
 fn audited() -> Policy {
     Policy { auditing: Auditing { mode: Mode::Audited, ..Auditing::default() }, ..Policy::default() }
@@ -25,7 +25,7 @@ fn replicated_and_audited(audit: u32) -> Policy {
 }
 
 /// The non-audit ballots that were recorded with the first verdict.
-fn computed(cluster: &Cluster) -> Vec<Ballot> {
+fn computed(cluster: &VoteCluster) -> Vec<Ballot> {
     let decided = cluster.records.iter().find_map(|entry| match &entry.record {
         Record::Decided(decided) => Some(decided),
         _ => None,
@@ -35,9 +35,9 @@ fn computed(cluster: &Cluster) -> Vec<Ballot> {
 
 #[test]
 fn one_computes_and_another_audits_and_the_certificate_has_the_quorum() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(audited(), 4);
     cluster.run();
@@ -56,11 +56,11 @@ fn one_computes_and_another_audits_and_the_certificate_has_the_quorum() {
 }
 
 #[test]
-fn sums_of_series_are_audited_by_graphics_processors_too() {
-    let mut cluster = Cluster::new(false, 1);
+fn gpus_also_audit_series_sums() {
+    let mut cluster = VoteCluster::new(false, 1);
     cluster.engines = &[Engine::Cpu];
-    let prover = cluster.add("a", Behaviour::Honest);
-    let auditors = ["b", "c"].map(|operator| cluster.add_with(operator, Behaviour::Honest, Engine::Gpu));
+    let prover = cluster.add("a", FakeBehaviour::Honest);
+    let auditors = ["b", "c"].map(|operator| cluster.add_with(operator, FakeBehaviour::Honest, Engine::Gpu));
     cluster.submit(audited(), 4);
     cluster.run();
     assert_eq!(cluster.over, Some(JobState::Reconciled));
@@ -75,9 +75,9 @@ fn sums_of_series_are_audited_by_graphics_processors_too() {
 
 #[test]
 fn only_formulas_whose_outcome_can_be_audited_are_asked_for() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(audited(), 8);
     cluster.run();
@@ -90,10 +90,10 @@ fn only_formulas_whose_outcome_can_be_audited_are_asked_for() {
 #[test]
 fn a_lone_worker_that_is_wrong_is_rejected_by_two_and_corrected() {
     for seed in 0..20 {
-        let mut cluster = Cluster::new(false, seed);
-        let liar = cluster.add("a", Behaviour::Lies(1));
+        let mut cluster = VoteCluster::new(false, seed);
+        let liar = cluster.add("a", FakeBehaviour::Lies(1));
         for operator in ["b", "c", "d"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(audited(), 6);
         cluster.run();
@@ -109,13 +109,13 @@ fn a_lone_worker_that_is_wrong_is_rejected_by_two_and_corrected() {
 #[test]
 fn three_workers_that_agree_on_a_wrong_value_are_overturned_by_audits_and_a_fourth_is_right() {
     for seed in 0..50 {
-        let mut cluster = Cluster::new(false, seed);
-        let broken = ["a", "b", "c"].map(|operator| cluster.add(operator, Behaviour::Lies(1)));
+        let mut cluster = VoteCluster::new(false, seed);
+        let broken = ["a", "b", "c"].map(|operator| cluster.add(operator, FakeBehaviour::Lies(1)));
         cluster.submit(replicated_and_audited(1), 1);
         // The fourth worker joins after the first three have agreed.
         cluster.run_until_idle();
         assert_eq!(cluster.verdicts.get(&0), None, "an audit comes before the verdict");
-        let right = cluster.add("d", Behaviour::Honest);
+        let right = cluster.add("d", FakeBehaviour::Honest);
         cluster.run();
         assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)), "seed {seed}");
         assert_eq!(cluster.over, Some(JobState::Reconciled));
@@ -134,9 +134,9 @@ fn three_workers_that_agree_on_a_wrong_value_are_overturned_by_audits_and_a_four
 
 #[test]
 fn without_audits_the_same_three_would_have_been_believed() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Lies(1));
+        cluster.add(operator, FakeBehaviour::Lies(1));
     }
     cluster.submit(Policy::default(), 1);
     cluster.run();
@@ -145,12 +145,13 @@ fn without_audits_the_same_three_would_have_been_believed() {
 
 #[test]
 fn an_auditor_that_lies_can_neither_overturn_a_right_value_nor_carry_a_wrong_one() {
-    for (seed, auditing) in (0..40).zip([AsAuditor::RejectsAll, AsAuditor::PassesAll].into_iter().cycle()) {
-        let mut cluster = Cluster::new(false, seed);
-        let auditor = cluster.add("m", Behaviour::Honest);
+    for (seed, auditing) in (0..40).zip([FakeAuditor::RejectsAll, FakeAuditor::PassesAll].into_iter().cycle())
+    {
+        let mut cluster = VoteCluster::new(false, seed);
+        let auditor = cluster.add("m", FakeBehaviour::Honest);
         cluster.worker(auditor).auditing = auditing;
         for operator in ["a", "b", "c", "d"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(audited(), 5);
         cluster.run();
@@ -161,13 +162,13 @@ fn an_auditor_that_lies_can_neither_overturn_a_right_value_nor_carry_a_wrong_one
 }
 
 #[test]
-fn an_auditor_that_says_both_is_proven_to_and_its_audit_counts_for_nothing() {
+fn the_audit_of_an_equivocating_auditor_does_not_count() {
     for seed in 0..20 {
-        let mut cluster = Cluster::new(false, seed);
-        let auditor = cluster.add("m", Behaviour::Honest);
-        cluster.worker(auditor).auditing = AsAuditor::SaysBoth;
+        let mut cluster = VoteCluster::new(false, seed);
+        let auditor = cluster.add("m", FakeBehaviour::Honest);
+        cluster.worker(auditor).auditing = FakeAuditor::SaysBoth;
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(audited(), 3);
         cluster.run();
@@ -179,13 +180,13 @@ fn an_auditor_that_says_both_is_proven_to_and_its_audit_counts_for_nothing() {
 }
 
 #[test]
-fn a_right_value_with_a_bad_proof_is_accepted_from_somebody_else() {
-    for behaviour in [Behaviour::GivesBadWitness, Behaviour::WithholdsEvidence] {
+fn a_right_value_with_a_bad_proof_is_accepted_from_another_prover() {
+    for behaviour in [FakeBehaviour::GivesBadWitness, FakeBehaviour::WithholdsEvidence] {
         for seed in 0..20 {
-            let mut cluster = Cluster::new(false, seed);
+            let mut cluster = VoteCluster::new(false, seed);
             cluster.add("m", behaviour);
             for operator in ["a", "b", "c"] {
-                cluster.add(operator, Behaviour::Honest);
+                cluster.add(operator, FakeBehaviour::Honest);
             }
             cluster.submit(audited(), 4);
             cluster.run();
@@ -199,9 +200,9 @@ fn a_right_value_with_a_bad_proof_is_accepted_from_somebody_else() {
 #[test]
 fn auditors_are_taken_from_outside_the_electorate_while_there_are_any() {
     for seed in 0..20 {
-        let mut cluster = Cluster::new(false, seed);
+        let mut cluster = VoteCluster::new(false, seed);
         for operator in ["a", "b", "c", "d", "e"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(Policy { quorum: 3, ..replicated_and_audited(1) }, 5);
         cluster.run();
@@ -215,11 +216,11 @@ fn auditors_are_taken_from_outside_the_electorate_while_there_are_any() {
 }
 
 #[test]
-fn where_everybody_has_computed_they_audit_each_other() {
+fn workers_audit_each_other_if_all_have_computed() {
     for closed in [false, true] {
-        let mut cluster = Cluster::new(closed, 3);
+        let mut cluster = VoteCluster::new(closed, 3);
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(Policy { quorum: 3, ..replicated_and_audited(2) }, 3);
         cluster.run();
@@ -231,9 +232,9 @@ fn where_everybody_has_computed_they_audit_each_other() {
 }
 
 #[test]
-fn a_closed_cluster_with_nobody_left_to_audit_says_undecided_and_not_accepted() {
-    let mut cluster = Cluster::new(true, 1);
-    cluster.add("a", Behaviour::Honest);
+fn a_closed_cluster_without_an_auditor_ends_undecided() {
+    let mut cluster = VoteCluster::new(true, 1);
+    cluster.add("a", FakeBehaviour::Honest);
     cluster.submit(audited(), 1);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Undecided);
@@ -242,25 +243,25 @@ fn a_closed_cluster_with_nobody_left_to_audit_says_undecided_and_not_accepted() 
 
 #[test]
 fn an_auditor_of_the_prover_s_own_operator_is_not_asked_where_operators_must_differ() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for _ in 0..3 {
-        cluster.add("a", Behaviour::Honest);
+        cluster.add("a", FakeBehaviour::Honest);
     }
     cluster.submit(Policy { distinct: vec![Axis::Operator], ..audited() }, 1);
     cluster.run_until_idle();
     assert_eq!(cluster.verdicts.get(&0), None);
     let waiting = cluster.waiting().expect("the job is waiting");
     assert!(waiting.contains("another operator"), "{waiting}");
-    cluster.add("b", Behaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
 fn an_auditor_that_answers_with_a_value_or_about_another_outcome_is_refused() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Honest);
-    let silent = cluster.add("b", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    let silent = cluster.add("b", FakeBehaviour::Silent);
     cluster.submit(audited(), 1);
     cluster.run_until_idle();
     let (_, replica, _) = *cluster
@@ -277,12 +278,12 @@ fn an_auditor_that_answers_with_a_value_or_about_another_outcome_is_refused() {
 }
 
 #[test]
-fn verdicts_with_audits_are_as_they_were_after_a_crash() {
+fn verdicts_with_audits_survive_a_crash() {
     for holds in [false, true] {
-        let mut cluster = Cluster::new(false, 5);
-        cluster.add("a", Behaviour::Lies(1));
+        let mut cluster = VoteCluster::new(false, 5);
+        cluster.add("a", FakeBehaviour::Lies(1));
         for operator in ["b", "c", "d"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(audited(), 1);
         cluster.run();
@@ -304,10 +305,10 @@ fn verdicts_with_audits_are_as_they_were_after_a_crash() {
 #[test]
 fn one_worker_that_cannot_compute_a_task_leaves_it_to_another() {
     for seed in 0..10 {
-        let mut cluster = Cluster::new(false, seed);
-        cluster.add("m", Behaviour::Fails);
+        let mut cluster = VoteCluster::new(false, seed);
+        cluster.add("m", FakeBehaviour::Fails);
         for operator in ["a", "b"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(audited(), 3);
         cluster.run();
@@ -321,16 +322,16 @@ fn one_worker_that_cannot_compute_a_task_leaves_it_to_another() {
 #[test]
 fn a_majority_that_is_lost_while_it_is_audited_is_sought_again() {
     for seed in 0..60 {
-        let mut cluster = Cluster::new(false, seed);
-        cluster.add("m", Behaviour::Equivocates);
+        let mut cluster = VoteCluster::new(false, seed);
+        cluster.add("m", FakeBehaviour::Equivocates);
         for operator in ["a", "b"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
-        let silent = cluster.add("c", Behaviour::Silent);
+        let silent = cluster.add("c", FakeBehaviour::Silent);
         cluster.submit(Policy { replicas: 4, max_replicas: 4, ..replicated_and_audited(1) }, 1);
         cluster.run_until_idle();
-        cluster.lose(silent);
-        cluster.add("d", Behaviour::Honest);
+        cluster.disconnect(silent);
+        cluster.add("d", FakeBehaviour::Honest);
         cluster.run();
         assert_eq!(cluster.verdicts.get(&0), Some(&Verdict::Accepted(truth(0))), "seed {seed}");
     }
@@ -340,17 +341,17 @@ fn a_majority_that_is_lost_while_it_is_audited_is_sought_again() {
 #[test]
 fn a_worker_that_only_pretends_to_compute_or_to_audit_does_not_hold_up_a_task() {
     for (seed, policy) in (0..20).zip([audited(), replicated_and_audited(1)].into_iter().cycle()) {
-        let mut cluster = Cluster::new(false, seed);
-        let pretends = cluster.add("m", Behaviour::Silent);
+        let mut cluster = VoteCluster::new(false, seed);
+        let pretends = cluster.add("m", FakeBehaviour::Silent);
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(policy, 3);
         for _ in 0..40 {
             cluster.run_until_idle();
             let held = cluster.leases.iter().filter(|(worker, ..)| *worker == pretends);
-            let under_way: Vec<_> = held.map(|(_, replica, _)| (*replica, 500)).collect();
-            cluster.tell(Input::Heartbeat { worker: pretends, under_way }).expect("the input is valid");
+            let in_progress: Vec<_> = held.map(|(_, replica, _)| (*replica, 500)).collect();
+            cluster.handle(Input::Heartbeat { worker: pretends, in_progress }).expect("the input is valid");
             cluster.now_ms += 1000;
         }
         for index in 0..3 {
@@ -362,11 +363,11 @@ fn a_worker_that_only_pretends_to_compute_or_to_audit_does_not_hold_up_a_task() 
 /// Three workers compute and two audits are required, so the auditors are the fourth worker and one of the
 /// three.
 #[test]
-fn when_the_only_outsider_has_audited_those_who_computed_audit_each_other() {
+fn insiders_audit_after_the_only_outsider_has_audited() {
     for seed in 0..40 {
-        let mut cluster = Cluster::new(false, seed);
+        let mut cluster = VoteCluster::new(false, seed);
         for operator in ["a", "b", "c", "d"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(Policy { quorum: 3, ..replicated_and_audited(2) }, 3);
         cluster.run();
@@ -375,16 +376,16 @@ fn when_the_only_outsider_has_audited_those_who_computed_audit_each_other() {
 }
 
 #[test]
-fn when_the_last_outsider_leaves_with_its_audit_those_who_computed_audit_each_other() {
+fn insiders_audit_after_the_last_outsider_leaves_during_its_audit() {
     for seed in 0..40 {
-        let mut cluster = Cluster::new(false, seed);
+        let mut cluster = VoteCluster::new(false, seed);
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
-        let silent = cluster.add("d", Behaviour::Silent);
+        let silent = cluster.add("d", FakeBehaviour::Silent);
         cluster.submit(Policy { quorum: 3, max_replicas: 6, ..replicated_and_audited(1) }, 1);
         cluster.run_until_idle();
-        cluster.lose(silent);
+        cluster.disconnect(silent);
         cluster.run();
         assert_eq!(cluster.verdicts.get(&0), Some(&Verdict::Accepted(truth(0))), "seed {seed}");
     }
@@ -392,10 +393,10 @@ fn when_the_last_outsider_leaves_with_its_audit_those_who_computed_audit_each_ot
 
 /// The outsider holds no lease on the task, so its departure is the only event that can unblock the trial.
 #[test]
-fn when_the_last_outsider_leaves_while_the_trial_waits_those_who_computed_audit_each_other() {
-    let mut cluster = Cluster::new(false, 1);
+fn insiders_audit_after_the_last_outsider_leaves_without_a_lease() {
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(Policy { quorum: 3, ..replicated_and_audited(1) }, 1);
     while cluster.machine.job(JOB).and_then(|job| job.tally(0)).is_none_or(|tally| tally.ballots().len() < 3)
@@ -403,23 +404,23 @@ fn when_the_last_outsider_leaves_while_the_trial_waits_those_who_computed_audit_
         assert!(cluster.deliver_one(), "three compute");
     }
     // The fourth worker has no capacity, because another job's tasks fill its slots.
-    let busy = cluster.add("d", Behaviour::Silent);
-    let other = wire::names::JobId([8; 16]);
+    let busy = cluster.add("d", FakeBehaviour::Silent);
+    let other = wire::ids::JobId([8; 16]);
     cluster.submit_as(other, Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 500);
     cluster.run_until_idle();
-    cluster.lose(busy);
+    cluster.disconnect(busy);
     cluster.run();
     assert_eq!(cluster.verdicts.get(&0), Some(&Verdict::Accepted(truth(0))));
 }
 
 #[test]
-fn a_worker_that_cannot_audit_does_not_keep_those_who_computed_from_it() {
+fn an_outsider_that_cannot_audit_does_not_block_insiders() {
     for seed in 0..40 {
-        let mut cluster = Cluster::new(false, seed);
+        let mut cluster = VoteCluster::new(false, seed);
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
-        cluster.add_with("d", Behaviour::Honest, Engine::Gpu);
+        cluster.add_with("d", FakeBehaviour::Honest, Engine::Gpu);
         cluster.submit(Policy { quorum: 3, ..replicated_and_audited(1) }, 1);
         cluster.run();
         assert_eq!(cluster.verdicts.get(&0), Some(&Verdict::Accepted(truth(0))), "seed {seed}");
@@ -428,17 +429,17 @@ fn a_worker_that_cannot_audit_does_not_keep_those_who_computed_from_it() {
 
 #[test]
 fn provers_that_were_cut_off_before_their_evidence_came_are_tried_again_when_they_are_back() {
-    let mut cluster = Cluster::new(false, 1);
-    let workers = ["a", "b"].map(|operator| cluster.add(operator, Behaviour::Honest));
+    let mut cluster = VoteCluster::new(false, 1);
+    let workers = ["a", "b"].map(|operator| cluster.add(operator, FakeBehaviour::Honest));
     cluster.submit(Policy { tolerate: 0, quorum: 2, replicas: 2, max_replicas: 2, ..audited() }, 1);
     for cast in 1..=2 {
         while cluster.machine.job(JOB).and_then(|job| job.tally(0)).is_none_or(|t| t.ballots().len() < cast) {
             assert!(cluster.deliver_one(), "each computes in its turn");
         }
         let prover = cluster.leases.last().expect("it was leased").0;
-        cluster.lose(prover);
+        cluster.disconnect(prover);
         let withheld = Input::EvidenceWithheld { job: JOB, index: 0, prover };
-        cluster.tell(withheld).expect("the input is valid");
+        cluster.handle(withheld).expect("the input is valid");
     }
     cluster.run_until_idle();
     assert_eq!(cluster.verdicts.get(&0), None, "they may come back");
@@ -452,18 +453,18 @@ fn provers_that_were_cut_off_before_their_evidence_came_are_tried_again_when_the
 /// The CPU workers only audit, and each audits one liar after another. That takes more leases than one worker
 /// may have for computing a task.
 #[test]
-fn ten_liars_in_turn_do_not_use_up_what_an_honest_worker_may_audit() {
-    let mut cluster = Cluster::new(false, 2);
+fn ten_liars_in_a_row_do_not_exhaust_the_leases_of_an_honest_auditor() {
+    let mut cluster = VoteCluster::new(false, 2);
     cluster.engines = &[Engine::Gpu];
     for liar in 0..10 {
-        cluster.add_with("m", Behaviour::Lies(liar), Engine::Gpu);
+        cluster.add_with("m", FakeBehaviour::Lies(liar), Engine::Gpu);
     }
     for _ in 0..12 {
-        cluster.add("h", Behaviour::Honest);
+        cluster.add("h", FakeBehaviour::Honest);
     }
     cluster.submit(Policy { max_replicas: 40, ..audited_with(10) }, 1);
     cluster.run_until_idle();
-    cluster.add_with("h", Behaviour::Honest, Engine::Gpu);
+    cluster.add_with("h", FakeBehaviour::Honest, Engine::Gpu);
     cluster.run();
     assert_eq!(cluster.verdicts.get(&0), Some(&Verdict::Accepted(truth(0))));
 }
@@ -477,12 +478,12 @@ fn audited_with(tolerate: u32) -> Policy {
 
 #[test]
 fn an_auditor_whose_rejection_came_too_late_is_no_dissenter_after_a_crash() {
-    let mut cluster = Cluster::new(false, 1);
-    let late = cluster.add("d", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    let late = cluster.add("d", FakeBehaviour::Silent);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
-    let liar = cluster.add("e", Behaviour::Silent);
+    let liar = cluster.add("e", FakeBehaviour::Silent);
     cluster.submit(replicated_and_audited(1), 8);
     cluster.run();
     let lease = |(worker, _, formula): &&(NodeId, _, Formula)| {
@@ -492,11 +493,11 @@ fn an_auditor_whose_rejection_came_too_late_is_no_dissenter_after_a_crash() {
         *cluster.leases.iter().rev().find(lease).expect("one of the silent ones is asked to audit");
     let tally =
         cluster.machine.job(JOB).and_then(|job| job.tally(replica.index)).expect("it waits for late ballots");
-    let is_its = |issued: &&Issued| issued.worker == worker && issued.audit.is_some();
+    let is_its = |issued: &&IssuedReplica| issued.worker == worker && issued.audit.is_some();
     let order = tally.issued().iter().find(is_its).and_then(|issued| issued.audit).expect("that audit");
     let rejection = cluster.audit_ballot(worker, replica, order, false);
     cluster.cast(rejection).expect("it was leased that audit");
-    let dissents = |cluster: &Cluster| -> u64 {
+    let dissents = |cluster: &VoteCluster| -> u64 {
         cluster.machine.workers().filter(|(id, _)| *id == worker).map(|(_, record)| record.dissents).sum()
     };
     assert_eq!(dissents(&cluster), 0);
@@ -520,24 +521,24 @@ proptest! {
         extra in 0_usize..3,
         lies in prop::collection::vec((0_u8..4, 0_u8..4), 2),
     ) {
-        let mut cluster = Cluster::new(false, seed);
+        let mut cluster = VoteCluster::new(false, seed);
         for (computes, audits) in lies.into_iter().take(tolerate as usize) {
             let behaviour = match computes {
-                0 => Behaviour::Lies(1),
-                1 => Behaviour::GivesBadWitness,
-                2 => Behaviour::WithholdsEvidence,
-                _ => Behaviour::Honest,
+                0 => FakeBehaviour::Lies(1),
+                1 => FakeBehaviour::GivesBadWitness,
+                2 => FakeBehaviour::WithholdsEvidence,
+                _ => FakeBehaviour::Honest,
             };
             let liar = cluster.add("m", behaviour);
             cluster.worker(liar).auditing = match audits {
-                0 => AsAuditor::PassesAll,
-                1 => AsAuditor::RejectsAll,
-                2 => AsAuditor::SaysBoth,
-                _ => AsAuditor::Honest,
+                0 => FakeAuditor::PassesAll,
+                1 => FakeAuditor::RejectsAll,
+                2 => FakeAuditor::SaysBoth,
+                _ => FakeAuditor::Honest,
             };
         }
         for _ in 0..(2 * tolerate as usize + 2 + extra) {
-            cluster.add("h", Behaviour::Honest);
+            cluster.add("h", FakeBehaviour::Honest);
         }
         let mode = if alone { Mode::Audited } else { Mode::Replicated };
         cluster.submit(Policy { auditing: Auditing { mode, audit: 1 }, max_replicas: 15, ..Policy::tolerating(tolerate) }, 3);

@@ -1,7 +1,7 @@
 //! Lists the honest and faulty behaviours of a fake worker, for computing and for auditing.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Behaviour {
+pub(crate) enum FakeBehaviour {
     Honest,
     /// Votes for the same wrong digest as every other liar with this number.
     Lies(u8),
@@ -17,7 +17,7 @@ pub(crate) enum Behaviour {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum AsAuditor {
+pub(crate) enum FakeAuditor {
     Honest,
     PassesAll,
     RejectsAll,

@@ -10,14 +10,14 @@ use job::{
     task::Task,
 };
 
-pub(crate) use crate::behaviour::{AsAuditor, Behaviour};
+pub(crate) use crate::behaviour::{FakeAuditor, FakeBehaviour};
 use record::{
     ledger::{Enrolment, Entry, Record},
     verdict::{Certificate, Verdict},
 };
 use vote::{
     Abilities, Config, Input, Machine, Output, Rejected, Takeover, TakeoverError, TaskTerms, Tasks,
-    liveness::Rhythm,
+    liveness::LivenessConfig,
 };
 use wire::{
     audited::Audited,
@@ -26,8 +26,8 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::{NodeId, SecretKey},
+    ids::JobId,
     message::{AuditOrder, EngineIntroduction},
-    names::JobId,
     status::{JobState, Liveness},
 };
 
@@ -37,8 +37,8 @@ pub(crate) struct FakeWorker {
     pub(crate) engine: Engine,
     pub(crate) device: String,
     pub(crate) build: String,
-    pub(crate) behaviour: Behaviour,
-    pub(crate) auditing: AsAuditor,
+    pub(crate) behaviour: FakeBehaviour,
+    pub(crate) auditing: FakeAuditor,
     pub(crate) connected: bool,
     /// The newest answer version that the worker supports.
     pub(crate) answers: u32,
@@ -47,13 +47,13 @@ pub(crate) struct FakeWorker {
 
 /// The kind of a message that was sent to a worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Told {
+pub(crate) enum SentKind {
     Lease,
     Correction,
 }
 
 #[derive(Clone, Copy)]
-struct Sample {
+struct ClusterTasks {
     tasks: u64,
     engines: &'static [Engine],
     answers: Version,
@@ -61,14 +61,14 @@ struct Sample {
     first_stage: u64,
 }
 
-impl Tasks for Sample {
+impl Tasks for ClusterTasks {
     fn count(&self) -> u64 {
         self.tasks
     }
     fn terms(&self, index: u64) -> TaskTerms {
         TaskTerms { engines: self.engines, answers: self.answers, ..TaskTerms::of(&task(index)) }
     }
-    fn after(&self, index: u64) -> u64 {
+    fn prerequisites(&self, index: u64) -> u64 {
         if index < self.first_stage { 0 } else { self.first_stage }
     }
 }
@@ -100,7 +100,7 @@ pub(crate) fn takeover(log: &[Entry], holds: bool, plan: impl Fn(JobId) -> Box<d
     Takeover::read::<TakeoverError>(state, &unheld, |job| Ok(plan(job)), entry).expect("the plans match")
 }
 
-pub(crate) struct Cluster {
+pub(crate) struct VoteCluster {
     pub(crate) machine: Machine,
     pub(crate) workers: Vec<FakeWorker>,
     pub(crate) now_ms: u64,
@@ -121,27 +121,28 @@ pub(crate) struct Cluster {
     /// The number of leading tasks on which all later tasks depend. 0 means no dependencies.
     pub(crate) first_stage: u64,
     /// Every liveness change, with its time.
-    pub(crate) notes: Vec<(u64, NodeId, Liveness)>,
+    pub(crate) liveness_changes: Vec<(u64, NodeId, Liveness)>,
     /// The leases and corrections in the order in which they were sent.
-    pub(crate) told: Vec<(NodeId, Told)>,
-    rhythm: Option<Rhythm>,
+    pub(crate) sent: Vec<(NodeId, SentKind)>,
+    liveness: Option<LivenessConfig>,
     queue: VecDeque<Input>,
     seed: u64,
     closed: bool,
     tasks: u64,
 }
 
-impl Cluster {
+impl VoteCluster {
     pub(crate) fn new(closed: bool, seed: u64) -> Self {
-        Self::with_rhythm(closed, seed, None)
+        Self::with_liveness(closed, seed, None)
     }
 
     /// Enables failure detection if `rhythm` is given. Connected workers that are not silent then send
     /// heartbeats as time passes.
-    pub(crate) fn with_rhythm(closed: bool, seed: u64, rhythm: Option<Rhythm>) -> Self {
-        let liveness = rhythm;
+    pub(crate) fn with_liveness(closed: bool, seed: u64, detector_config: Option<LivenessConfig>) -> Self {
+        let liveness = detector_config;
         // Most tests are about expiring leases. Only `pace` tests the reassignment of stragglers.
-        let config = Config { electorate_closed: closed, liveness, relets_late: false, ..Config::default() };
+        let config =
+            Config { electorate_closed: closed, liveness, reassigns_stragglers: false, ..Config::default() };
         Self {
             machine: Machine::new(config, [seed.to_le_bytes()[0]; 32]),
             workers: Vec::new(),
@@ -156,9 +157,9 @@ impl Cluster {
             engines: &[Engine::Cpu, Engine::Gpu],
             answers: Version::First,
             first_stage: 0,
-            notes: Vec::new(),
-            told: Vec::new(),
-            rhythm,
+            liveness_changes: Vec::new(),
+            sent: Vec::new(),
+            liveness: detector_config,
             queue: VecDeque::new(),
             seed,
             closed,
@@ -166,18 +167,18 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn add(&mut self, operator: &str, behaviour: Behaviour) -> NodeId {
+    pub(crate) fn add(&mut self, operator: &str, behaviour: FakeBehaviour) -> NodeId {
         self.add_with(operator, behaviour, Engine::Cpu)
     }
 
-    pub(crate) fn add_with(&mut self, operator: &str, behaviour: Behaviour, engine: Engine) -> NodeId {
+    pub(crate) fn add_with(&mut self, operator: &str, behaviour: FakeBehaviour, engine: Engine) -> NodeId {
         self.add_on(operator, behaviour, engine, &format!("{engine} device"))
     }
 
     pub(crate) fn add_on(
         &mut self,
         operator: &str,
-        behaviour: Behaviour,
+        behaviour: FakeBehaviour,
         engine: Engine,
         device: &str,
     ) -> NodeId {
@@ -191,7 +192,7 @@ impl Cluster {
             device: device.to_owned(),
             build: "test".to_owned(),
             behaviour,
-            auditing: AsAuditor::Honest,
+            auditing: FakeAuditor::Honest,
             connected: false,
             answers: Version::NEWEST.number(),
             stored: BTreeMap::new(),
@@ -224,7 +225,7 @@ impl Cluster {
         let engines = vec![EngineIntroduction { engine: worker.engine, device: worker.device.clone() }];
         let (name, build) = (id.short(), worker.build.clone());
         self.record(Record::Enrolled(Enrolment { worker: id, name, operator, engines, build }));
-        self.tell(input).expect("joining is always possible");
+        self.handle(input).expect("joining is always possible");
     }
 
     fn record(&mut self, record: Record) {
@@ -235,12 +236,12 @@ impl Cluster {
     /// coordinator still has the accepted outcomes.
     pub(crate) fn crash(&mut self, holds: bool) {
         self.queue.clear();
-        let (electorate_closed, liveness) = (self.closed, self.rhythm);
-        let config = Config { electorate_closed, liveness, relets_late: false, ..Config::default() };
+        let (electorate_closed, liveness) = (self.closed, self.liveness);
+        let config = Config { electorate_closed, liveness, reassigns_stragglers: false, ..Config::default() };
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
         let sample = self.sample();
         self.machine.take_over(takeover(&self.records, holds, |_| Box::new(sample)), self.now_ms);
-        self.collect();
+        self.drain_outputs();
         let here: Vec<NodeId> = self
             .workers
             .iter()
@@ -252,9 +253,9 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn lose(&mut self, id: NodeId) {
+    pub(crate) fn disconnect(&mut self, id: NodeId) {
         self.worker(id).connected = false;
-        self.tell(Input::WorkerLost { worker: id }).expect("a joined worker can be lost");
+        self.handle(Input::WorkerLost { worker: id }).expect("a joined worker can be lost");
     }
 
     pub(crate) fn submit(&mut self, policy: Policy, tasks: u64) {
@@ -264,17 +265,17 @@ impl Cluster {
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
         let tasks = Box::new(self.sample());
-        self.tell(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
+        self.handle(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
     }
 
-    fn sample(&self) -> Sample {
+    fn sample(&self) -> ClusterTasks {
         let Self { tasks, engines, answers, first_stage, .. } = *self;
-        Sample { tasks, engines, answers, first_stage }
+        ClusterTasks { tasks, engines, answers, first_stage }
     }
 
-    pub(crate) fn tell(&mut self, input: Input) -> Result<(), Rejected> {
+    pub(crate) fn handle(&mut self, input: Input) -> Result<(), Rejected> {
         let result = self.machine.handle(input, self.now_ms);
-        self.collect();
+        self.drain_outputs();
         result
     }
 
@@ -318,17 +319,17 @@ impl Cluster {
 
     fn audit(&mut self, id: NodeId, replica: ReplicaId, order: AuditOrder) {
         let is_right = order.outcome == truth(replica.index)
-            && self.worker(order.prover).behaviour != Behaviour::GivesBadWitness;
-        let is_silent = self.worker(id).behaviour == Behaviour::Silent;
-        let said: &[bool] = match self.worker(id).auditing {
+            && self.worker(order.prover).behaviour != FakeBehaviour::GivesBadWitness;
+        let is_silent = self.worker(id).behaviour == FakeBehaviour::Silent;
+        let findings: &[bool] = match self.worker(id).auditing {
             _ if is_silent => &[],
-            AsAuditor::Honest if is_right => &[true],
-            AsAuditor::Honest | AsAuditor::RejectsAll => &[false],
-            AsAuditor::PassesAll => &[true],
-            AsAuditor::SaysBoth => &[true, false],
+            FakeAuditor::Honest if is_right => &[true],
+            FakeAuditor::Honest | FakeAuditor::RejectsAll => &[false],
+            FakeAuditor::PassesAll => &[true],
+            FakeAuditor::SaysBoth => &[true, false],
         };
         self.audits.push((id, order.prover));
-        for passes in said {
+        for passes in findings {
             let ballot = self.audit_ballot(id, replica, order, *passes);
             let ballot = ballot.authenticate().expect("signed by its worker");
             self.queue.push_back(Input::BallotCast { ballot, outcome_held: false, compute_us: 10 });
@@ -337,7 +338,7 @@ impl Cluster {
 
     pub(crate) fn cast(&mut self, ballot: SignedBallot) -> Result<(), Rejected> {
         let ballot = ballot.authenticate().expect("signed by its worker");
-        self.tell(Input::BallotCast { ballot, outcome_held: false, compute_us: 10 })
+        self.handle(Input::BallotCast { ballot, outcome_held: false, compute_us: 10 })
     }
 
     /// The reason why the job is waiting.
@@ -355,22 +356,22 @@ impl Cluster {
     }
 
     /// Executes the machine's outputs and queues the workers' responses.
-    fn collect(&mut self) {
+    fn drain_outputs(&mut self) {
         while let Some(output) = self.machine.poll_output() {
             match output {
                 Output::Lease { worker, replica, formula, audit, .. } => {
                     self.leases.push((worker, replica, formula));
-                    self.told.push((worker, Told::Lease));
+                    self.sent.push((worker, SentKind::Lease));
                     match audit {
                         Some(order) => self.audit(worker, replica, order),
                         None => self.answer(worker, replica, formula),
                     }
                 }
-                Output::Obtain { job, index, order, .. } => {
+                Output::FetchEvidence { job, index, order, .. } => {
                     let AuditOrder { prover, outcome, .. } = order;
                     let worker = self.worker(prover);
                     let gives = worker.stored.get(&index) == Some(&outcome)
-                        && worker.behaviour != Behaviour::WithholdsEvidence;
+                        && worker.behaviour != FakeBehaviour::WithholdsEvidence;
                     self.queue.push_back(if gives {
                         Input::EvidenceHeld { job, index, prover }
                     } else {
@@ -393,8 +394,8 @@ impl Cluster {
                     });
                 }
                 Output::Correct { worker, replica, accepted } => {
-                    self.told.push((worker, Told::Correction));
-                    if self.worker(worker).behaviour != Behaviour::Silent {
+                    self.sent.push((worker, SentKind::Correction));
+                    if self.worker(worker).behaviour != FakeBehaviour::Silent {
                         self.worker(worker).stored.insert(replica.index, accepted);
                         self.queue.push_back(Input::CorrectionAcknowledged {
                             worker,
@@ -408,7 +409,9 @@ impl Cluster {
                     self.over = Some(state);
                 }
                 Output::Cancel { replica, .. } => self.cancelled.push(replica),
-                Output::Note { worker, liveness } => self.notes.push((self.now_ms, worker, liveness)),
+                Output::LivenessChanged { worker, liveness } => {
+                    self.liveness_changes.push((self.now_ms, worker, liveness))
+                }
                 Output::Counted { .. } | Output::Quarantine { .. } | Output::Readmit { .. } => {}
                 Output::Record(entry) => self.records.push(*entry),
             }
@@ -418,17 +421,17 @@ impl Cluster {
     fn answer(&mut self, id: NodeId, replica: ReplicaId, formula: Formula) {
         let index = replica.index;
         let digests = match self.worker(id).behaviour {
-            Behaviour::Lies(liar) => vec![lie(index, liar)],
-            Behaviour::Silent => vec![],
-            Behaviour::WrongByFirstFormula if task(index).formulas().first() == Some(&formula) => {
+            FakeBehaviour::Lies(liar) => vec![lie(index, liar)],
+            FakeBehaviour::Silent => vec![],
+            FakeBehaviour::WrongByFirstFormula if task(index).formulas().first() == Some(&formula) => {
                 vec![lie(index, 0)]
             }
-            Behaviour::Honest
-            | Behaviour::GivesBadWitness
-            | Behaviour::WithholdsEvidence
-            | Behaviour::WrongByFirstFormula => vec![truth(index)],
-            Behaviour::Equivocates => vec![truth(index), lie(index, 0)],
-            Behaviour::Fails => {
+            FakeBehaviour::Honest
+            | FakeBehaviour::GivesBadWitness
+            | FakeBehaviour::WithholdsEvidence
+            | FakeBehaviour::WrongByFirstFormula => vec![truth(index)],
+            FakeBehaviour::Equivocates => vec![truth(index), lie(index, 0)],
+            FakeBehaviour::Fails => {
                 let reason = "out of memory".to_owned();
                 self.queue.push_back(Input::ReplicaFailed { worker: id, replica, reason });
                 vec![]
@@ -451,7 +454,7 @@ impl Cluster {
         let input = self.queue.remove(at).expect("in bounds");
         // A late message, or one about a finished job, may be rejected. `collect` and the final assertions
         // check that it then changes nothing.
-        let _ = self.tell(input);
+        let _ = self.handle(input);
         true
     }
 
@@ -459,7 +462,7 @@ impl Cluster {
     /// timer is left.
     pub(crate) fn run(&mut self) {
         // With heartbeats, time advances in small steps, so a lower limit detects a stuck cluster sooner.
-        let steps_max = if self.rhythm.is_some() { 10_000 } else { 100_000 };
+        let steps_max = if self.liveness.is_some() { 10_000 } else { 100_000 };
         for _ in 0..steps_max {
             if self.deliver_one() {
                 continue;
@@ -480,21 +483,22 @@ impl Cluster {
 
     /// Advances the clock towards `at_ms` by at most one heartbeat interval.
     fn pass_until(&mut self, at_ms: u64) {
-        let heartbeat_ms = self.rhythm.map_or(u64::MAX, |rhythm| rhythm.heartbeat_ms());
+        let heartbeat_ms = self.liveness.map_or(u64::MAX, |detector_config| detector_config.heartbeat_ms());
         self.now_ms = self.now_ms.max(at_ms.min(self.now_ms.saturating_add(heartbeat_ms)));
         let beating: Vec<NodeId> = self
             .workers
             .iter()
             .filter(|worker| {
-                worker.connected && worker.behaviour != Behaviour::Silent && self.rhythm.is_some()
+                worker.connected && worker.behaviour != FakeBehaviour::Silent && self.liveness.is_some()
             })
             .map(|worker| worker.key.node_id())
             .collect();
         for worker in beating {
-            self.tell(Input::Heartbeat { worker, under_way: Vec::new() }).expect("the heartbeat is valid");
+            self.handle(Input::Heartbeat { worker, in_progress: Vec::new() })
+                .expect("the heartbeat is valid");
         }
         self.machine.handle_timeout(self.now_ms);
-        self.collect();
+        self.drain_outputs();
     }
 
     /// Advances the clock by `time_ms`, one heartbeat at a time, without delivering messages.

@@ -6,16 +6,16 @@ use record::verdict::Verdict;
 use wire::status::JobState;
 
 use crate::{
-    cluster::{Behaviour, Cluster, JOB, lie, truth},
+    cluster::{FakeBehaviour, JOB, VoteCluster, lie, truth},
     leases::leased_twice,
 };
 
 #[test]
 fn a_dissenter_is_corrected_and_the_job_is_reconciled() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Honest);
-    cluster.add("b", Behaviour::Honest);
-    let liar = cluster.add("c", Behaviour::Lies(1));
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
+    let liar = cluster.add("c", FakeBehaviour::Lies(1));
     cluster.submit(Policy::default(), 4);
     cluster.run();
     assert_eq!(cluster.over, Some(JobState::Reconciled));
@@ -27,9 +27,9 @@ fn a_dissenter_is_corrected_and_the_job_is_reconciled() {
 }
 
 #[test]
-fn an_outcome_that_is_lost_does_not_hang_on_one_worker_that_never_answers() {
-    let mut cluster = Cluster::new(false, 1);
-    let winners = ["a", "b"].map(|operator| cluster.add(operator, Behaviour::Honest));
+fn recomputing_a_lost_outcome_does_not_wait_for_a_silent_worker() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let winners = ["a", "b"].map(|operator| cluster.add(operator, FakeBehaviour::Honest));
     cluster.submit(Policy { replicas: 2, ..Policy::default() }, 1);
     while cluster.verdicts.is_empty() {
         assert!(cluster.deliver_one());
@@ -37,8 +37,8 @@ fn an_outcome_that_is_lost_does_not_hang_on_one_worker_that_never_answers() {
     for winner in winners {
         cluster.worker(winner).stored.clear();
     }
-    cluster.add("c", Behaviour::Silent);
-    cluster.add("d", Behaviour::Honest);
+    cluster.add("c", FakeBehaviour::Silent);
+    cluster.add("d", FakeBehaviour::Honest);
     let asked_at_ms = cluster.now_ms;
     while cluster.deliver_one() {}
     assert_eq!(cluster.over, Some(JobState::Reconciled), "d computed it again, and c is not waited for");
@@ -47,18 +47,22 @@ fn an_outcome_that_is_lost_does_not_hang_on_one_worker_that_never_answers() {
 
 #[test]
 fn a_winner_that_was_away_at_the_verdict_gives_the_outcome_when_it_comes_back() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Lies(0));
-    let right = cluster.add("b", Behaviour::Honest);
-    let slow = cluster.add("c", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Lies(0));
+    let right = cluster.add("b", FakeBehaviour::Honest);
+    let slow = cluster.add("c", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
     let [(replica, formula), _] = leased_twice(&mut cluster, slow);
     let ballot = cluster.ballot(slow, replica, formula, truth(0));
     cluster.cast(ballot).expect("its first replica counts");
     assert!(cluster.verdicts.is_empty(), "its second lease may still bring another ballot");
-    cluster.lose(right);
-    cluster.lose(slow);
-    assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)), "decided while no holder of the outcome is connected");
+    cluster.disconnect(right);
+    cluster.disconnect(slow);
+    assert_eq!(
+        cluster.verdicts[&0],
+        Verdict::Accepted(truth(0)),
+        "decided while no holder of the outcome is connected"
+    );
     cluster.worker(slow).stored.insert(0, truth(0));
     cluster.join(slow);
     cluster.run();
@@ -67,15 +71,15 @@ fn a_winner_that_was_away_at_the_verdict_gives_the_outcome_when_it_comes_back() 
 
 #[test]
 fn the_certificate_of_a_task_holds_no_ballot_that_came_late() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Honest);
-    cluster.add("b", Behaviour::Honest);
-    let late = cluster.add("c", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
+    let late = cluster.add("c", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
     cluster.run_until_idle();
     let (_, replica, formula) =
         *cluster.leases.iter().find(|(worker, ..)| *worker == late).expect("it was asked");
-    cluster.worker(late).behaviour = Behaviour::Lies(3);
+    cluster.worker(late).behaviour = FakeBehaviour::Lies(3);
     let ballot = cluster.ballot(late, replica, formula, lie(0, 3));
     cluster.cast(ballot).expect("late ballots are recorded");
     cluster.run_until_idle();
@@ -86,13 +90,13 @@ fn the_certificate_of_a_task_holds_no_ballot_that_came_late() {
 
 #[test]
 fn a_dissenter_that_left_is_corrected_when_it_comes_back() {
-    let mut cluster = Cluster::new(false, 1);
-    let liar = cluster.add("a", Behaviour::Lies(1));
+    let mut cluster = VoteCluster::new(false, 1);
+    let liar = cluster.add("a", FakeBehaviour::Lies(1));
     cluster.submit(Policy::default(), 1);
     while cluster.deliver_one() {}
-    cluster.lose(liar);
-    cluster.add("b", Behaviour::Honest);
-    cluster.add("c", Behaviour::Honest);
+    cluster.disconnect(liar);
+    cluster.add("b", FakeBehaviour::Honest);
+    cluster.add("c", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.over, Some(JobState::Reconciled), "the job does not wait for a worker that left");
     assert_eq!(cluster.worker(liar).stored[&0], lie(0, 1));

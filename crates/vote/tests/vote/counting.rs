@@ -5,16 +5,16 @@ use job::{
     policy::{Electorate, Policy},
 };
 use record::{ledger::Record, verdict::Verdict};
-use vote::tally::State;
+use vote::tally::TallyState;
 use wire::{ballot::CountedBallot, status::JobState};
 
-use crate::cluster::{Behaviour, Cluster, JOB, truth};
+use crate::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
 
 #[test]
 fn three_honest_workers_accept_the_truth() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(Policy::default(), 5);
     cluster.run();
@@ -26,11 +26,11 @@ fn three_honest_workers_accept_the_truth() {
 
 #[test]
 fn a_task_is_decided_with_the_second_agreeing_ballot() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
-    cluster.add("c", Behaviour::Silent);
+    cluster.add("c", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
     assert!(cluster.deliver_one());
     assert!(cluster.verdicts.is_empty());
@@ -39,10 +39,10 @@ fn a_task_is_decided_with_the_second_agreeing_ballot() {
 }
 
 #[test]
-fn a_quorum_does_not_decide_while_the_ballots_that_are_out_could_outvote_it() {
-    let mut cluster = Cluster::new(false, 1);
+fn a_quorum_does_not_decide_while_outstanding_ballots_could_outvote_it() {
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c", "d", "e"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(Policy { quorum: 2, replicas: 5, ..Policy::default() }, 1);
     cluster.deliver_one();
@@ -54,24 +54,24 @@ fn a_quorum_does_not_decide_while_the_ballots_that_are_out_could_outvote_it() {
 
 #[test]
 fn a_dispute_grows_the_electorate_until_the_truth_has_more_than_half_of_all_ballots() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     let policy = Policy { quorum: 2, replicas: 2, ..Policy::default() };
-    cluster.add("a", Behaviour::Lies(1));
-    cluster.add("b", Behaviour::Honest);
+    cluster.add("a", FakeBehaviour::Lies(1));
+    cluster.add("b", FakeBehaviour::Honest);
     cluster.submit(policy, 1);
     cluster.run();
     assert_eq!(cluster.over, None, "one against one waits for more workers");
     assert!(matches!(
         cluster.machine.job(JOB).and_then(|j| j.tally(0)).map(|t| t.state().clone()),
-        Some(State::Disputed)
+        Some(TallyState::Disputed)
     ));
-    cluster.add("c", Behaviour::Lies(2));
+    cluster.add("c", FakeBehaviour::Lies(2));
     cluster.run();
     assert_eq!(cluster.over, None, "three different digests wait for more workers");
-    cluster.add("d", Behaviour::Honest);
+    cluster.add("d", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.over, None, "two of four is not more than half");
-    cluster.add("e", Behaviour::Honest);
+    cluster.add("e", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.over, Some(JobState::Reconciled));
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
@@ -79,9 +79,9 @@ fn a_dispute_grows_the_electorate_until_the_truth_has_more_than_half_of_all_ball
 
 #[test]
 fn a_vote_that_no_digest_can_win_within_the_bound_is_undecided() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for number in 0..5 {
-        cluster.add("x", Behaviour::Lies(number));
+        cluster.add("x", FakeBehaviour::Lies(number));
     }
     cluster.submit(Policy { max_replicas: 4, ..Policy::default() }, 1);
     cluster.run();
@@ -91,9 +91,9 @@ fn a_vote_that_no_digest_can_win_within_the_bound_is_undecided() {
 
 #[test]
 fn a_dispute_without_a_majority_says_so_while_it_waits() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Lies(1));
-    cluster.add("b", Behaviour::Honest);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Lies(1));
+    cluster.add("b", FakeBehaviour::Honest);
     cluster.submit(Policy { quorum: 2, replicas: 2, ..Policy::default() }, 1);
     cluster.run();
     let waiting = "task 0 waits for another worker: each answers once, and both here have been asked, and no answer has a majority";
@@ -103,11 +103,11 @@ fn a_dispute_without_a_majority_says_so_while_it_waits() {
 #[test]
 fn two_liars_lose_among_five_with_a_quorum_of_three() {
     for seed in 0..50 {
-        let mut cluster = Cluster::new(true, seed);
-        cluster.add("mallory", Behaviour::Lies(1));
-        cluster.add("mallory", Behaviour::Lies(1));
+        let mut cluster = VoteCluster::new(true, seed);
+        cluster.add("mallory", FakeBehaviour::Lies(1));
+        cluster.add("mallory", FakeBehaviour::Lies(1));
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(Policy { quorum: 3, replicas: 5, ..Policy::default() }, 2);
         cluster.run();
@@ -119,12 +119,12 @@ fn two_liars_lose_among_five_with_a_quorum_of_three() {
 #[test]
 fn equivocation_counts_as_no_ballot_and_is_kept_as_proof() {
     for seed in 0..20 {
-        let mut cluster = Cluster::new(false, seed);
-        let two_faced = cluster.add("a", Behaviour::Equivocates);
+        let mut cluster = VoteCluster::new(false, seed);
+        let two_faced = cluster.add("a", FakeBehaviour::Equivocates);
         cluster.submit(Policy { quorum: 2, replicas: 3, ..Policy::default() }, 1);
         while cluster.deliver_one() {}
-        cluster.add("b", Behaviour::Honest);
-        cluster.add("c", Behaviour::Honest);
+        cluster.add("b", FakeBehaviour::Honest);
+        cluster.add("c", FakeBehaviour::Honest);
         cluster.run();
         assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
         let tally = cluster.machine.job(JOB).and_then(|job| job.tally(0)).expect("the task was opened");
@@ -137,9 +137,9 @@ fn equivocation_counts_as_no_ballot_and_is_kept_as_proof() {
 
 #[test]
 fn the_whole_cluster_votes_where_the_electorate_is_all() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for number in 0..7 {
-        cluster.add("x", if number < 3 { Behaviour::Lies(1) } else { Behaviour::Honest });
+        cluster.add("x", if number < 3 { FakeBehaviour::Lies(1) } else { FakeBehaviour::Honest });
     }
     cluster.submit(Policy { electorate: Electorate::All, ..Policy::default() }, 1);
     assert_eq!(cluster.leases.len(), 7);
@@ -149,9 +149,9 @@ fn the_whole_cluster_votes_where_the_electorate_is_all() {
 
 #[test]
 fn a_task_that_no_worker_can_run_fails_with_the_reason() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Fails);
+        cluster.add(operator, FakeBehaviour::Fails);
     }
     cluster.submit(Policy::default(), 1);
     cluster.run();
@@ -160,9 +160,9 @@ fn a_task_that_no_worker_can_run_fails_with_the_reason() {
 
 #[test]
 fn an_embedded_cluster_that_cannot_fill_its_seats_ends_instead_of_waiting() {
-    let mut cluster = Cluster::new(true, 1);
-    cluster.add("a", Behaviour::Honest);
-    cluster.add("a", Behaviour::Lies(1));
+    let mut cluster = VoteCluster::new(true, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    cluster.add("a", FakeBehaviour::Lies(1));
     cluster.submit(Policy::default(), 1);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Undecided);
@@ -171,16 +171,16 @@ fn an_embedded_cluster_that_cannot_fill_its_seats_ends_instead_of_waiting() {
 /// An unfinished job from an earlier version may require a lead of several ballots in a dispute. Its
 /// certificate is verified against that rule.
 #[test]
-fn a_dispute_of_an_old_job_is_led_by_as_much_as_it_asks_for() {
+fn a_dispute_of_an_old_job_needs_the_lead_that_its_policy_requires() {
     let text = "name = \"old\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 == 1\"]\n\
                 [policy]\nadaptive = true\nerror = 0.01\nfaulty = 0.01\n";
     let policy = JobSpec::parse_recorded(text).expect("an old job").policy;
     let lead = policy.retired.lead().expect("the policy requires a lead") as usize;
     assert_eq!(lead, 2);
-    let mut cluster = Cluster::new(false, 3);
-    cluster.add("a", Behaviour::Lies(1));
+    let mut cluster = VoteCluster::new(false, 3);
+    cluster.add("a", FakeBehaviour::Lies(1));
     for operator in ["b", "c", "d", "e"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(policy, 20);
     cluster.run();

@@ -9,14 +9,14 @@ use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::{NodeId, SecretKey},
+    ids::JobId,
     message::EngineIntroduction,
-    names::JobId,
 };
 
 use super::cluster::truth;
 
 #[derive(Clone, Copy)]
-struct Load {
+struct JobLoad {
     account: u8,
     user: u8,
     priority: Priority,
@@ -26,11 +26,18 @@ struct Load {
 }
 
 /// An endless job of heavy tasks.
-fn of(account: u8) -> Load {
-    Load { account, user: 0, priority: Priority::Normal, weight: Weight::Heavy, task_ms: 500, tasks: 1 << 20 }
+fn endless_job(account: u8) -> JobLoad {
+    JobLoad {
+        account,
+        user: 0,
+        priority: Priority::Normal,
+        weight: Weight::Heavy,
+        task_ms: 500,
+        tasks: 1 << 20,
+    }
 }
 
-impl Tasks for Load {
+impl Tasks for JobLoad {
     fn count(&self) -> u64 {
         self.tasks
     }
@@ -55,7 +62,7 @@ impl Tasks for Load {
 struct Farm {
     machine: Machine,
     now_ms: u64,
-    loads: Vec<Load>,
+    loads: Vec<JobLoad>,
     /// Each lease with its worker and finish time.
     running: BTreeMap<ReplicaId, (NodeId, u64)>,
     keys: [SecretKey; 3],
@@ -80,7 +87,7 @@ impl Farm {
         };
         for number in 0..3 {
             let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: "d".to_owned() }];
-            farm.tell(Input::WorkerJoined {
+            farm.handle(Input::WorkerJoined {
                 worker: worker(number),
                 operator: "o".to_owned(),
                 engines,
@@ -92,25 +99,25 @@ impl Farm {
         farm
     }
 
-    fn load(&self, job: JobId) -> Load {
+    fn load(&self, job: JobId) -> JobLoad {
         self.loads[usize::from(job.0[0])]
     }
 
-    fn submit(&mut self, load: Load) -> JobId {
+    fn submit(&mut self, load: JobLoad) -> JobId {
         let job = JobId([u8::try_from(self.loads.len()).unwrap(); 16]);
         self.loads.push(load);
         // Every task needs all three workers, so the number of accepted tasks measures the time used.
         let policy = Policy { quorum: 3, ..Policy::default() };
-        self.tell(Input::synthetic_job(job, policy, Box::new(load)));
+        self.handle(Input::synthetic_job(job, policy, Box::new(load)));
         job
     }
 
-    fn tell(&mut self, input: Input) {
+    fn handle(&mut self, input: Input) {
         self.machine.handle(input, self.now_ms).expect("a valid input");
         while let Some(output) = self.machine.poll_output() {
             match output {
                 Output::Lease { worker, replica, .. } => {
-                    let Load { weight, task_ms, .. } = self.load(replica.job);
+                    let JobLoad { weight, task_ms, .. } = self.load(replica.job);
                     let ahead = self.running.iter().filter(|(other, (by, _))| {
                         *by == worker && weight != Weight::Heavy && self.load(other.job).weight == weight
                     });
@@ -136,7 +143,7 @@ impl Farm {
             }
             self.now_ms = until_ms;
             for (replica, (worker, _)) in self.running.clone() {
-                self.tell(Input::Heartbeat { worker, under_way: vec![(replica, 100)] });
+                self.handle(Input::Heartbeat { worker, in_progress: vec![(replica, 100)] });
             }
         }
     }
@@ -152,7 +159,7 @@ impl Farm {
         let ballot = Ballot { replica, worker, digest: truth(0), domain, audit: None, trace: None };
         let key = self.keys.iter().find(|key| key.node_id() == worker).expect("one of the three");
         let ballot = ballot.sign(key).authenticate().expect("its own signature");
-        self.tell(Input::BallotCast {
+        self.handle(Input::BallotCast {
             ballot,
             outcome_held: true,
             compute_us: 1000 * self.load(replica.job).task_ms,
@@ -188,9 +195,9 @@ fn clients_get_equal_time_whatever_their_tasks_take_and_whenever_they_come() {
         [(1, Weight::Heavy, 5000), (4, Weight::Heavy, 20_000), (1, Weight::Light, 1500)]
     {
         let mut farm = Farm::new(slots);
-        farm.submit(Load { weight, task_ms, ..of(1) });
+        farm.submit(JobLoad { weight, task_ms, ..endless_job(1) });
         farm.run_for(300);
-        farm.submit(Load { weight, ..of(2) });
+        farm.submit(JobLoad { weight, ..endless_job(2) });
         farm.assert_shares(&[50, 50]);
     }
 }
@@ -198,9 +205,9 @@ fn clients_get_equal_time_whatever_their_tasks_take_and_whenever_they_come() {
 #[test]
 fn light_and_heavy_jobs_do_not_starve_each_other() {
     let mut farm = Farm::new(1);
-    farm.submit(Load { weight: Weight::Light, task_ms: 100, ..of(1) });
+    farm.submit(JobLoad { weight: Weight::Light, task_ms: 100, ..endless_job(1) });
     farm.run_for(10);
-    farm.submit(of(2));
+    farm.submit(endless_job(2));
     farm.assert_shares(&[50, 50]);
 }
 
@@ -208,7 +215,7 @@ fn light_and_heavy_jobs_do_not_starve_each_other() {
 fn workers_in_lockstep_reach_verdicts_on_every_job() {
     let mut farm = Farm::new(1);
     for account in 1..=3 {
-        farm.submit(of(account));
+        farm.submit(endless_job(account));
     }
     farm.assert_shares(&[33, 33, 33]);
 }
@@ -217,42 +224,42 @@ fn workers_in_lockstep_reach_verdicts_on_every_job() {
 fn more_users_more_jobs_and_a_high_priority_gain_nothing_against_another_client() {
     let mut farm = Farm::new(1);
     for user in [1, 1, 2] {
-        farm.submit(Load { user, priority: Priority::High, ..of(1) });
+        farm.submit(JobLoad { user, priority: Priority::High, ..endless_job(1) });
     }
-    farm.submit(of(2));
+    farm.submit(endless_job(2));
     farm.assert_shares(&[12, 12, 25, 50]);
 }
 
 #[test]
 fn a_share_weighs_a_client_and_a_priority_orders_its_jobs() {
     let mut farm = Farm::new(1);
-    farm.tell(Input::ShareSet { account: [1; 16], share: 3 });
-    farm.submit(Load { priority: Priority::Low, ..of(1) });
-    farm.submit(of(1));
-    farm.submit(of(2));
+    farm.handle(Input::ShareSet { account: [1; 16], share: 3 });
+    farm.submit(JobLoad { priority: Priority::Low, ..endless_job(1) });
+    farm.submit(endless_job(1));
+    farm.submit(endless_job(2));
     farm.assert_shares(&[0, 75, 25]);
 }
 
 #[test]
 fn jobs_of_one_task_finish_in_order() {
     let mut farm = Farm::new(1);
-    let jobs = [(); 6].map(|()| farm.submit(Load { tasks: 1, task_ms: 1000, ..of(1) }));
+    let jobs = [(); 6].map(|()| farm.submit(JobLoad { tasks: 1, task_ms: 1000, ..endless_job(1) }));
     farm.run_for(3);
     assert_eq!(jobs.map(|job| farm.accepted(job)), [1, 1, 1, 0, 0, 0]);
 }
 
 #[test]
-fn a_question_passes_full_workers_and_a_heavy_job_learns_what_it_waits_for() {
+fn a_question_bypasses_busy_workers_and_a_blocked_job_reports_its_blocker() {
     let mut farm = Farm::new(1);
-    let big = farm.submit(Load { task_ms: 3_600_000, ..of(1) });
-    let waiting = farm.submit(of(2));
+    let big = farm.submit(JobLoad { task_ms: 3_600_000, ..endless_job(1) });
+    let waiting = farm.submit(endless_job(2));
     farm.run_for(10);
     let busy = farm.machine.busy_with(waiting, farm.now_ms).expect("it waits");
     assert_eq!((busy.job, busy.workers, busy.left_ms), (big, 3, Some(90_000)));
     assert_eq!(farm.machine.busy_with(big, farm.now_ms), None);
 
-    farm.submit(Load { weight: Weight::Light, task_ms: 50_000, ..of(1) });
-    let question = farm.submit(Load { weight: Weight::Question, tasks: 1, task_ms: 1, ..of(1) });
+    farm.submit(JobLoad { weight: Weight::Light, task_ms: 50_000, ..endless_job(1) });
+    let question = farm.submit(JobLoad { weight: Weight::Question, tasks: 1, task_ms: 1, ..endless_job(1) });
     farm.run_for(1);
     assert_eq!(farm.accepted(question), 1);
 }
@@ -260,15 +267,15 @@ fn a_question_passes_full_workers_and_a_heavy_job_learns_what_it_waits_for() {
 #[test]
 fn a_paused_job_frees_its_workers_earns_no_credit_and_loses_no_attempts() {
     let mut farm = Farm::new(1);
-    let job = farm.submit(of(1));
+    let job = farm.submit(endless_job(1));
     for paused in [true, false].repeat(100) {
-        farm.tell(Input::JobPaused { job, paused });
+        farm.handle(Input::JobPaused { job, paused });
     }
-    farm.tell(Input::JobPaused { job, paused: true });
+    farm.handle(Input::JobPaused { job, paused: true });
     assert!(farm.running.is_empty());
-    farm.submit(of(2));
+    farm.submit(endless_job(2));
     farm.assert_shares(&[0, 100]);
-    farm.tell(Input::JobPaused { job, paused: false });
+    farm.handle(Input::JobPaused { job, paused: false });
     farm.assert_shares(&[50, 50]);
     assert_eq!(farm.machine.progress(job).unwrap().unaccepted, 0);
 }
@@ -276,14 +283,14 @@ fn a_paused_job_frees_its_workers_earns_no_credit_and_loses_no_attempts() {
 #[test]
 fn a_drained_worker_finishes_its_lease_and_gets_no_other() {
     let mut farm = Farm::new(1);
-    let job = farm.submit(Load { tasks: 3, ..of(1) });
-    farm.tell(Input::WorkerDraining { worker: worker(0), draining: true });
+    let job = farm.submit(JobLoad { tasks: 3, ..endless_job(1) });
+    farm.handle(Input::WorkerDraining { worker: worker(0), draining: true });
     farm.run_for(5);
     assert_eq!(farm.accepted(job), 1);
     assert!(
         farm.machine.progress(job).unwrap().waiting.unwrap().contains("1 of the 3 workers here is drained")
     );
-    farm.tell(Input::WorkerDraining { worker: worker(0), draining: false });
+    farm.handle(Input::WorkerDraining { worker: worker(0), draining: false });
     farm.run_for(5);
     assert_eq!(farm.accepted(job), 3);
 }

@@ -4,39 +4,39 @@
 use job::policy::Policy;
 use record::{ledger::Record, verdict::Verdict};
 use vote::{Config, Input, Machine, TaskTerms, Tasks};
-use wire::{ballot::ReplicaId, formula::Formula, identity::NodeId, names::JobId, status::JobState};
+use wire::{ballot::ReplicaId, formula::Formula, identity::NodeId, ids::JobId, status::JobState};
 
-use crate::cluster::{Behaviour, Cluster, JOB, lie, task, truth};
+use crate::cluster::{FakeBehaviour, JOB, VoteCluster, lie, task, truth};
 
 /// Sets up two honest workers and a silent one. Returns the silent worker and its first lease.
-fn with_one_late(policy: Policy, tasks: u64) -> (Cluster, NodeId, (ReplicaId, Formula)) {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Honest);
-    cluster.add("b", Behaviour::Honest);
-    let late = cluster.add("c", Behaviour::Silent);
+fn with_one_late(policy: Policy, tasks: u64) -> (VoteCluster, NodeId, (ReplicaId, Formula)) {
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
+    let late = cluster.add("c", FakeBehaviour::Silent);
     cluster.submit(policy, tasks);
     let replica = leased(&cluster, late);
     (cluster, late, replica)
 }
 
-fn leased(cluster: &Cluster, id: NodeId) -> (ReplicaId, Formula) {
+fn leased(cluster: &VoteCluster, id: NodeId) -> (ReplicaId, Formula) {
     let lease = cluster.leases.iter().find(|(worker, ..)| *worker == id).expect("it was asked");
     (lease.1, lease.2)
 }
 
 /// Makes the late worker cast a wrong ballot and accept corrections from then on.
-fn answer_wrongly(cluster: &mut Cluster, id: NodeId, (replica, formula): (ReplicaId, Formula)) {
-    cluster.worker(id).behaviour = Behaviour::Lies(3);
+fn answer_wrongly(cluster: &mut VoteCluster, id: NodeId, (replica, formula): (ReplicaId, Formula)) {
+    cluster.worker(id).behaviour = FakeBehaviour::Lies(3);
     let ballot = cluster.ballot(id, replica, formula, lie(replica.index, 3));
     cluster.cast(ballot).expect("late ballots are accepted");
 }
 
-fn state(cluster: &Cluster) -> JobState {
+fn state(cluster: &VoteCluster) -> JobState {
     cluster.machine.job(JOB).expect("the job is known").state()
 }
 
 #[test]
-fn the_value_is_told_at_the_verdict_and_whoever_is_late_and_wrong_is_corrected_before_the_job_is_over() {
+fn the_value_is_announced_at_the_verdict_and_a_late_dissenter_is_corrected_before_the_job_ends() {
     let (mut cluster, late, replica) = with_one_late(Policy::default(), 1);
     cluster.run_until_idle();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
@@ -60,11 +60,11 @@ fn the_value_is_told_at_the_verdict_and_whoever_is_late_and_wrong_is_corrected_b
 }
 
 #[test]
-fn who_is_late_has_a_tenth_of_the_tasks_time_again_and_a_second_at_least() {
+fn the_grace_period_is_a_tenth_of_the_task_time_and_at_least_a_second() {
     for (took_ms, left_ms) in [(0, 1000), (9_000, 1000), (50_000, 5_000)] {
-        let mut cluster = Cluster::new(false, 1);
-        let quick = ["a", "b"].map(|operator| cluster.add(operator, Behaviour::Silent));
-        let late = cluster.add("c", Behaviour::Silent);
+        let mut cluster = VoteCluster::new(false, 1);
+        let quick = ["a", "b"].map(|operator| cluster.add(operator, FakeBehaviour::Silent));
+        let late = cluster.add("c", FakeBehaviour::Silent);
         // The workers are already connected, so the task's duration starts at this submission.
         cluster.submit(Policy::default(), 1);
         cluster.pass_ms(took_ms);
@@ -89,16 +89,18 @@ fn who_is_late_has_a_tenth_of_the_tasks_time_again_and_a_second_at_least() {
 }
 
 #[test]
-fn nobody_waits_for_a_late_worker_that_leaves_or_fails() {
+fn a_job_does_not_wait_for_a_late_worker_that_leaves_or_fails() {
     for leaves in [true, false] {
         let (mut cluster, late, (replica, _)) = with_one_late(Policy::default(), 1);
         cluster.run_until_idle();
         assert_eq!(cluster.over, None);
         if leaves {
-            cluster.lose(late);
+            cluster.disconnect(late);
         } else {
             let reason = "out of memory".to_owned();
-            cluster.tell(Input::ReplicaFailed { worker: late, replica, reason }).expect("the replica was leased");
+            cluster
+                .handle(Input::ReplicaFailed { worker: late, replica, reason })
+                .expect("the replica was leased");
         }
         assert_eq!(cluster.over, Some(JobState::Reconciled), "leaves: {leaves}");
         if leaves {
@@ -108,9 +110,9 @@ fn nobody_waits_for_a_late_worker_that_leaves_or_fails() {
     }
 }
 
-struct Question;
+struct QuestionTasks;
 
-impl Tasks for Question {
+impl Tasks for QuestionTasks {
     fn count(&self) -> u64 {
         1
     }
@@ -122,17 +124,17 @@ impl Tasks for Question {
     }
 }
 
-fn ask(cluster: &mut Cluster, job: JobId) {
+fn ask(cluster: &mut VoteCluster, job: JobId) {
     let policy = Policy::default();
-    cluster.tell(Input::synthetic_job(job, policy, Box::new(Question))).expect("it is new");
+    cluster.handle(Input::synthetic_job(job, policy, Box::new(QuestionTasks))).expect("it is new");
 }
 
 #[test]
-fn a_question_is_over_at_its_verdict_and_whoever_is_late_and_wrong_is_corrected_all_the_same() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Honest);
-    cluster.add("b", Behaviour::Honest);
-    let late = cluster.add("c", Behaviour::Silent);
+fn a_question_ends_at_its_verdict_and_a_late_dissenter_is_still_corrected() {
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
+    let late = cluster.add("c", FakeBehaviour::Silent);
     ask(&mut cluster, JOB);
     cluster.run_until_idle();
     assert_eq!((cluster.over, cluster.now_ms), (Some(JobState::Reconciled), 0));
@@ -147,12 +149,12 @@ fn a_question_is_over_at_its_verdict_and_whoever_is_late_and_wrong_is_corrected_
 }
 
 #[test]
-fn a_late_replica_of_a_question_that_is_forgotten_takes_no_room_at_its_worker() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.machine = Machine::new(Config { jobs_kept_max: 1, ..Config::default() }, [5; 32]);
-    cluster.add("a", Behaviour::Honest);
-    cluster.add("b", Behaviour::Honest);
-    cluster.add("c", Behaviour::Silent);
+fn evicting_a_question_frees_its_late_leases() {
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.machine = Machine::new(Config { finished_jobs_max: 1, ..Config::default() }, [5; 32]);
+    cluster.add("a", FakeBehaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
+    cluster.add("c", FakeBehaviour::Silent);
     for number in 1..=20 {
         ask(&mut cluster, JobId([100 + number; 16]));
         cluster.run_until_idle();
@@ -163,15 +165,15 @@ fn a_late_replica_of_a_question_that_is_forgotten_takes_no_room_at_its_worker() 
 }
 
 #[test]
-fn who_is_late_with_a_light_task_goes_on_with_those_that_wait_for_somebody() {
+fn a_late_light_replica_is_cancelled_while_other_tasks_need_workers() {
     let (mut cluster, late, _) = with_one_late(Policy::default(), 1000);
     while cluster.verdicts.is_empty() {
         assert!(cluster.deliver_one());
     }
     let [cancelled] = cluster.cancelled[..] else { panic!("{:?}", cluster.cancelled) };
     assert!(cluster.verdicts.contains_key(&cancelled.index));
-    let its = cluster.leases.iter().find(|(_, replica, _)| *replica == cancelled).expect("it was leased");
-    let (worker, formula) = (its.0, its.2);
+    let lease = cluster.leases.iter().find(|(_, replica, _)| *replica == cancelled).expect("it was leased");
+    let (worker, formula) = (lease.0, lease.2);
     assert_eq!(worker, late);
     answer_wrongly(&mut cluster, late, (cancelled, formula));
     let progress = cluster.machine.progress(JOB).expect("the job is known");
@@ -179,11 +181,11 @@ fn who_is_late_with_a_light_task_goes_on_with_those_that_wait_for_somebody() {
 }
 
 #[test]
-fn an_abandoned_job_waits_for_nobody() {
+fn an_abandoned_job_does_not_wait_for_late_ballots() {
     let (mut cluster, late, (replica, _)) = with_one_late(Policy::default(), 1);
     cluster.run_until_idle();
     assert_eq!(state(&cluster), JobState::Correcting);
-    cluster.tell(Input::JobAbandoned { job: JOB }).expect("it is known");
+    cluster.handle(Input::JobAbandoned { job: JOB }).expect("it is known");
     assert_eq!((cluster.over, &cluster.cancelled[..]), (Some(JobState::Abandoned), &[replica][..]));
     cluster.crash(true);
     cluster.join_with(late, vec![replica]);
@@ -191,14 +193,14 @@ fn an_abandoned_job_waits_for_nobody() {
 }
 
 #[test]
-fn a_demonstration_asks_everybody_and_waits_for_all() {
+fn a_demonstration_leases_to_all_workers_and_waits_for_all() {
     for seed in 0..20 {
-        let mut cluster = Cluster::new(true, seed);
-        let config = Config { electorate_closed: true, hears_everybody: true, ..Config::default() };
+        let mut cluster = VoteCluster::new(true, seed);
+        let config = Config { electorate_closed: true, awaits_all_workers: true, ..Config::default() };
         cluster.machine = Machine::new(config, [u8::try_from(seed).expect("small"); 32]);
-        let liar = cluster.add("a", Behaviour::Silent);
+        let liar = cluster.add("a", FakeBehaviour::Silent);
         for _ in 0..3 {
-            cluster.add("a", Behaviour::Honest);
+            cluster.add("a", FakeBehaviour::Honest);
         }
         cluster.submit(Policy::default(), 1);
         cluster.run_until_idle();
@@ -207,8 +209,8 @@ fn a_demonstration_asks_everybody_and_waits_for_all() {
         for _ in 0..10 {
             // The worker renews its lease.
             cluster.pass_ms(50_000);
-            let under_way = vec![(replica.0, 5)];
-            cluster.tell(Input::Heartbeat { worker: liar, under_way }).expect("the heartbeat is valid");
+            let in_progress = vec![(replica.0, 5)];
+            cluster.handle(Input::Heartbeat { worker: liar, in_progress }).expect("the heartbeat is valid");
         }
         assert_eq!((cluster.over, cluster.cancelled.len()), (None, 0));
         answer_wrongly(&mut cluster, liar, replica);
@@ -219,19 +221,19 @@ fn a_demonstration_asks_everybody_and_waits_for_all() {
 }
 
 #[test]
-fn a_job_does_not_seem_less_far_when_a_worker_comes_back_and_goes_on_from_a_checkpoint() {
-    let mut cluster = Cluster::new(false, 1);
-    let worker = cluster.add("a", Behaviour::Silent);
+fn progress_does_not_drop_when_a_worker_resumes_from_a_checkpoint() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let worker = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy::tolerating(0), 1);
     let (replica, _) = leased(&cluster, worker);
     let mut seen = Vec::new();
-    let mut beat = |cluster: &mut Cluster, permille| {
-        let under_way = vec![(replica, permille)];
-        cluster.tell(Input::Heartbeat { worker, under_way }).expect("the heartbeat is valid");
+    let mut beat = |cluster: &mut VoteCluster, permille| {
+        let in_progress = vec![(replica, permille)];
+        cluster.handle(Input::Heartbeat { worker, in_progress }).expect("the heartbeat is valid");
         seen.push(cluster.machine.progress(JOB).expect("it is known").permille);
     };
     beat(&mut cluster, 600);
-    cluster.lose(worker);
+    cluster.disconnect(worker);
     assert_eq!(cluster.machine.progress(JOB).map(|progress| progress.permille), Some(600));
     cluster.join_with(worker, vec![replica]);
     for permille in [0, 400, 700] {

@@ -4,13 +4,13 @@ use job::policy::Policy;
 use vote::{Abilities, Input, Rejected};
 use wire::{ballot::ReplicaId, domain::Engine, formula::Formula};
 
-use crate::cluster::{Behaviour, Cluster, JOB, truth};
+use crate::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
 
 #[test]
-fn an_input_that_cannot_be_is_rejected_with_its_reason() {
-    let mut cluster = Cluster::new(false, 1);
-    let honest = cluster.add("a", Behaviour::Silent);
-    let other = cluster.add("b", Behaviour::Silent);
+fn an_invalid_input_is_rejected_with_its_reason() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let honest = cluster.add("a", FakeBehaviour::Silent);
+    let other = cluster.add("b", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
     let (_, replica, formula) =
         *cluster.leases.iter().find(|(worker, ..)| *worker == honest).expect("it was asked");
@@ -31,7 +31,7 @@ fn an_input_that_cannot_be_is_rejected_with_its_reason() {
 }
 
 #[test]
-fn workers_that_left_are_forgotten_when_too_many_are_known() {
+fn disconnected_workers_are_evicted_when_too_many_are_known() {
     let mut machine =
         vote::Machine::new(vote::Config { workers_known_max: 10, ..vote::Config::default() }, [0; 32]);
     for number in 0..1000_u16 {

@@ -2,39 +2,43 @@
 
 use job::{answers::Version, policy::Policy};
 use record::verdict::Verdict;
-use vote::{Input, tally::State};
+use vote::{Input, tally::TallyState};
 use wire::{ballot::ReplicaId, formula::Formula, identity::NodeId, status::JobState};
 
-use crate::cluster::{Behaviour, Cluster, JOB, lie, truth};
+use crate::cluster::{FakeBehaviour, JOB, VoteCluster, lie, truth};
 
 #[test]
 fn an_expired_lease_is_given_to_another_worker() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Silent);
-    cluster.add("b", Behaviour::Silent);
-    cluster.add("c", Behaviour::Honest);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Silent);
+    cluster.add("b", FakeBehaviour::Silent);
+    cluster.add("c", FakeBehaviour::Honest);
     cluster.submit(Policy::default(), 1);
-    cluster.add("d", Behaviour::Honest);
+    cluster.add("d", FakeBehaviour::Honest);
     cluster.run();
     assert!(cluster.now_ms >= Policy::default().lease_ms);
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
-fn workers_whose_leases_all_expired_are_asked_again_when_nobody_else_is_left() {
-    let mut cluster = Cluster::new(false, 1);
-    let ids: Vec<_> = ["a", "b", "c"].map(|operator| cluster.add(operator, Behaviour::Silent)).to_vec();
+fn expired_leases_are_pardoned_when_no_other_worker_is_left() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let ids: Vec<_> = ["a", "b", "c"].map(|operator| cluster.add(operator, FakeBehaviour::Silent)).to_vec();
     cluster.submit(Policy::default(), 1);
     for jumps in 1..=7 {
         // The coordinator's clock jumps, so all leases expire at once.
         cluster.now_ms += 2 * Policy::default().lease_ms;
         cluster.machine.handle_timeout(cluster.now_ms);
-        cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("the heartbeat is valid");
+        cluster
+            .handle(Input::Heartbeat { worker: ids[0], in_progress: Vec::new() })
+            .expect("the heartbeat is valid");
         assert_eq!(cluster.leases.len(), 3 * (jumps + 1), "each is asked once more");
     }
     cluster.now_ms += 2 * Policy::default().lease_ms;
     cluster.machine.handle_timeout(cluster.now_ms);
-    cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("the heartbeat is valid");
+    cluster
+        .handle(Input::Heartbeat { worker: ids[0], in_progress: Vec::new() })
+        .expect("the heartbeat is valid");
     assert_eq!(cluster.leases.len(), 24, "the number of attempts is bounded");
     let waiting = cluster.machine.progress(JOB).and_then(|progress| progress.waiting);
     assert_eq!(
@@ -44,52 +48,54 @@ fn workers_whose_leases_all_expired_are_asked_again_when_nobody_else_is_left() {
 }
 
 #[test]
-fn workers_whose_leases_expired_are_asked_again_beside_the_last_one_that_was_left() {
-    let mut cluster = Cluster::new(false, 1);
-    let ids = ["a", "b", "c", "d"].map(|operator| cluster.add(operator, Behaviour::Silent));
+fn expired_leases_are_pardoned_once_the_last_other_worker_is_seated() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let ids = ["a", "b", "c", "d"].map(|operator| cluster.add(operator, FakeBehaviour::Silent));
     cluster.submit(Policy::default(), 1);
     assert_eq!(cluster.leases.len(), 3);
     cluster.now_ms += 2 * Policy::default().lease_ms;
     cluster.machine.handle_timeout(cluster.now_ms);
     // The fourth worker is asked now, and may never answer.
     for _ in 0..2 {
-        cluster.tell(Input::Heartbeat { worker: ids[0], under_way: Vec::new() }).expect("the heartbeat is valid");
+        cluster
+            .handle(Input::Heartbeat { worker: ids[0], in_progress: Vec::new() })
+            .expect("the heartbeat is valid");
     }
     assert_eq!(cluster.leases.len(), 6, "two of the first three are asked again beside it");
 }
 
 #[test]
 fn a_worker_whose_lease_expired_is_asked_again_when_the_others_have_left() {
-    let mut cluster = Cluster::new(false, 1);
-    let slow = cluster.add("a", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    let slow = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
-    let other = cluster.add("b", Behaviour::Silent);
+    let other = cluster.add("b", FakeBehaviour::Silent);
     cluster.now_ms += 2 * Policy::default().lease_ms;
     cluster.machine.handle_timeout(cluster.now_ms);
-    cluster.lose(other);
+    cluster.disconnect(other);
     let asked: Vec<_> = cluster.leases.iter().map(|(worker, ..)| *worker).collect();
     assert_eq!(asked, [slow, other, slow]);
 }
 
 #[test]
-fn a_worker_that_comes_and_goes_does_not_use_up_the_leases_of_the_others() {
-    let mut cluster = Cluster::new(false, 1);
-    let restless = cluster.add("a", Behaviour::Silent);
+fn a_flapping_worker_does_not_use_up_the_attempts_of_a_task() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let flapping = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { max_replicas: 3, ..Policy::default() }, 1);
     for _ in 0..100 {
-        cluster.lose(restless);
-        cluster.join(restless);
+        cluster.disconnect(flapping);
+        cluster.join(flapping);
     }
     let replicas: Vec<_> = cluster.leases.iter().map(|(_, replica, _)| replica.number).collect();
     assert_eq!(replicas, vec![0; 101], "it is given the same replica again and again");
-    cluster.add("b", Behaviour::Honest);
-    cluster.add("c", Behaviour::Honest);
+    cluster.add("b", FakeBehaviour::Honest);
+    cluster.add("c", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 /// Lets the lease of `slow` expire, so that it is pardoned and asked again. Returns both of its leases.
-pub(super) fn leased_twice(cluster: &mut Cluster, slow: NodeId) -> [(ReplicaId, Formula); 2] {
+pub(super) fn leased_twice(cluster: &mut VoteCluster, slow: NodeId) -> [(ReplicaId, Formula); 2] {
     cluster.run_until_idle();
     let wake_ms = cluster.machine.next_timeout_ms().expect("its lease is out");
     cluster.pass_ms(wake_ms - cluster.now_ms);
@@ -99,17 +105,17 @@ pub(super) fn leased_twice(cluster: &mut Cluster, slow: NodeId) -> [(ReplicaId, 
 }
 
 #[test]
-fn a_failure_to_answer_a_cancelled_lease_costs_nobody_its_vote() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Honest);
-    let slow = cluster.add("b", Behaviour::Silent);
+fn failing_a_cancelled_lease_does_not_cost_a_worker_its_vote() {
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Honest);
+    let slow = cluster.add("b", FakeBehaviour::Silent);
     cluster.submit(Policy { replicas: 2, ..Policy::default() }, 1);
     let [(cancelled, _), (replica, formula)] = leased_twice(&mut cluster, slow);
     let reason = "it was cancelled".to_owned();
     cluster
-        .tell(Input::ReplicaFailed { worker: slow, replica: cancelled, reason })
+        .handle(Input::ReplicaFailed { worker: slow, replica: cancelled, reason })
         .expect("the replica was leased");
-    cluster.lose(slow);
+    cluster.disconnect(slow);
     cluster.join(slow);
     assert_eq!(cluster.leases.len(), 4, "it is asked once more");
     let ballot = cluster.ballot(slow, replica, formula, truth(0));
@@ -119,14 +125,14 @@ fn a_failure_to_answer_a_cancelled_lease_costs_nobody_its_vote() {
 
 #[test]
 fn a_heartbeat_keeps_a_lease_alive() {
-    let mut cluster = Cluster::new(false, 1);
-    let slow = cluster.add("a", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    let slow = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     let (_, replica, formula) = cluster.leases[0];
     for _ in 0..10 {
         cluster.now_ms += 40_000;
         cluster
-            .tell(Input::Heartbeat { worker: slow, under_way: vec![(replica, 5)] })
+            .handle(Input::Heartbeat { worker: slow, in_progress: vec![(replica, 5)] })
             .expect("the heartbeat is valid");
         cluster.machine.handle_timeout(cluster.now_ms);
     }
@@ -138,73 +144,75 @@ fn a_heartbeat_keeps_a_lease_alive() {
 
 #[test]
 fn a_lost_worker_that_comes_back_may_still_cast_its_ballot() {
-    let mut cluster = Cluster::new(false, 1);
-    let wanderer = cluster.add("a", Behaviour::Silent);
-    cluster.add("b", Behaviour::Honest);
+    let mut cluster = VoteCluster::new(false, 1);
+    let returning = cluster.add("a", FakeBehaviour::Silent);
+    cluster.add("b", FakeBehaviour::Honest);
     cluster.submit(Policy::default(), 1);
     while cluster.deliver_one() {}
     let (_, replica, formula) =
-        *cluster.leases.iter().find(|(worker, ..)| *worker == wanderer).expect("it was asked");
-    cluster.lose(wanderer);
-    cluster.join(wanderer);
-    let ballot = cluster.ballot(wanderer, replica, formula, truth(0));
+        *cluster.leases.iter().find(|(worker, ..)| *worker == returning).expect("it was asked");
+    cluster.disconnect(returning);
+    cluster.join(returning);
+    let ballot = cluster.ballot(returning, replica, formula, truth(0));
     cluster.cast(ballot).expect("its old replica still counts");
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
 fn a_worker_that_was_leased_a_task_twice_votes_once() {
-    let mut cluster = Cluster::new(false, 1);
-    let wanderer = cluster.add("a", Behaviour::Silent);
-    cluster.add("b", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    let returning = cluster.add("a", FakeBehaviour::Silent);
+    cluster.add("b", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
     cluster.now_ms += 2 * Policy::default().lease_ms;
     cluster.machine.handle_timeout(cluster.now_ms);
-    cluster.tell(Input::Heartbeat { worker: wanderer, under_way: Vec::new() }).expect("the heartbeat is valid");
-    let leased: Vec<_> = cluster.leases.iter().filter(|(worker, ..)| *worker == wanderer).copied().collect();
+    cluster
+        .handle(Input::Heartbeat { worker: returning, in_progress: Vec::new() })
+        .expect("the heartbeat is valid");
+    let leased: Vec<_> = cluster.leases.iter().filter(|(worker, ..)| *worker == returning).copied().collect();
     assert_eq!(leased.len(), 2, "its first lease expired and it was asked again");
     for (liar, (_, replica, formula)) in (1..).zip(leased) {
-        let ballot = cluster.ballot(wanderer, replica, formula, lie(0, liar));
+        let ballot = cluster.ballot(returning, replica, formula, lie(0, liar));
         cluster.cast(ballot).expect("each replica was leased to it");
     }
     let tally = cluster.machine.job(JOB).and_then(|job| job.tally(0)).expect("it is open");
-    assert_eq!((tally.ballots().len(), tally.state()), (1, &State::Collecting));
-    assert_eq!(tally.ballots()[&wanderer].ballot.ballot().digest, lie(0, 1), "the first ballot stands");
+    assert_eq!((tally.ballots().len(), tally.state()), (1, &TallyState::Collecting));
+    assert_eq!(tally.ballots()[&returning].ballot.ballot().digest, lie(0, 1), "the first ballot stands");
     assert!(tally.equivocations().is_empty(), "two executions may differ without a lie");
 }
 
 #[test]
-fn a_worker_that_comes_back_keeps_its_lease_unless_somebody_took_it_over() {
-    let mut cluster = Cluster::new(false, 1);
-    let wanderer = cluster.add("a", Behaviour::Silent);
+fn a_returning_worker_keeps_its_lease_unless_the_seat_was_reassigned() {
+    let mut cluster = VoteCluster::new(false, 1);
+    let returning = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     let (_, replica, _) = cluster.leases[0];
-    cluster.lose(wanderer);
-    cluster.join_with(wanderer, vec![replica]);
+    cluster.disconnect(returning);
+    cluster.join_with(returning, vec![replica]);
     assert_eq!(cluster.leases.len(), 1, "the same lease is resumed");
     assert!(cluster.cancelled.is_empty());
-    cluster.lose(wanderer);
-    cluster.add("b", Behaviour::Silent);
+    cluster.disconnect(returning);
+    cluster.add("b", FakeBehaviour::Silent);
     assert_eq!(cluster.leases.len(), 2);
-    cluster.join_with(wanderer, vec![replica]);
+    cluster.join_with(returning, vec![replica]);
     assert_eq!(cluster.cancelled, vec![replica]);
 }
 
 #[test]
 fn an_abandoned_job_cancels_its_leases() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("a", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 3);
-    cluster.tell(Input::JobAbandoned { job: JOB }).expect("the job is known");
+    cluster.handle(Input::JobAbandoned { job: JOB }).expect("the job is known");
     assert_eq!(cluster.over, Some(JobState::Abandoned));
     assert_eq!(cluster.cancelled.len(), cluster.leases.len());
 }
 
 #[test]
 fn a_lease_that_ended_leaves_nothing_to_wait_for() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(Policy::default(), 200);
     cluster.run();
@@ -219,17 +227,17 @@ fn a_lease_that_ended_leaves_nothing_to_wait_for() {
 
 #[test]
 fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_it() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     let reason = "it needs 1.9 GB of memory and this worker has 45 MB";
-    let refuse_all = |cluster: &mut Cluster, from: usize| {
+    let refuse_all = |cluster: &mut VoteCluster, from: usize| {
         for place in from.. {
             let Some((worker, replica, _)) = cluster.leases.get(place).copied() else { return place };
             let refused = Input::ReplicaFailed { worker, replica, reason: reason.to_owned() };
-            cluster.tell(refused).expect("the replica was leased");
+            cluster.handle(refused).expect("the replica was leased");
         }
         unreachable!("leases end")
     };
-    let small: Vec<_> = (0..40).map(|n| cluster.add(&format!("small-{n}"), Behaviour::Silent)).collect();
+    let small: Vec<_> = (0..40).map(|n| cluster.add(&format!("small-{n}"), FakeBehaviour::Silent)).collect();
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     let refused = refuse_all(&mut cluster, 0);
     assert_eq!(refused, small.len(), "each is asked once");
@@ -241,19 +249,19 @@ fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_
         )
     );
     // A worker that rejoins may have more memory, so it is asked again.
-    cluster.lose(small[0]);
+    cluster.disconnect(small[0]);
     cluster.join(small[0]);
     assert_eq!(refuse_all(&mut cluster, refused), refused + 1);
-    cluster.add("large", Behaviour::Honest);
+    cluster.add("large", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
-fn only_workers_that_know_its_answers_are_leased_a_task() {
-    let mut cluster = Cluster::new(false, 1);
+fn a_task_is_leased_only_to_workers_that_support_its_answer_version() {
+    let mut cluster = VoteCluster::new(false, 1);
     cluster.answers = Version::Second;
-    let old = cluster.add("old", Behaviour::Honest);
+    let old = cluster.add("old", FakeBehaviour::Honest);
     cluster.worker(old).answers = Version::First.number();
     cluster.join(old);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 3);
@@ -266,7 +274,7 @@ fn only_workers_that_know_its_answers_are_leased_a_task() {
              there"
         )
     );
-    let new = cluster.add("new", Behaviour::Honest);
+    let new = cluster.add("new", FakeBehaviour::Honest);
     cluster.run();
     assert!(cluster.leases.iter().all(|(worker, ..)| *worker == new));
     assert_eq!(cluster.over, Some(JobState::Reconciled));
@@ -274,13 +282,13 @@ fn only_workers_that_know_its_answers_are_leased_a_task() {
 
 #[test]
 fn a_task_too_large_for_all_of_a_closed_electorate_ends_with_the_reason() {
-    let mut cluster = Cluster::new(true, 1);
-    let ids = ["a", "b"].map(|operator| cluster.add(operator, Behaviour::Silent));
+    let mut cluster = VoteCluster::new(true, 1);
+    let ids = ["a", "b"].map(|operator| cluster.add(operator, FakeBehaviour::Silent));
     cluster.submit(Policy { quorum: 2, replicas: 2, tolerate: 0, ..Policy::default() }, 1);
     let reason = "it needs 1.9 GB of memory and this worker has 45 MB".to_owned();
     for (worker, replica, _) in cluster.leases.clone() {
         assert!(ids.contains(&worker));
-        cluster.tell(Input::ReplicaFailed { worker, replica, reason: reason.clone() }).expect("its lease");
+        cluster.handle(Input::ReplicaFailed { worker, replica, reason: reason.clone() }).expect("its lease");
     }
     assert_eq!(cluster.verdicts[&0], Verdict::Failed(reason));
 }

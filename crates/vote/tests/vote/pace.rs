@@ -16,9 +16,9 @@ use wire::{
 use super::cluster::{JOB, task, truth};
 
 /// Light tasks with a single formula and a single engine.
-struct Light(u64);
+struct LightTasks(u64);
 
-impl Tasks for Light {
+impl Tasks for LightTasks {
     fn count(&self) -> u64 {
         self.0
     }
@@ -33,20 +33,20 @@ impl Tasks for Light {
 }
 
 /// A machine with its workers' keys and their current leases.
-struct Crew {
+struct PaceCluster {
     machine: Machine,
     keys: BTreeMap<NodeId, SecretKey>,
     held: BTreeMap<NodeId, Vec<ReplicaId>>,
     cancelled: Vec<(NodeId, ReplicaId)>,
 }
 
-impl Crew {
+impl PaceCluster {
     fn new(workers: u8, tasks: u64) -> Self {
         let keys = (1..=workers).map(|number| SecretKey::from_seed(&[number; 32]));
         let keys: BTreeMap<_, _> = keys.map(|key| (key.node_id(), key)).collect();
         let machine = Machine::new(Config::default(), [3; 32]);
-        let mut crew = Self { machine, keys, held: BTreeMap::new(), cancelled: Vec::new() };
-        for worker in crew.keys.keys().copied().collect::<Vec<_>>() {
+        let mut cluster = Self { machine, keys, held: BTreeMap::new(), cancelled: Vec::new() };
+        for worker in cluster.keys.keys().copied().collect::<Vec<_>>() {
             let joined = Input::WorkerJoined {
                 worker,
                 operator: "o".to_owned(),
@@ -55,19 +55,19 @@ impl Crew {
                 abilities: Abilities::default(),
                 resumes: Vec::new(),
             };
-            crew.tell(joined, 0);
+            cluster.handle(joined, 0);
         }
-        let tasks = Box::new(Light(tasks));
-        crew.tell(Input::synthetic_job(JOB, Policy::default(), tasks), 0);
-        crew
+        let tasks = Box::new(LightTasks(tasks));
+        cluster.handle(Input::synthetic_job(JOB, Policy::default(), tasks), 0);
+        cluster
     }
 
-    fn tell(&mut self, input: Input, now_ms: u64) {
+    fn handle(&mut self, input: Input, now_ms: u64) {
         self.machine.handle(input, now_ms).expect("the input is valid");
-        self.obey();
+        self.drain_outputs();
     }
 
-    fn obey(&mut self) {
+    fn drain_outputs(&mut self) {
         while let Some(output) = self.machine.poll_output() {
             match output {
                 Output::Lease { worker, replica, .. } => self.held.entry(worker).or_default().push(replica),
@@ -102,7 +102,7 @@ impl Crew {
             Ballot { replica, worker, digest: truth(replica.index), domain, audit: None, trace: None }
                 .sign(&self.keys[&worker]);
         let ballot = ballot.authenticate().expect("our own signature");
-        self.tell(Input::BallotCast { ballot, outcome_held: true, compute_us }, now_ms);
+        self.handle(Input::BallotCast { ballot, outcome_held: true, compute_us }, now_ms);
         true
     }
 
@@ -110,7 +110,7 @@ impl Crew {
         while self.machine.next_timeout_ms().is_some_and(|at_ms| at_ms <= now_ms) {
             let at_ms = self.machine.next_timeout_ms().expect("a timeout is pending");
             self.machine.handle_timeout(at_ms);
-            self.obey();
+            self.drain_outputs();
         }
     }
 
@@ -121,58 +121,60 @@ impl Crew {
 
 #[test]
 fn a_worker_is_leased_as_many_light_tasks_as_it_computes_in_two_seconds() {
-    let mut crew = Crew::new(3, 10_000);
-    let [fast, middling, slow] = crew.keys.keys().copied().collect::<Vec<_>>()[..] else { panic!("three") };
+    let mut cluster = PaceCluster::new(3, 10_000);
+    let [fast, middling, slow] = cluster.keys.keys().copied().collect::<Vec<_>>()[..] else {
+        panic!("three")
+    };
     for round in 0..200 {
         for (worker, compute_us) in [(fast, 10), (middling, 100_000), (slow, 5_000_000)] {
-            crew.answer(worker, compute_us, round);
+            cluster.answer(worker, compute_us, round);
         }
     }
-    assert_eq!((crew.held(fast), crew.held(middling), crew.held(slow)), (64, 20, 2));
+    assert_eq!((cluster.held(fast), cluster.held(middling), cluster.held(slow)), (64, 20, 2));
 }
 
 #[test]
 fn the_last_tasks_of_a_job_do_not_wait_for_a_slow_worker_where_an_idle_one_can_take_them() {
-    let mut crew = Crew::new(5, 20);
-    let workers: Vec<NodeId> = crew.keys.keys().copied().collect();
+    let mut cluster = PaceCluster::new(5, 20);
+    let workers: Vec<NodeId> = cluster.keys.keys().copied().collect();
     let (slow, fast) = workers.split_at(2);
     let mut is_at_work = true;
     while is_at_work {
-        is_at_work = fast.iter().filter(|worker| crew.answer(**worker, 10, 5)).count() > 0;
+        is_at_work = fast.iter().filter(|worker| cluster.answer(**worker, 10, 5)).count() > 0;
     }
-    let waiting = 20 - crew.decided();
+    let waiting = 20 - cluster.decided();
     assert!(waiting > 0, "some task has both slow workers in its electorate");
-    crew.wait_until(600);
-    assert_eq!(crew.decided(), 20 - waiting, "no replica is a straggler yet");
-    crew.wait_until(2_000);
-    assert!(crew.cancelled.iter().any(|(worker, _)| slow.contains(worker)), "late leases have ended");
-    while fast.iter().any(|worker| crew.held(*worker) > 0) {
+    cluster.wait_until(600);
+    assert_eq!(cluster.decided(), 20 - waiting, "no replica is a straggler yet");
+    cluster.wait_until(2_000);
+    assert!(cluster.cancelled.iter().any(|(worker, _)| slow.contains(worker)), "late leases have ended");
+    while fast.iter().any(|worker| cluster.held(*worker) > 0) {
         for worker in fast {
-            crew.answer(*worker, 10, 2_000);
+            cluster.answer(*worker, 10, 2_000);
         }
     }
-    assert_eq!(crew.decided(), 20);
+    assert_eq!(cluster.decided(), 20);
 }
 
 #[test]
-fn a_slow_worker_keeps_its_lease_where_nobody_else_can_take_the_seat() {
-    let mut crew = Crew::new(3, 1);
-    let workers: Vec<NodeId> = crew.keys.keys().copied().collect();
-    crew.answer(workers[0], 10, 5);
-    crew.wait_until(30_000);
-    assert_eq!(crew.cancelled, []);
-    crew.answer(workers[1], 10, 30_000);
-    assert_eq!(crew.decided(), 1);
+fn a_slow_worker_keeps_its_lease_if_no_other_can_take_the_seat() {
+    let mut cluster = PaceCluster::new(3, 1);
+    let workers: Vec<NodeId> = cluster.keys.keys().copied().collect();
+    cluster.answer(workers[0], 10, 5);
+    cluster.wait_until(30_000);
+    assert_eq!(cluster.cancelled, []);
+    cluster.answer(workers[1], 10, 30_000);
+    assert_eq!(cluster.decided(), 1);
 }
 
 #[test]
 fn a_worker_gets_extra_leases_while_its_tasks_take_microseconds() {
-    let mut crew = Crew::new(3, 10_000);
-    let workers: Vec<_> = crew.keys.keys().copied().collect();
+    let mut cluster = PaceCluster::new(3, 10_000);
+    let workers: Vec<_> = cluster.keys.keys().copied().collect();
     for (compute_us, held) in [(10, 128), (1_000, 64)] {
         for worker in workers.iter().cycle().take(3 * 1500) {
-            crew.answer(*worker, compute_us, 0);
+            cluster.answer(*worker, compute_us, 0);
         }
-        assert_eq!(crew.held(workers[0]), held);
+        assert_eq!(cluster.held(workers[0]), held);
     }
 }

@@ -3,19 +3,19 @@
 use job::policy::Policy;
 use proptest::prelude::*;
 use record::verdict::Verdict;
-use vote::{Input, Machine, Output, liveness::Rhythm};
+use vote::{Input, Machine, Output, liveness::LivenessConfig};
 use wire::{domain::Axis, status::JobState};
 
-use super::cluster::{Behaviour, Cluster, JOB, truth};
+use super::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
 
-fn faulty() -> impl Strategy<Value = Behaviour> {
+fn faulty() -> impl Strategy<Value = FakeBehaviour> {
     prop_oneof![
-        Just(Behaviour::Lies(1)),
-        Just(Behaviour::Lies(1)),
-        Just(Behaviour::Lies(2)),
-        Just(Behaviour::Silent),
-        Just(Behaviour::Equivocates),
-        Just(Behaviour::Fails),
+        Just(FakeBehaviour::Lies(1)),
+        Just(FakeBehaviour::Lies(1)),
+        Just(FakeBehaviour::Lies(2)),
+        Just(FakeBehaviour::Silent),
+        Just(FakeBehaviour::Equivocates),
+        Just(FakeBehaviour::Fails),
     ]
 }
 
@@ -31,9 +31,9 @@ proptest! {
         seed in any::<u64>(),
     ) {
         let (tolerate, behaviours) = faults;
-        let mut cluster = Cluster::with_rhythm(false, seed, watched.then(Rhythm::default));
+        let mut cluster = VoteCluster::with_liveness(false, seed, watched.then(LivenessConfig::default));
         for number in 0..=2 * tolerate {
-            let behaviour = behaviours.get(number).copied().unwrap_or(Behaviour::Honest);
+            let behaviour = behaviours.get(number).copied().unwrap_or(FakeBehaviour::Honest);
             cluster.add(&format!("operator {number}"), behaviour);
         }
         let mut policy = Policy::tolerating(u32::try_from(tolerate).expect("small"));
@@ -53,13 +53,13 @@ proptest! {
     /// Beyond the bound a wrong value may win, but never with fewer than quorum signatures or without a majority.
     #[test]
     fn whatever_is_accepted_has_the_quorum_and_more_than_half_of_its_ballots(
-        behaviours in prop::collection::vec(prop_oneof![faulty(), Just(Behaviour::Honest)], 1..8),
+        behaviours in prop::collection::vec(prop_oneof![faulty(), Just(FakeBehaviour::Honest)], 1..8),
         quorum in 1u32..4,
         extra in 0u32..3,
         seed in any::<u64>(),
         closed in any::<bool>(),
     ) {
-        let mut cluster = Cluster::new(closed, seed);
+        let mut cluster = VoteCluster::new(closed, seed);
         for (number, behaviour) in behaviours.iter().enumerate() {
             cluster.add(&format!("operator {number}"), *behaviour);
         }
@@ -87,9 +87,9 @@ proptest! {
         holds in any::<bool>(),
         seed in any::<u64>(),
     ) {
-        let mut cluster = Cluster::new(false, seed);
+        let mut cluster = VoteCluster::new(false, seed);
         for number in 0..5 {
-            let behaviour = behaviours.get(number).copied().unwrap_or(Behaviour::Honest);
+            let behaviour = behaviours.get(number).copied().unwrap_or(FakeBehaviour::Honest);
             cluster.add(&format!("operator {number}"), behaviour);
         }
         cluster.submit(Policy::tolerating(2), tasks);
@@ -117,11 +117,11 @@ proptest! {
     /// The same inputs give the same outputs.
     #[test]
     fn a_machine_is_a_function_of_its_inputs(
-        behaviours in prop::collection::vec(prop_oneof![faulty(), Just(Behaviour::Honest)], 3..6),
+        behaviours in prop::collection::vec(prop_oneof![faulty(), Just(FakeBehaviour::Honest)], 3..6),
         seed in any::<u64>(),
     ) {
         let run = || {
-            let mut cluster = Cluster::new(true, seed);
+            let mut cluster = VoteCluster::new(true, seed);
             for (number, behaviour) in behaviours.iter().enumerate() {
                 cluster.add(&format!("operator {number}"), *behaviour);
             }
@@ -134,7 +134,7 @@ proptest! {
 }
 
 #[test]
-fn an_empty_machine_wants_nothing() {
+fn an_empty_machine_has_no_output_and_no_timeout() {
     let mut machine = Machine::new(vote::Config::default(), [0; 32]);
     assert_eq!(machine.poll_output(), None::<Output>);
     assert_eq!(machine.next_timeout_ms(), None);

@@ -9,10 +9,10 @@ use record::{
 };
 use wire::status::JobState;
 
-use super::cluster::{Behaviour, Cluster, JOB, truth};
+use super::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
 
-fn cluster(behaviours: &[Behaviour]) -> Cluster {
-    let mut cluster = Cluster::new(false, 5);
+fn cluster(behaviours: &[FakeBehaviour]) -> VoteCluster {
+    let mut cluster = VoteCluster::new(false, 5);
     for (number, behaviour) in behaviours.iter().enumerate() {
         cluster.add(&format!("operator {number}"), *behaviour);
     }
@@ -22,8 +22,8 @@ fn cluster(behaviours: &[Behaviour]) -> Cluster {
 /// A worker that notices the crash late still reports on replicas of the previous run. If their numbers were
 /// reused, an honest worker could appear to equivocate.
 #[test]
-fn no_replica_of_a_former_life_has_the_number_of_one_that_is_leased_after_it() {
-    let mut cluster = cluster(&[Behaviour::Honest; 3]);
+fn replica_numbers_are_not_reused_after_a_restart() {
+    let mut cluster = cluster(&[FakeBehaviour::Honest; 3]);
     cluster.submit(Policy::default(), 20);
     for _ in 0..10 {
         cluster.deliver_one();
@@ -39,11 +39,11 @@ fn no_replica_of_a_former_life_has_the_number_of_one_that_is_leased_after_it() {
 }
 
 #[test]
-fn a_correction_is_acknowledged_after_a_restart_and_not_owed_for_ever() {
-    let mut cluster = cluster(&[Behaviour::Honest, Behaviour::Honest, Behaviour::Lies(1)]);
+fn a_correction_can_be_acknowledged_after_a_restart() {
+    let mut cluster = cluster(&[FakeBehaviour::Honest, FakeBehaviour::Honest, FakeBehaviour::Lies(1)]);
     let liar = cluster.workers[2].key.node_id();
     cluster.submit(Policy { replicas: 3, ..Policy::default() }, 1);
-    let dissented = |cluster: &Cluster| {
+    let dissented = |cluster: &VoteCluster| {
         let tally = cluster.machine.job(JOB).and_then(|job| job.tally(0)).expect("it is open");
         tally.decision().is_some_and(|decision| decision.corrections.contains_key(&liar))
     };
@@ -56,31 +56,31 @@ fn a_correction_is_acknowledged_after_a_restart_and_not_owed_for_ever() {
     assert_eq!(cluster.worker(liar).stored[&0], truth(0));
     let acknowledged =
         |record: &Record| matches!(record, Record::Corrected { worker, .. } if *worker == liar);
-    assert!(cluster.records.iter().any(|entry| acknowledged(&entry.record)), "{:?}", cluster.told);
-    cluster.lose(liar);
-    let told = cluster.told.len();
+    assert!(cluster.records.iter().any(|entry| acknowledged(&entry.record)), "{:?}", cluster.sent);
+    cluster.disconnect(liar);
+    let sent = cluster.sent.len();
     cluster.join(liar);
-    assert_eq!(cluster.told.len(), told, "the correction is not resent");
+    assert_eq!(cluster.sent.len(), sent, "the correction is not resent");
 }
 
 #[test]
-fn a_task_of_one_seat_outlives_the_worker_that_comes_and_goes() {
-    let mut cluster = cluster(&[Behaviour::Silent]);
+fn a_task_with_one_seat_survives_a_flapping_worker() {
+    let mut cluster = cluster(&[FakeBehaviour::Silent]);
     let flapping = cluster.workers[0].key.node_id();
     cluster.submit(Policy { electorate: Electorate::All, ..Policy::tolerating(0) }, 1);
     for _ in 0..20 {
-        cluster.lose(flapping);
+        cluster.disconnect(flapping);
         cluster.join(flapping);
     }
     assert_eq!(cluster.verdicts.get(&0), None, "others may come");
-    cluster.add("another", Behaviour::Honest);
+    cluster.add("another", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 /// A cluster in which all three workers have decided sixty tasks.
-fn settled_cluster() -> Cluster {
-    let mut cluster = cluster(&[Behaviour::Honest; 3]);
+fn settled_cluster() -> VoteCluster {
+    let mut cluster = cluster(&[FakeBehaviour::Honest; 3]);
     cluster.submit(Policy { quorum: 3, ..Policy::default() }, 60);
     cluster.run();
     cluster.join(cluster.workers[0].key.node_id());
@@ -88,7 +88,7 @@ fn settled_cluster() -> Cluster {
 }
 
 #[test]
-fn of_settled_tasks_no_tally_is_kept_before_a_restart_or_after_it() {
+fn settled_tasks_have_no_tally_before_or_after_a_restart() {
     let mut cluster = settled_cluster();
     assert_eq!(cluster.machine.sizes().tallies, 0);
     cluster.crash(true);
@@ -97,13 +97,13 @@ fn of_settled_tasks_no_tally_is_kept_before_a_restart_or_after_it() {
     let progress = cluster.machine.progress(JOB).expect("the job is known");
     assert_eq!((progress.accepted, progress.tasks), (60, 60));
     let leases = cluster.leases.len();
-    cluster.add("another", Behaviour::Honest);
+    cluster.add("another", FakeBehaviour::Honest);
     cluster.run_until_idle();
     assert_eq!(cluster.leases.len(), leases, "nothing is run again");
 }
 
 #[test]
-fn a_word_about_a_settled_task_is_answered_and_changes_nothing() {
+fn a_ballot_on_a_settled_task_is_cancelled_and_changes_nothing() {
     let mut cluster = settled_cluster();
     let (worker, replica, formula) = cluster.leases[7];
     let (cancelled, records) = (cluster.cancelled.len(), cluster.records.len());
@@ -114,8 +114,8 @@ fn a_word_about_a_settled_task_is_answered_and_changes_nothing() {
 }
 
 #[test]
-fn a_decided_task_waits_for_those_who_were_asked_and_only_for_a_while() {
-    let mut cluster = cluster(&[Behaviour::Honest, Behaviour::Honest, Behaviour::Silent]);
+fn a_decided_task_awaits_late_ballots_only_until_its_deadline() {
+    let mut cluster = cluster(&[FakeBehaviour::Honest, FakeBehaviour::Honest, FakeBehaviour::Silent]);
     cluster.submit(Policy::default(), 1);
     cluster.run_until_idle();
     assert_eq!(cluster.machine.sizes().tallies, 1, "the third may have lied, and would be corrected");
@@ -128,7 +128,7 @@ fn a_decided_task_waits_for_those_who_were_asked_and_only_for_a_while() {
 
 #[test]
 fn a_record_that_ends_a_job_again_or_without_an_end_is_refused() {
-    let mut cluster = cluster(&[Behaviour::Honest; 3]);
+    let mut cluster = cluster(&[FakeBehaviour::Honest; 3]);
     cluster.submit(Policy::default(), 1);
     assert_eq!(cluster.machine.open_jobs(), 1);
     cluster.run();
@@ -139,6 +139,6 @@ fn a_record_that_ends_a_job_again_or_without_an_end_is_refused() {
         let entry = Entry { at_ms: cluster.now_ms, record: Record::Over { job: JOB, state } };
         let broken = cluster.machine.state().clone().apply(&entry);
         assert!(broken.contains(&RuleViolation::EndedAgain) && broken.iter().all(RuleViolation::is_fatal));
-        assert_eq!(broken.contains(&RuleViolation::NoEnd), state == JobState::Running);
+        assert_eq!(broken.contains(&RuleViolation::NonFinalState), state == JobState::Running);
     }
 }

@@ -3,7 +3,7 @@
 
 use job::{policy::Policy, task::Weight};
 use record::{
-    ledger::{Record, WaysThen},
+    ledger::{Record, RecordedWays},
     verdict::Verdict,
 };
 use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
@@ -11,12 +11,12 @@ use wire::{
     domain::{Axis, Engine},
     formula::Formula,
     identity::SecretKey,
+    ids::JobId,
     message::EngineIntroduction,
-    names::JobId,
     status::JobState,
 };
 
-use crate::cluster::{Behaviour, Cluster, task, truth};
+use crate::cluster::{FakeBehaviour, VoteCluster, task, truth};
 
 fn two_formulas() -> Policy {
     Policy { distinct: vec![Axis::Formula], ..Policy::default() }
@@ -24,16 +24,16 @@ fn two_formulas() -> Policy {
 
 #[test]
 fn two_liars_of_one_operator_do_not_win_where_distinct_operators_are_asked_for() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("mallory", Behaviour::Lies(1));
-    cluster.add("mallory", Behaviour::Lies(1));
-    cluster.add("alice", Behaviour::Honest);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("mallory", FakeBehaviour::Lies(1));
+    cluster.add("mallory", FakeBehaviour::Lies(1));
+    cluster.add("alice", FakeBehaviour::Honest);
     cluster.submit(Policy { distinct: vec![Axis::Operator], ..Policy::default() }, 1);
     cluster.run();
     assert_eq!(cluster.over, None, "the job waits");
     let waiting = "task 0 waits for a worker of another operator: the 3 here are of `alice` and `mallory`";
     assert_eq!(cluster.waiting().as_deref(), Some(waiting));
-    cluster.add("bob", Behaviour::Honest);
+    cluster.add("bob", FakeBehaviour::Honest);
     cluster.run();
     assert_eq!(cluster.over, Some(JobState::Reconciled));
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
@@ -41,42 +41,42 @@ fn two_liars_of_one_operator_do_not_win_where_distinct_operators_are_asked_for()
 
 #[test]
 fn workers_of_one_operator_never_share_a_task_even_if_it_has_to_wait() {
-    let mut cluster = Cluster::new(false, 1);
-    cluster.add("alice", Behaviour::Silent);
-    cluster.add("alice", Behaviour::Silent);
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.add("alice", FakeBehaviour::Silent);
+    cluster.add("alice", FakeBehaviour::Silent);
     cluster.submit(Policy { distinct: vec![Axis::Operator], ..Policy::default() }, 1);
     assert_eq!(cluster.leases.len(), 1);
     let waiting = "task 0 waits for a worker of another operator: the 2 here are all of `alice`";
     assert_eq!(cluster.waiting().as_deref(), Some(waiting));
     for number in 0..4 {
         let operator = format!("operator {number}");
-        cluster.add(&operator, Behaviour::Silent);
-        cluster.add(&operator, Behaviour::Silent);
+        cluster.add(&operator, FakeBehaviour::Silent);
+        cluster.add(&operator, FakeBehaviour::Silent);
     }
     assert_eq!(cluster.leases.len(), 3, "three seats, three operators");
     assert_eq!(cluster.waiting(), None);
 }
 
 #[test]
-fn a_task_says_which_device_it_waits_for_to_be_joined() {
-    let mut cluster = Cluster::new(false, 1);
+fn a_task_reports_that_it_waits_for_another_device() {
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(Policy { distinct: vec![Axis::Device], ..Policy::default() }, 1);
     cluster.run();
     let waiting = "task 0 waits for a worker with another device: the 3 here are all on `cpu device`";
     assert_eq!(cluster.waiting().as_deref(), Some(waiting));
-    cluster.add_with("d", Behaviour::Honest, Engine::Gpu);
+    cluster.add_with("d", FakeBehaviour::Honest, Engine::Gpu);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
 fn three_workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_differ() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::WrongByFirstFormula);
+        cluster.add(operator, FakeBehaviour::WrongByFirstFormula);
     }
     cluster.submit(Policy { max_replicas: 5, ..two_formulas() }, 1);
     cluster.run();
@@ -90,7 +90,7 @@ fn three_workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_
     );
     assert_eq!(cluster.waiting(), Some(waiting));
     for operator in ["d", "e"] {
-        cluster.add(operator, Behaviour::WrongByFirstFormula);
+        cluster.add(operator, FakeBehaviour::WrongByFirstFormula);
     }
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Undecided, "the fault shows, and nothing wrong is accepted");
@@ -99,9 +99,9 @@ fn three_workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_
 #[test]
 fn winners_show_two_formulas_where_the_policy_asks_for_it() {
     for seed in 0..20 {
-        let mut cluster = Cluster::new(true, seed);
+        let mut cluster = VoteCluster::new(true, seed);
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(two_formulas(), 3);
         cluster.run();
@@ -116,27 +116,27 @@ fn winners_show_two_formulas_where_the_policy_asks_for_it() {
 
 #[test]
 fn a_seat_is_kept_for_the_engine_that_is_missing() {
-    let mut cluster = Cluster::new(false, 1);
+    let mut cluster = VoteCluster::new(false, 1);
     for operator in ["a", "b", "c", "d"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
     cluster.submit(Policy { distinct: vec![Axis::Engine], ..Policy::default() }, 1);
     cluster.run();
     assert_eq!(cluster.over, None);
     let waiting = "task 0 waits for a worker with another engine: the 4 here are all on `cpu`";
     assert_eq!(cluster.waiting().as_deref(), Some(waiting));
-    cluster.add_with("e", Behaviour::Honest, Engine::Gpu);
+    cluster.add_with("e", FakeBehaviour::Honest, Engine::Gpu);
     cluster.run();
     assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
 }
 
 #[test]
-fn a_task_that_one_engine_computes_is_content_with_that_engine() {
+fn a_single_engine_task_needs_no_second_engine() {
     for (engines, waits) in [(&[Engine::Cpu][..], false), (&[Engine::Cpu, Engine::Gpu][..], true)] {
-        let mut cluster = Cluster::new(false, 1);
+        let mut cluster = VoteCluster::new(false, 1);
         cluster.engines = engines;
         for operator in ["a", "b", "c"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(Policy { distinct: vec![Axis::Engine], ..Policy::default() }, 1);
         cluster.run();
@@ -145,13 +145,13 @@ fn a_task_that_one_engine_computes_is_content_with_that_engine() {
 }
 
 #[test]
-fn where_the_rule_rests_on_the_ways_to_compute_a_task_the_verdict_has_them() {
+fn the_verdict_records_the_available_formulas_and_engines_if_the_rule_needs_them() {
     for (policy, ways) in
-        [(Policy::default(), None), (two_formulas(), Some(WaysThen { formulas: 2, engines: 2 }))]
+        [(Policy::default(), None), (two_formulas(), Some(RecordedWays { formulas: 2, engines: 2 }))]
     {
-        let mut cluster = Cluster::new(false, 1);
+        let mut cluster = VoteCluster::new(false, 1);
         for operator in ["alice", "bob", "carol"] {
-            cluster.add(operator, Behaviour::Honest);
+            cluster.add(operator, FakeBehaviour::Honest);
         }
         cluster.submit(policy, 1);
         cluster.run();

@@ -4,25 +4,25 @@ use job::policy::Policy;
 use record::verdict::Verdict;
 use wire::status::JobState;
 
-use crate::cluster::{Behaviour, Cluster, truth};
+use crate::cluster::{FakeBehaviour, VoteCluster, truth};
 
 const TASKS: u64 = 12;
 const FIRST_STAGE: u64 = 8;
 
 /// A cluster with a liar, and a job whose last tasks depend on its first ones.
-fn cluster(seed: u64) -> Cluster {
-    let mut cluster = Cluster::new(false, seed);
+fn cluster(seed: u64) -> VoteCluster {
+    let mut cluster = VoteCluster::new(false, seed);
     for operator in ["a", "b", "c"] {
-        cluster.add(operator, Behaviour::Honest);
+        cluster.add(operator, FakeBehaviour::Honest);
     }
-    cluster.add("d", Behaviour::Lies(4));
+    cluster.add("d", FakeBehaviour::Lies(4));
     cluster.first_stage = FIRST_STAGE;
     cluster.submit(Policy::default(), TASKS);
     cluster
 }
 
 /// Returns whether a dependent task has been leased, and asserts that all its prerequisites are then decided.
-fn has_begun_the_last_stage(cluster: &Cluster) -> bool {
+fn has_begun_the_last_stage(cluster: &VoteCluster) -> bool {
     let has_begun = cluster.leases.iter().any(|(_, replica, _)| replica.index >= FIRST_STAGE);
     let decided = (0..FIRST_STAGE).filter(|index| cluster.verdicts.contains_key(index)).count();
     assert!(!has_begun || decided == 8, "a task began when {decided} of its 8 prerequisites were decided");
@@ -30,7 +30,7 @@ fn has_begun_the_last_stage(cluster: &Cluster) -> bool {
 }
 
 #[test]
-fn tasks_that_rest_on_others_begin_when_those_are_decided() {
+fn dependent_tasks_begin_when_their_prerequisites_are_decided() {
     for seed in 0..50 {
         let mut cluster = cluster(seed);
         while !has_begun_the_last_stage(&cluster) {

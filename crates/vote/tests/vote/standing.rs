@@ -5,31 +5,31 @@ use job::policy::Policy;
 use record::{
     ledger::Record,
     standing::{QuarantineReason, Quarantined},
-    state::standings::{EngineRecord, FIRST_PAUSE_MS, WRONG_IN_A_ROW_MAX},
+    state::standings::{EngineRecord, FIRST_QUARANTINE_MS, WRONG_IN_A_ROW_MAX},
     verdict::Verdict,
 };
 use vote::{Input, Rejected};
-use wire::{domain::Engine, identity::NodeId, names::JobId};
+use wire::{domain::Engine, identity::NodeId, ids::JobId};
 
-use super::cluster::{Behaviour, Cluster, JOB, truth};
+use super::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
 
-fn cluster(behaviours: &[Behaviour], seed: u64) -> Cluster {
-    let mut cluster = Cluster::new(false, seed);
+fn cluster(behaviours: &[FakeBehaviour], seed: u64) -> VoteCluster {
+    let mut cluster = VoteCluster::new(false, seed);
     for (number, behaviour) in behaviours.iter().enumerate() {
         cluster.add(&format!("operator {number}"), *behaviour);
     }
     cluster
 }
 
-fn id(cluster: &Cluster, number: usize) -> NodeId {
+fn id(cluster: &VoteCluster, number: usize) -> NodeId {
     cluster.workers[number].key.node_id()
 }
 
-fn record_of(cluster: &Cluster, worker: NodeId) -> EngineRecord {
-    cluster.machine.standing(&worker).map(|standing| *standing.with(Engine::Cpu)).unwrap_or_default()
+fn record_of(cluster: &VoteCluster, worker: NodeId) -> EngineRecord {
+    cluster.machine.standing(&worker).map(|standing| *standing.engine(Engine::Cpu)).unwrap_or_default()
 }
 
-fn quarantined(cluster: &Cluster) -> Vec<(usize, NodeId, Engine, QuarantineReason)> {
+fn quarantined(cluster: &VoteCluster) -> Vec<(usize, NodeId, Engine, QuarantineReason)> {
     let records = cluster.records.iter().enumerate();
     let found = records.filter_map(|(place, entry)| match &entry.record {
         Record::Quarantined(Quarantined { worker, engine, reason, .. }) => {
@@ -40,16 +40,21 @@ fn quarantined(cluster: &Cluster) -> Vec<(usize, NodeId, Engine, QuarantineReaso
     found.collect()
 }
 
-const FOUR_AND_A_LIAR: [Behaviour; 5] =
-    [Behaviour::Lies(1), Behaviour::Honest, Behaviour::Honest, Behaviour::Honest, Behaviour::Honest];
+const FOUR_AND_A_LIAR: [FakeBehaviour; 5] = [
+    FakeBehaviour::Lies(1),
+    FakeBehaviour::Honest,
+    FakeBehaviour::Honest,
+    FakeBehaviour::Honest,
+    FakeBehaviour::Honest,
+];
 
 #[test]
-fn three_wrong_answers_in_a_row_end_the_leases() {
+fn three_wrong_answers_in_a_row_cause_a_quarantine() {
     for seed in 0..20 {
         let mut cluster = cluster(&FOUR_AND_A_LIAR, seed);
         let liar = id(&cluster, 0);
         let leases_of =
-            |cluster: &Cluster| cluster.leases.iter().filter(|(worker, ..)| *worker == liar).count();
+            |cluster: &VoteCluster| cluster.leases.iter().filter(|(worker, ..)| *worker == liar).count();
         cluster.submit(Policy::default(), 400);
         while quarantined(&cluster).is_empty() {
             assert!(cluster.deliver_one(), "the liar is eventually quarantined");
@@ -69,9 +74,11 @@ fn three_wrong_answers_in_a_row_end_the_leases() {
 }
 
 #[test]
-fn an_equivocation_ends_them_at_once_for_every_engine() {
-    let mut cluster =
-        cluster(&[Behaviour::Honest, Behaviour::Honest, Behaviour::Honest, Behaviour::Equivocates], 3);
+fn an_equivocation_quarantines_every_engine_at_once() {
+    let mut cluster = cluster(
+        &[FakeBehaviour::Honest, FakeBehaviour::Honest, FakeBehaviour::Honest, FakeBehaviour::Equivocates],
+        3,
+    );
     let two_faced = id(&cluster, 3);
     cluster.submit(Policy::default(), 8);
     cluster.run();
@@ -82,7 +89,7 @@ fn an_equivocation_ends_them_at_once_for_every_engine() {
 }
 
 /// Runs another job until one more quarantine is recorded, then delivers all remaining messages.
-fn until_quarantine(cluster: &mut Cluster, number: u8) {
+fn until_quarantine(cluster: &mut VoteCluster, number: u8) {
     let before = quarantined(cluster).len();
     cluster.submit_as(JobId([number; 16]), Policy::default(), 100);
     while quarantined(cluster).len() == before {
@@ -91,15 +98,17 @@ fn until_quarantine(cluster: &mut Cluster, number: u8) {
     cluster.run_until_idle();
 }
 
-fn readmissions(cluster: &Cluster) -> usize {
+fn readmissions(cluster: &VoteCluster) -> usize {
     cluster.records.iter().filter(|entry| matches!(entry.record, Record::Readmitted { .. })).count()
 }
 
 #[test]
-fn a_worker_is_let_back_as_a_new_one_after_a_pause_that_doubles() {
+fn a_worker_is_readmitted_with_a_clean_record_after_a_delay_that_doubles() {
     let mut cluster = cluster(&FOUR_AND_A_LIAR, 5);
     let liar = id(&cluster, 0);
-    for (number, pause_ms) in [(0, FIRST_PAUSE_MS), (1, 2 * FIRST_PAUSE_MS), (2, 4 * FIRST_PAUSE_MS)] {
+    for (number, pause_ms) in
+        [(0, FIRST_QUARANTINE_MS), (1, 2 * FIRST_QUARANTINE_MS), (2, 4 * FIRST_QUARANTINE_MS)]
+    {
         until_quarantine(&mut cluster, number);
         cluster.pass_ms(pause_ms - 1);
         assert_eq!(readmissions(&cluster), usize::from(number), "the quarantine has not ended");
@@ -113,24 +122,24 @@ fn a_worker_is_let_back_as_a_new_one_after_a_pause_that_doubles() {
 }
 
 #[test]
-fn an_operator_lets_a_worker_back_before_its_pause_is_over() {
+fn an_operator_can_readmit_a_worker_early() {
     let mut cluster = cluster(&FOUR_AND_A_LIAR, 5);
     let (worker, other) = (id(&cluster, 0), id(&cluster, 1));
     until_quarantine(&mut cluster, 0);
-    cluster.worker(worker).behaviour = Behaviour::Honest;
+    cluster.worker(worker).behaviour = FakeBehaviour::Honest;
     assert_eq!(
-        cluster.tell(Input::Readmitted { worker: other }),
+        cluster.handle(Input::Readmitted { worker: other }),
         Err(Rejected::NotQuarantined(other)),
         "this worker is not quarantined"
     );
-    cluster.tell(Input::Readmitted { worker }).expect("it is in quarantine");
+    cluster.handle(Input::Readmitted { worker }).expect("it is in quarantine");
     assert_eq!(record_of(&cluster, worker).quarantine, None);
     let leased = cluster.leases.len();
     cluster.submit(Policy::default(), 100);
     cluster.run();
     assert!(cluster.leases[leased..].iter().any(|(leased, ..)| *leased == worker), "it is asked again");
     cluster.crash(true);
-    cluster.pass_ms(FIRST_PAUSE_MS);
+    cluster.pass_ms(FIRST_QUARANTINE_MS);
     assert_eq!((readmissions(&cluster), record_of(&cluster, worker).quarantine), (1, None));
 }
 
@@ -139,11 +148,11 @@ fn standings_are_the_same_after_any_crash() {
     for seed in 0..30 {
         let mut cluster = cluster(
             &[
-                Behaviour::Lies(1),
-                Behaviour::Equivocates,
-                Behaviour::Honest,
-                Behaviour::Honest,
-                Behaviour::Honest,
+                FakeBehaviour::Lies(1),
+                FakeBehaviour::Equivocates,
+                FakeBehaviour::Honest,
+                FakeBehaviour::Honest,
+                FakeBehaviour::Honest,
             ],
             seed,
         );
@@ -164,7 +173,7 @@ fn standings_are_the_same_after_any_crash() {
 }
 
 #[test]
-fn a_quarantine_that_a_crash_cut_off_is_made_up_for() {
+fn a_quarantine_lost_in_a_crash_is_recorded_at_takeover() {
     let mut cluster = cluster(&FOUR_AND_A_LIAR, 9);
     let liar = id(&cluster, 0);
     cluster.submit(Policy::default(), 40);
@@ -179,14 +188,14 @@ fn a_quarantine_that_a_crash_cut_off_is_made_up_for() {
 
 #[test]
 fn a_job_says_that_it_waits_for_workers_in_quarantine() {
-    let behaviours = [Behaviour::Lies(1), Behaviour::Honest, Behaviour::Honest];
+    let behaviours = [FakeBehaviour::Lies(1), FakeBehaviour::Honest, FakeBehaviour::Honest];
     let mut cluster = cluster(&behaviours, 1);
     cluster.submit(Policy { quorum: 2, replicas: 3, ..Policy::default() }, 400);
     while quarantined(&cluster).is_empty() {
         assert!(cluster.deliver_one(), "the liar is eventually quarantined");
     }
     let gone = id(&cluster, 2);
-    cluster.lose(gone);
+    cluster.disconnect(gone);
     while cluster.deliver_one() {}
     let waiting = cluster.waiting().expect("one honest worker is no quorum");
     assert!(waiting.contains("1 of the 2 here is in quarantine (its last "), "{waiting}");
@@ -200,7 +209,7 @@ fn a_job_says_that_it_waits_for_workers_in_quarantine() {
 }
 
 #[test]
-fn where_everybody_votes_a_worker_in_quarantine_has_no_seat() {
+fn a_quarantined_worker_has_no_seat_in_an_electorate_of_all() {
     let mut cluster = cluster(&FOUR_AND_A_LIAR, 4);
     let policy = Policy { electorate: job::policy::Electorate::All, ..Policy::default() };
     cluster.submit(policy, 300);

@@ -5,13 +5,13 @@ use proptest::prelude::*;
 use wire::{
     audited::Audited,
     ballot::{Ballot, ReplicaId, SignedBallot},
-    bundle::{BallotBundle, BundleError, Said},
+    bundle::{BallotBundle, BundleError, BundleItem},
     codec,
     digest::{Digest, Domain},
     domain::{Engine, FailureDomain},
     formula::Formula,
     identity::SecretKey,
-    names::{JobId, TaskId},
+    ids::{JobId, TaskId},
 };
 
 fn key(number: u8) -> SecretKey {
@@ -56,7 +56,7 @@ fn each_ballot_of_a_bundle_is_authentic_alone() {
 }
 
 #[test]
-fn what_a_ballot_does_not_have_takes_no_bytes_and_each_has_one_encoding() {
+fn absent_fields_take_no_bytes_and_each_ballot_has_one_encoding() {
     let (plain, traced) = (ballot(&key(1), 1), ballot(&key(1), 3));
     let audited = Audited { outcome: plain.digest, prover: key(2).node_id(), seed: [5; 32] };
     let audit = Ballot { audit: Some(audited), ..plain.clone() };
@@ -74,7 +74,7 @@ fn what_a_ballot_does_not_have_takes_no_bytes_and_each_has_one_encoding() {
 }
 
 #[test]
-fn a_ballot_cannot_use_the_place_of_another_in_its_bundle() {
+fn a_ballot_cannot_use_the_proof_of_another_in_its_bundle() {
     let signed = bundle(5);
     let mut moved = signed[1].clone();
     moved.bundle = signed[2].bundle.clone();
@@ -102,48 +102,49 @@ proptest! {
     }
 }
 
-fn said(size: u64) -> Vec<Said<Ballot>> {
+fn items(size: u64) -> Vec<BundleItem<Ballot>> {
     let outcome = |index: u64| index.is_multiple_of(2).then(|| index.to_le_bytes().to_vec());
     let without_trace = |index| Ballot { trace: None, ..ballot(&key(1), index) };
-    let said = |index| Said { ballot: without_trace(index), outcome: outcome(index), compute_us: index };
-    (0..size).map(said).collect()
+    let item =
+        |index| BundleItem { ballot: without_trace(index), outcome: outcome(index), compute_us: index };
+    (0..size).map(item).collect()
 }
 
 /// Opens a bundle of worker 1 and strips the signatures, so that the items can be compared with the
 /// originals.
-fn opened(bundle: BallotBundle) -> Result<Vec<Said<Ballot>>, BundleError> {
-    let heard = bundle.open(key(1).node_id())?;
-    let plain = heard.into_iter().map(|said| {
-        assert!(said.ballot.signed().is_authentic(), "each ballot verifies on its own");
-        let Said { ballot, outcome, compute_us } = said;
-        Said { ballot: ballot.ballot().clone(), outcome, compute_us }
+fn opened(bundle: BallotBundle) -> Result<Vec<BundleItem<Ballot>>, BundleError> {
+    let received = bundle.open(key(1).node_id())?;
+    let plain = received.into_iter().map(|item| {
+        assert!(item.ballot.signed().is_authentic(), "each ballot verifies on its own");
+        let BundleItem { ballot, outcome, compute_us } = item;
+        BundleItem { ballot: ballot.ballot().clone(), outcome, compute_us }
     });
     Ok(plain.collect())
 }
 
 #[test]
-fn what_a_bundle_says_is_heard_in_the_same_order_with_a_signature_for_each_ballot() {
+fn a_bundle_opens_to_the_same_ballots_in_order_each_with_a_signature() {
     for size in [1, 2, 3, 128] {
-        let bundle = BallotBundle::sign(said(size), &key(1));
+        let bundle = BallotBundle::sign(items(size), &key(1));
         assert_eq!((bundle.len() as u64, bundle.domains().len()), (size, 1));
-        let travelled: BallotBundle =
+        let decoded: BallotBundle =
             codec::decode("bundle", &codec::encode_message(&bundle), 1 << 20).expect("a valid bundle");
-        assert_eq!(opened(travelled), Ok(said(size)));
+        assert_eq!(opened(decoded), Ok(items(size)));
     }
 }
 
 #[test]
 fn a_bundle_costs_one_signature_and_names_each_failure_domain_once() {
-    let bytes = |size| codec::encode(&BallotBundle::sign(said(size), &key(1))).len();
+    let bytes = |size| codec::encode(&BallotBundle::sign(items(size), &key(1))).len();
     let (one, many) = (bytes(1), bytes(101));
     let signature_and_domain = 64 + "alice".len() + "a processor".len();
     assert!((many - one) / 100 < one - signature_and_domain, "{one} bytes for one, {many} for 101");
 }
 
 #[test]
-fn a_bundle_of_another_worker_or_of_nobody_is_refused() {
+fn an_empty_bundle_or_one_of_another_worker_is_refused() {
     for size in [1, 5] {
-        let bundle = BallotBundle::sign(said(size), &key(2));
+        let bundle = BallotBundle::sign(items(size), &key(2));
         assert!(matches!(opened(bundle), Err(BundleError::Forged(_))));
     }
     assert_eq!(opened(BallotBundle::sign(Vec::new(), &key(1))), Err(BundleError::Empty));
@@ -151,7 +152,7 @@ fn a_bundle_of_another_worker_or_of_nobody_is_refused() {
 
 #[test]
 fn a_bundle_with_a_name_over_the_limit_is_refused_before_it_is_copied() {
-    let mut long = said(2);
+    let mut long = items(2);
     long[1].ballot.domain.device = "d".repeat(65).into();
     assert_eq!(opened(BallotBundle::sign(long, &key(1))), Err(BundleError::LongName { length_bytes: 65 }));
 }
@@ -159,21 +160,21 @@ fn a_bundle_with_a_name_over_the_limit_is_refused_before_it_is_copied() {
 proptest! {
     #[test]
     fn no_changed_byte_makes_a_bundle_yield_another_ballot(size in 1_u64..6, at: prop::sample::Index, flip in 1_u8..) {
-        let bundle = BallotBundle::sign(said(size), &key(1));
+        let bundle = BallotBundle::sign(items(size), &key(1));
         let mut bytes = codec::encode(&bundle);
         let at = at.index(bytes.len());
         bytes[at] ^= flip;
         if let Ok(changed) = codec::decode::<BallotBundle>("bundle", &bytes, 1 << 20)
             && let Ok(heard) = opened(changed)
         {
-            let ballots = |said: Vec<Said<Ballot>>| said.into_iter().map(|said| said.ballot).collect::<Vec<_>>();
-            prop_assert_eq!(ballots(heard), ballots(said(size)));
+            let ballots = |said: Vec<BundleItem<Ballot>>| said.into_iter().map(|said| said.ballot).collect::<Vec<_>>();
+            prop_assert_eq!(ballots(heard), ballots(items(size)));
         }
     }
 }
 
 #[test]
-fn replicas_are_ordered_by_job_task_number_and_replica_number_and_differ_by_the_task_itself() {
+fn replicas_are_ordered_by_job_then_index_then_number_then_task_id() {
     let replica = |job: u8, index: u64, number: u32, task: u8| ReplicaId {
         job: JobId([job; 16]),
         index,

@@ -14,9 +14,9 @@ use wire::{
 
 /// An in-memory node store. `stored` asserts that no node is written twice.
 #[derive(Default)]
-struct Nodes(RefCell<BTreeMap<u64, Digest>>);
+struct MemoryNodeStore(RefCell<BTreeMap<u64, Digest>>);
 
-impl NodeStore for Nodes {
+impl NodeStore for MemoryNodeStore {
     type Error = MerkleError;
 
     fn node(&self, number: u64) -> Result<Digest, MerkleError> {
@@ -28,8 +28,8 @@ fn leaf(number: u64) -> Vec<u8> {
     format!("leaf {number}").into_bytes()
 }
 
-fn stored(size: u64) -> (Nodes, Frontier) {
-    let nodes = Nodes::default();
+fn stored(size: u64) -> (MemoryNodeStore, Frontier) {
+    let nodes = MemoryNodeStore::default();
     let mut frontier = Frontier::default();
     for number in 0..size {
         let write = |number, digest| {
@@ -84,7 +84,7 @@ fn every_stored_path_leads_to_the_root_of_every_size() {
 }
 
 #[test]
-fn every_tree_is_shown_to_begin_every_later_one() {
+fn every_tree_is_provably_a_prefix_of_every_later_one() {
     let (nodes, _) = stored(40);
     for size in 0..=40 {
         for old_size in 0..=size {
@@ -99,13 +99,13 @@ fn every_tree_is_shown_to_begin_every_later_one() {
 }
 
 #[test]
-fn an_absurd_size_is_refused_and_not_worked_on() {
+fn an_oversized_tree_is_rejected_before_any_work() {
     let huge = TreeRoot { size: u64::MAX, root: leaf_digest(b"x") };
     let path = AuditPath { position: u64::MAX - 1, siblings: vec![leaf_digest(b"y"); 64] };
     assert!(huge.check_inclusion(b"x", &path).is_err());
-    assert!(Frontier::load(u64::MAX, &Nodes::default()).is_err());
-    assert!(audit_path(3, u64::MAX, &Nodes::default()).is_err());
-    assert!(consistency_path(3, u64::MAX, &Nodes::default()).is_err());
+    assert!(Frontier::load(u64::MAX, &MemoryNodeStore::default()).is_err());
+    assert!(audit_path(3, u64::MAX, &MemoryNodeStore::default()).is_err());
+    assert!(consistency_path(3, u64::MAX, &MemoryNodeStore::default()).is_err());
 }
 
 proptest! {

@@ -34,7 +34,7 @@ fn read(bytes: &[u8]) -> Hello {
 #[test]
 fn a_message_may_gain_fields_that_this_version_does_not_know() {
     #[derive(Serialize)]
-    struct Later {
+    struct FutureHello {
         colour: &'static str,
         protocol_version: u32,
         introduction: Introduction,
@@ -42,12 +42,12 @@ fn a_message_may_gain_fields_that_this_version_does_not_know() {
         shades: [u8; 3],
     }
     let Hello { protocol_version, credential, introduction } = hello(7);
-    let later = Later { colour: "blue", protocol_version, introduction, credential, shades: [1, 2, 3] };
+    let later = FutureHello { colour: "blue", protocol_version, introduction, credential, shades: [1, 2, 3] };
     assert_eq!(read(&codec::encode_message(&later)), hello(7));
 }
 
 #[test]
-fn a_worker_that_does_not_say_which_answers_it_knows_knows_the_first() {
+fn a_missing_answer_version_defaults_to_the_first() {
     #[derive(Serialize)]
     struct Earlier {
         name: &'static str,
@@ -58,7 +58,8 @@ fn a_worker_that_does_not_say_which_answers_it_knows_knows_the_first() {
     }
     let earlier = Earlier { name: "ada", engines: engines(), build: "1", slots: 2, resumes: [] };
     let bytes = codec::encode_message(&earlier);
-    let read: WorkerIntroduction = codec::decode("introduction", &bytes, FRAME_BYTES_MAX).expect("an introduction");
+    let read: WorkerIntroduction =
+        codec::decode("introduction", &bytes, FRAME_BYTES_MAX).expect("an introduction");
     assert_eq!(Introduction::Worker(read), hello(2).introduction);
 }
 

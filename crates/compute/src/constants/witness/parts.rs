@@ -16,10 +16,10 @@ pub struct Witness(Vec<WitnessPart>);
 
 /// A contiguous range of the bytes of a [`Witness`].
 #[derive(Debug, Clone)]
-pub struct WitnessPart(Words);
+pub struct WitnessPart(PartStorage);
 
 #[derive(Debug, Clone)]
-enum Words {
+enum PartStorage {
     Gathered(Vec<[u8; 8]>),
     /// Only the limbs of the magnitude count as bytes.
     #[cfg(target_endian = "little")]
@@ -35,27 +35,27 @@ impl Witness {
 
     /// Returns the bytes of each part, in order.
     #[must_use]
-    pub fn pieces(&self) -> Vec<&[u8]> {
+    pub fn slices(&self) -> Vec<&[u8]> {
         self.0.iter().map(AsRef::as_ref).collect()
     }
 
     #[must_use]
     pub fn length_bytes(&self) -> u64 {
-        self.pieces().iter().map(|piece| piece.len() as u64).sum()
+        self.slices().iter().map(|piece| piece.len() as u64).sum()
     }
 
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        self.pieces().concat()
+        self.slices().concat()
     }
 }
 
 impl AsRef<[u8]> for WitnessPart {
     fn as_ref(&self) -> &[u8] {
         match &self.0 {
-            Words::Gathered(words) => words.as_flattened(),
+            PartStorage::Gathered(words) => words.as_flattened(),
             #[cfg(target_endian = "little")]
-            Words::Number(number) => {
+            PartStorage::Number(number) => {
                 let limbs = number.as_limbs();
                 // SAFETY: the limbs are initialized plain memory while the number is borrowed, bytes need no
                 // alignment, and the length is the size of the limb slice.
@@ -74,22 +74,22 @@ impl PartialEq for WitnessPart {
 impl Eq for WitnessPart {}
 
 #[derive(Debug, Default)]
-pub(super) struct Writer {
+pub(super) struct WitnessWriter {
     parts: Vec<WitnessPart>,
-    gathered: Vec<[u8; 8]>,
+    buffered: Vec<[u8; 8]>,
 }
 
-impl Writer {
+impl WitnessWriter {
     pub(super) fn field(&mut self, field: u64) {
-        self.gathered.push(field.to_le_bytes());
+        self.buffered.push(field.to_le_bytes());
     }
 
     /// Writes a header word (twice the limb count, plus one if negative), then the limbs.
-    pub(super) fn long(&mut self, value: Integer) {
+    pub(super) fn integer(&mut self, value: Integer) {
         let limbs = value.as_limbs();
         self.field(2 * limbs.len() as u64 + u64::from(value < 0));
         if limbs.len() < OWN_PART_WORDS_MIN {
-            self.gathered.extend(limbs.iter().map(|limb| limb.to_le_bytes()));
+            self.buffered.extend(limbs.iter().map(|limb| limb.to_le_bytes()));
         } else {
             self.close_part();
             self.parts.push(part_of(value));
@@ -102,8 +102,8 @@ impl Writer {
     }
 
     fn close_part(&mut self) {
-        if !self.gathered.is_empty() {
-            self.parts.push(WitnessPart(Words::Gathered(std::mem::take(&mut self.gathered))));
+        if !self.buffered.is_empty() {
+            self.parts.push(WitnessPart(PartStorage::Gathered(std::mem::take(&mut self.buffered))));
         }
     }
 }
@@ -112,13 +112,13 @@ impl Writer {
 #[cfg(target_endian = "little")]
 fn part_of(mut value: Integer) -> WitnessPart {
     value.shrink_to_fit();
-    WitnessPart(Words::Number(value))
+    WitnessPart(PartStorage::Number(value))
 }
 
 /// Copies the limbs in little-endian byte order.
 #[cfg(not(target_endian = "little"))]
 fn part_of(value: Integer) -> WitnessPart {
-    WitnessPart(Words::Gathered(value.as_limbs().iter().map(|limb| limb.to_le_bytes()).collect()))
+    WitnessPart(PartStorage::Gathered(value.as_limbs().iter().map(|limb| limb.to_le_bytes()).collect()))
 }
 
 #[cfg(test)]
@@ -126,13 +126,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parts_are_the_words_one_after_the_other_whether_they_were_copied_or_not() {
+    fn parts_concatenate_to_the_encoding_whether_copied_or_moved() {
         let long = (Integer::from(3) << 64_000_u32) - 1_u32;
-        let mut writer = Writer::default();
+        let mut writer = WitnessWriter::default();
         writer.field(7);
-        writer.long(long.clone());
-        writer.long(Integer::from(-5));
-        writer.long(-long.clone());
+        writer.integer(long.clone());
+        writer.integer(Integer::from(-5));
+        writer.integer(-long.clone());
         let witness = writer.finish();
         let mut expected = vec![7];
         for number in [&long, &Integer::from(-5), &Integer::from(-&long)] {
@@ -141,7 +141,7 @@ mod tests {
         }
         let expected: Vec<u8> = expected.iter().flat_map(|word| word.to_le_bytes()).collect();
         assert_eq!((witness.to_bytes(), witness.length_bytes()), (expected.clone(), expected.len() as u64));
-        let lengths: Vec<usize> = witness.pieces().iter().map(|piece| piece.len() / 8).collect();
+        let lengths: Vec<usize> = witness.slices().iter().map(|piece| piece.len() / 8).collect();
         assert_eq!(lengths, [2, 1001, 3, 1001]);
     }
 }

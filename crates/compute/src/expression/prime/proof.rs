@@ -22,8 +22,8 @@
 use rug::{Complete, Integer, ops::Pow};
 
 use super::{
-    super::work::{Stop, Work, gcd_units, integer_bits, linear_units, product_units},
-    Primality, curve, power_units, primality_within,
+    super::work::{EvalStop, WorkBudget, gcd_units, integer_bits, linear_units, product_units},
+    Primality, ecm, power_units, primality_within,
 };
 
 /// The trial division bound for n - 1 and n + 1. ECM finds the larger factors.
@@ -39,9 +39,9 @@ const FACTOR_SHARES: u64 = 8;
 const CLASSES_MAX: u32 = 64;
 
 /// A partial factorization of n - 1 or n + 1.
-struct Neighbour {
+struct PartialFactorization {
     number: Integer,
-    is_above: bool,
+    is_plus_one: bool,
     /// Factors that are proven prime.
     primes: Vec<Integer>,
     /// Remaining factors that are known to be composite.
@@ -49,19 +49,20 @@ struct Neighbour {
 }
 
 /// A prime factor of n - 1 or n + 1, with its full power.
-struct Factor<'f> {
-    neighbour: &'f Neighbour,
+struct PrimePower<'f> {
+    neighbour: &'f PartialFactorization,
     prime: &'f Integer,
     power: Integer,
 }
 
 /// Tries to prove the primality of an odd probable prime above 2^64. Runs until it has a result or exhausts
 /// the work budget.
-pub(super) fn prove(work: &mut Work<'_>, n: &Integer) -> Result<Primality, Stop> {
-    let mut neighbours = [Neighbour::new(work, n, false)?, Neighbour::new(work, n, true)?];
+pub(super) fn prove(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
+    let mut neighbours =
+        [PartialFactorization::new(work, n, false)?, PartialFactorization::new(work, n, true)?];
     let mut number = 6;
     loop {
-        if let Some(factors) = enough(n, &neighbours) {
+        if let Some(factors) = select_factors(n, &neighbours) {
             return check(work, n, &factors);
         }
         if neighbours.iter().all(|neighbour| neighbour.composites.is_empty()) {
@@ -74,9 +75,9 @@ pub(super) fn prove(work: &mut Work<'_>, n: &Integer) -> Result<Primality, Stop>
     }
 }
 
-impl Neighbour {
-    fn new(work: &mut Work<'_>, n: &Integer, is_above: bool) -> Result<Self, Stop> {
-        let number = if is_above { Integer::from(n + 1_u32) } else { Integer::from(n - 1_u32) };
+impl PartialFactorization {
+    fn new(work: &mut WorkBudget<'_>, n: &Integer, is_plus_one: bool) -> Result<Self, EvalStop> {
+        let number = if is_plus_one { Integer::from(n + 1_u32) } else { Integer::from(n - 1_u32) };
         work.charge(u64::from(TRIAL_LIMIT) / 2 * linear_units(integer_bits(n)))?;
         let mut rest = number.clone();
         let mut primes = Vec::new();
@@ -87,13 +88,13 @@ impl Neighbour {
                 primes.push(prime);
             }
         }
-        let mut neighbour = Self { number, is_above, primes, composites: Vec::new() };
-        neighbour.sort_in(work, rest)?;
+        let mut neighbour = Self { number, is_plus_one, primes, composites: Vec::new() };
+        neighbour.add_divisor(work, rest)?;
         Ok(neighbour)
     }
 
     /// Records a divisor as prime or composite. An unproven probable prime is useless and is dropped.
-    fn sort_in(&mut self, work: &mut Work<'_>, divisor: Integer) -> Result<(), Stop> {
+    fn add_divisor(&mut self, work: &mut WorkBudget<'_>, divisor: Integer) -> Result<(), EvalStop> {
         if divisor == 1 || self.primes.contains(&divisor) {
             return Ok(());
         }
@@ -106,17 +107,17 @@ impl Neighbour {
     }
 
     /// Tries to split each composite factor with the curve whose Suyama parameter is `number`.
-    fn split(&mut self, work: &mut Work<'_>, number: u32) -> Result<(), Stop> {
+    fn split(&mut self, work: &mut WorkBudget<'_>, number: u32) -> Result<(), EvalStop> {
         let bound = BOUND_FIRST + BOUND_FIRST / 4 * (number as usize - 6);
         for composite in std::mem::take(&mut self.composites) {
             // With too high a bound, a curve finds all prime factors of a small number at once and splits
             // nothing.
             let bound = bound.min(8 << (integer_bits(&composite) / 10).min(32));
-            match curve::divisor(work, &composite, number, bound)? {
+            match ecm::divisor(work, &composite, number, bound)? {
                 Some(divisor) => {
                     let other = Integer::from(&composite / &divisor);
-                    self.sort_in(work, divisor)?;
-                    self.sort_in(work, other)?;
+                    self.add_divisor(work, divisor)?;
+                    self.add_divisor(work, other)?;
                 }
                 None => self.composites.push(composite),
             }
@@ -128,23 +129,23 @@ impl Neighbour {
 /// Selects prime powers of n - 1 and n + 1 whose product F satisfies (m * F)^3 > n for some m up to
 /// [`CLASSES_MAX`]. Prefers the largest, because each one must be tested. Returns `None` if too few are
 /// known.
-fn enough<'f>(n: &Integer, neighbours: &'f [Neighbour; 2]) -> Option<Vec<Factor<'f>>> {
-    let mut factors: Vec<Factor<'f>> = Vec::new();
+fn select_factors<'f>(n: &Integer, neighbours: &'f [PartialFactorization; 2]) -> Option<Vec<PrimePower<'f>>> {
+    let mut factors: Vec<PrimePower<'f>> = Vec::new();
     for neighbour in neighbours {
         for prime in &neighbour.primes {
             let (rest, _) = neighbour.number.clone().remove_factor(prime);
             let power = &neighbour.number / rest;
             // Both n - 1 and n + 1 are even. Skip the factor 2 of the one that is not divisible by 4.
             if *prime != 2 || power > 2 {
-                factors.push(Factor { neighbour, prime, power });
+                factors.push(PrimePower { neighbour, prime, power });
             }
         }
     }
     factors.sort_by(|a, b| b.power.cmp(&a.power));
-    let mut together = Integer::from(CLASSES_MAX);
+    let mut factored = Integer::from(CLASSES_MAX);
     for count in 1..=factors.len() {
-        together *= &factors[count - 1].power;
-        if together.square_ref().complete() * &together > *n {
+        factored *= &factors[count - 1].power;
+        if factored.square_ref().complete() * &factored > *n {
             factors.truncate(count);
             return Some(factors);
         }
@@ -153,23 +154,23 @@ fn enough<'f>(n: &Integer, neighbours: &'f [Neighbour; 2]) -> Option<Vec<Factor<
 }
 
 /// Checks the conditions in the module comment for every factor, then searches for a divisor.
-fn check(work: &mut Work<'_>, n: &Integer, factors: &[Factor<'_>]) -> Result<Primality, Stop> {
-    let Some(no_square) = (2_u32..1000).find(|d| Integer::from(*d).jacobi(n) == -1) else {
+fn check(work: &mut WorkBudget<'_>, n: &Integer, factors: &[PrimePower<'_>]) -> Result<Primality, EvalStop> {
+    let Some(non_residue) = (2_u32..1000).find(|d| Integer::from(*d).jacobi(n) == -1) else {
         return Ok(Primality::Probable);
     };
-    let mut together = Integer::from(1);
-    for Factor { neighbour, prime, power } in factors {
-        together *= power;
+    let mut factored = Integer::from(1);
+    for PrimePower { neighbour, prime, power } in factors {
+        factored *= power;
         let part = Integer::from(&neighbour.number / *prime);
-        let mut is_shown = false;
+        let mut has_witness = false;
         for base in 2..2 + BASES {
-            work.charge(if neighbour.is_above { 8 } else { 2 } * power_units(integer_bits(n)))?;
-            let (whole, part) = if neighbour.is_above {
-                let norm = Integer::from(base).square() - no_square;
+            work.charge(if neighbour.is_plus_one { 8 } else { 2 } * power_units(integer_bits(n)))?;
+            let (whole, part) = if neighbour.is_plus_one {
+                let norm = Integer::from(base).square() - non_residue;
                 if norm.gcd(n) != 1 {
                     continue;
                 }
-                let power = |exponent: &Integer| irrational_part(n, (base, no_square), exponent);
+                let power = |exponent: &Integer| irrational_part(n, (base, non_residue), exponent);
                 (power(&neighbour.number), power(&part))
             } else {
                 let power =
@@ -182,21 +183,21 @@ fn check(work: &mut Work<'_>, n: &Integer, factors: &[Factor<'_>]) -> Result<Pri
                 return Ok(Primality::Composite);
             }
             if part.gcd(n) == 1 {
-                is_shown = true;
+                has_witness = true;
                 break;
             }
         }
-        if !is_shown {
+        if !has_witness {
             return Ok(Primality::Probable);
         }
     }
-    let classes = (1..=CLASSES_MAX).find(|classes| Integer::from(&together * *classes).pow(3) > *n);
+    let classes = (1..=CLASSES_MAX).find(|classes| Integer::from(&factored * *classes).pow(3) > *n);
     let Some(classes) = classes.filter(|classes| Integer::from(*classes).gcd(n) == 1) else {
         return Ok(Primality::Probable);
     };
-    let modulus = Integer::from(&together * classes);
+    let modulus = Integer::from(&factored * classes);
     for class in 0..classes {
-        let class = Integer::from(&together * class) + 1_u32;
+        let class = Integer::from(&factored * class) + 1_u32;
         if has_divisor(work, n, (&class, &modulus))? {
             return Ok(Primality::Composite);
         }
@@ -207,11 +208,11 @@ fn check(work: &mut Work<'_>, n: &Integer, factors: &[Factor<'_>]) -> Result<Pri
 /// Returns b, where (base + sqrt(d))^exponent = a + b * sqrt(d) modulo n.
 fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> Integer {
     let (mut a, mut b) = (Integer::from(1), Integer::new());
-    for place in (0..exponent.significant_bits()).rev() {
+    for bit in (0..exponent.significant_bits()).rev() {
         let both = Integer::from(&a * &b);
         a = (a.square() + b.square() * d) % n;
         b = (both << 1_u32) % n;
-        if exponent.get_bit(place) {
+        if exponent.get_bit(bit) {
             let next = Integer::from(&b * d) + Integer::from(&a * base);
             b = (b * base + a) % n;
             a = next % n;
@@ -240,7 +241,11 @@ fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> In
 /// Each candidate z is tested by solving a quadratic: u = a * (x * s + t) and v = b * (y * s + r) have the
 /// sum z * s + a * t + b * r and the product a * b * n.
 #[expect(clippy::many_single_char_names, reason = "the names match the proof")]
-fn has_divisor(work: &mut Work<'_>, n: &Integer, (t, s): (&Integer, &Integer)) -> Result<bool, Stop> {
+fn has_divisor(
+    work: &mut WorkBudget<'_>,
+    n: &Integer,
+    (t, s): (&Integer, &Integer),
+) -> Result<bool, EvalStop> {
     let size = integer_bits(n);
     work.charge((2 * integer_bits(s) + 10) * (12 * product_units(2 * size)) + gcd_units(size))?;
     let Ok(inverse) = t.clone().invert(s) else { return Ok(false) };
@@ -264,7 +269,7 @@ fn has_divisor(work: &mut Work<'_>, n: &Integer, (t, s): (&Integer, &Integer)) -
         }
         for z in candidates {
             let sum = z * s + Integer::from(&a.0 * t) + Integer::from(&b.0 * &r);
-            if divides(n, &sum, &Integer::from(&product * n), [&a.0, &b.0]) {
+            if yields_divisor(n, &sum, &Integer::from(&product * n), [&a.0, &b.0]) {
                 return Ok(true);
             }
         }
@@ -289,7 +294,7 @@ fn has_divisor(work: &mut Work<'_>, n: &Integer, (t, s): (&Integer, &Integer)) -
 
 /// Finds the two integers with this sum and product, if they exist. Returns whether dividing one of them by
 /// an element of `by` gives a nontrivial divisor of n.
-fn divides(n: &Integer, sum: &Integer, product: &Integer, by: [&Integer; 2]) -> bool {
+fn yields_divisor(n: &Integer, sum: &Integer, product: &Integer, by: [&Integer; 2]) -> bool {
     let square = sum.square_ref().complete() - Integer::from(product << 2_u32);
     if square < 0 || !square.is_perfect_square() {
         return false;
@@ -333,7 +338,7 @@ mod tests {
                     continue;
                 }
                 let class = (&Integer::from(t), &Integer::from(s));
-                let found = has_divisor(&mut Work::new(u64::MAX, &control), &n.into(), class).unwrap();
+                let found = has_divisor(&mut WorkBudget::new(u64::MAX, &control), &n.into(), class).unwrap();
                 prop_assert!(found || !divisors(n).any(|d| d % s == t), "{}: {} modulo {}", n, t, s);
                 prop_assert!(!found || divisors(n).next().is_some(), "{}: {} modulo {}", n, t, s);
             }
@@ -344,7 +349,7 @@ mod tests {
     fn proofs_of_small_numbers_are_right() {
         let control = Control::default();
         for n in (TRIAL_LIMIT.pow(2) + 1..).step_by(2).take(2000) {
-            let found = prove(&mut Work::new(1 << 40, &control), &n.into()).unwrap();
+            let found = prove(&mut WorkBudget::new(1 << 40, &control), &n.into()).unwrap();
             let is_prime = super::super::is_prime_u64(n.into());
             assert_eq!(found, is_prime.into(), "{n}");
         }

@@ -21,7 +21,7 @@ use rug::{Integer, integer::Order, ops::Pow};
 use crate::{
     control::Control,
     digit_extraction::{HexSumError, partial_sum},
-    kinds::{AuditFault, Stop, draw::Draw},
+    kinds::{AuditAbort, AuditFault, rng::ChallengeRng},
 };
 
 /// The number of hexadecimal digits in a window.
@@ -34,7 +34,7 @@ const DECIMALS_MIN: usize = 1000;
 const DECIMALS_MAX: usize = 16_384;
 
 /// Returns `None` unless the constant has a digit extraction formula.
-fn extracted(constant: Constant) -> Option<HexConstant> {
+fn hex_constant(constant: Constant) -> Option<HexConstant> {
     match constant {
         Constant::Pi => Some(HexConstant::Pi),
         Constant::Ln2 => Some(HexConstant::Ln2),
@@ -46,19 +46,24 @@ fn extracted(constant: Constant) -> Option<HexConstant> {
 /// Checks the decimals against the constant at a position derived from `seed`. The syntax of `text` must
 /// already be validated. Passes if the constant has no digit extraction formula, or if there are too few
 /// decimals for a window.
-pub(super) fn check(constant: Constant, text: &str, seed: &[u8; 32], control: &Control) -> Result<(), Stop> {
-    let Some(hexadecimal) = extracted(constant) else { return Ok(()) };
+pub(super) fn check(
+    constant: Constant,
+    text: &str,
+    seed: &[u8; 32],
+    control: &Control,
+) -> Result<(), AuditAbort> {
+    let Some(hexadecimal) = hex_constant(constant) else { return Ok(()) };
     let places = text.split_once('.').map_or("", |(_, places)| places);
-    let looked_at = (places.len() / SHARE).clamp(DECIMALS_MIN, DECIMALS_MAX).min(places.len());
-    let Some(last) = last_place(looked_at) else { return Ok(()) };
-    let after = u64::try_from(Draw::new(seed).below(u128::from(last) + 1)).unwrap_or(0);
-    let Some(claimed) = window_of(&places[..looked_at], after) else { return Ok(()) };
+    let used = (places.len() / SHARE).clamp(DECIMALS_MIN, DECIMALS_MAX).min(places.len());
+    let Some(last) = last_position(used) else { return Ok(()) };
+    let after = u64::try_from(ChallengeRng::new(seed).below(u128::from(last) + 1)).unwrap_or(0);
+    let Some(claimed) = window_of(&places[..used], after) else { return Ok(()) };
     let window = HexWindow::new(hexadecimal.fastest_series(), after, DIGITS, GUARD_BITS);
     let mut sum = job::hex_digits::Fraction::zero(window.fraction_bits());
     for task in (0..window.tasks()).filter_map(|index| window.task(index)) {
         let part = partial_sum(&task, control).map_err(|error| match error {
-            HexSumError::Cancelled(cancelled) => Stop::from(cancelled),
-            HexSumError::Fault(_) => Stop::from(AuditFault::NotAuditable),
+            HexSumError::Cancelled(cancelled) => AuditAbort::from(cancelled),
+            HexSumError::Fault(_) => AuditAbort::from(AuditFault::NotAuditable),
         })?;
         sum.add(&part);
     }
@@ -73,7 +78,7 @@ pub(super) fn check(constant: Constant, text: &str, seed: &[u8; 32], control: &C
 
 /// Returns the last position at which `decimals` decimals determine a window and its guard bits, or `None` if
 /// there are too few decimals.
-fn last_place(decimals: usize) -> Option<u64> {
+fn last_position(decimals: usize) -> Option<u64> {
     // log2(10) > 3.32.
     let bits = decimals as u64 * 332 / 100;
     bits.checked_sub(u64::from(4 * DIGITS + GUARD_BITS)).map(|bits| bits / 4)
@@ -107,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_decimals_of_each_constant_have_its_hexadecimal_digits_wherever_one_looks() {
+    fn correct_decimals_pass_for_every_seed() {
         for constant in [Constant::Pi, Constant::Ln2, Constant::Catalan] {
             for count in [60, 200, 3000] {
                 let text = decimals_of(constant, count);
@@ -127,16 +132,16 @@ mod tests {
     }
 
     #[test]
-    fn a_table_that_has_another_constants_series_is_found_wherever_one_looks() {
+    fn decimals_of_another_constant_fail_for_every_seed() {
         let text = decimals_of(Constant::Catalan, 2000);
         for seed in seeds() {
             let found = check(Constant::Ln2, &text, &seed, &Control::default());
-            assert!(matches!(found, Err(Stop::Fault(AuditFault::Hexadecimal { .. }))));
+            assert!(matches!(found, Err(AuditAbort::Fault(AuditFault::Hexadecimal { .. }))));
         }
     }
 
     #[test]
-    fn a_wrong_decimal_is_found_wherever_one_looks_behind_it() {
+    fn a_wrong_decimal_fails_at_every_later_position() {
         let mut text = decimals_of(Constant::Pi, 1500).into_bytes();
         text[10] = if text[10] == b'9' { b'8' } else { text[10] + 1 };
         let text = String::from_utf8(text).expect("digits");
@@ -145,9 +150,9 @@ mod tests {
     }
 
     #[test]
-    fn too_few_decimals_and_other_constants_say_nothing() {
+    fn too_few_decimals_and_other_constants_skip_the_check() {
         assert!(check(Constant::Pi, "3.14", &[1; 32], &Control::default()).is_ok());
         assert!(check(Constant::E, "2.71", &[1; 32], &Control::default()).is_ok());
-        assert_eq!((last_place(38), last_place(39), last_place(1000)), (None, Some(0), Some(798)));
+        assert_eq!((last_position(38), last_position(39), last_position(1000)), (None, Some(0), Some(798)));
     }
 }

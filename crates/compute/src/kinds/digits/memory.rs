@@ -26,7 +26,7 @@ const THREADS_MAX: u64 = 8;
 /// a time.
 const SHARED_DIGITS_MAX: u64 = 20_000_000;
 /// The fixed overhead.
-const LEAST_BYTES: u64 = 8 * 1024 * 1024;
+const BASE_BYTES: u64 = 8 * 1024 * 1024;
 
 /// An upper bound on the memory to compute `decimals` decimals with a formula whose numbers are `weight`
 /// times as long as those of the Chudnovsky series.
@@ -39,7 +39,7 @@ pub(crate) fn memory_bytes(decimals: u64, weight: u64, with_witness: bool, threa
     let of_digits = weight.saturating_mul(decimals.saturating_mul(16).saturating_add(shared));
     let tables = decimals.min(TABLES_DIGITS_MAX) * TABLES_BYTES;
     let expected = of_digits.saturating_add(tables);
-    LEAST_BYTES + expected.saturating_add(expected / 6)
+    BASE_BYTES + expected.saturating_add(expected / 6)
 }
 
 /// The length of a formula's numbers relative to those of the Chudnovsky series.
@@ -60,5 +60,5 @@ pub(super) fn weight(formula: Formula) -> u64 {
 /// An upper bound on the memory to audit `decimals` decimals, including the fetched outcome and witness.
 pub(crate) fn audit_memory_bytes(decimals: u64) -> u64 {
     // Measured: 7 bytes per digit at 3,000,000 digits, and 11 at 1,000,000.
-    LEAST_BYTES + decimals.saturating_mul(16)
+    BASE_BYTES + decimals.saturating_mul(16)
 }

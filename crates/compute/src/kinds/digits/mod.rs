@@ -11,7 +11,7 @@ use std::num::NonZeroUsize;
 use job::{digits::Digits, outcome::Outcome};
 use wire::formula::Formula;
 
-use super::{AuditFault, Challenge, EngineError, Kind, Stop, Strength};
+use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength};
 use crate::{
     constants::{self, DigitsError, Witness},
     control::Control,
@@ -20,7 +20,7 @@ use crate::{
 pub(super) use audit::{audit, witness_bytes_max};
 pub(super) use memory::{audit_memory_bytes, memory_bytes};
 
-impl Kind for Digits {
+impl ComputeKind for Digits {
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         Ok(Outcome::Digits(constants::digits(self.constant, formula, self.decimals, control)?))
     }
@@ -52,7 +52,7 @@ impl Kind for Digits {
         series.map_or(0, |series| witness_bytes_max(&series, self.decimals))
     }
 
-    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, Stop> {
+    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         let series = constants::series_formula(self.constant, challenge.formula);
         let series = series.ok_or(AuditFault::NotAuditable)?;
         let digits = challenge.digits()?;

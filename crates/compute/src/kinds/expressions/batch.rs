@@ -10,14 +10,14 @@ use wire::formula::Formula;
 
 use crate::{
     control::{Cancelled, Control},
-    expression::{self, IntegerAnswers, Rules},
-    kinds::{AuditFault, Challenge, EngineError, Kind, Stop, Strength, draw::Draw},
+    expression::{self, AnswerRules, IntegerAnswers},
+    kinds::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength, rng::ChallengeRng},
 };
 
 /// The number of expressions that an audit recomputes.
-const EXPRESSIONS: u64 = 8;
+const SAMPLE_SIZE: u64 = 8;
 
-impl Kind for Batch {
+impl ComputeKind for Batch {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         Ok(Outcome::Answers(answers(self, control)?))
     }
@@ -26,19 +26,19 @@ impl Kind for Batch {
         true
     }
 
-    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, Stop> {
+    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         let Outcome::Answers(answers) = challenge.outcome()? else {
-            return Err(AuditFault::of_another_kind().into());
+            return Err(AuditFault::wrong_kind().into());
         };
         let (members, claimed) = (self.expressions.len() as u64, answers.len() as u64);
         if members != claimed {
             return Err(AuditFault::Count { answers: claimed, expressions: members }.into());
         }
-        let mut draw = Draw::new(challenge.seed);
-        let mut chosen: Vec<u64> = if members <= EXPRESSIONS {
+        let mut rng = ChallengeRng::new(challenge.seed);
+        let mut chosen: Vec<u64> = if members <= SAMPLE_SIZE {
             (0..members).collect()
         } else {
-            let draws = (0..EXPRESSIONS).map(|_| draw.below(members.into()));
+            let draws = (0..SAMPLE_SIZE).map(|_| rng.below(members.into()));
             draws.filter_map(|number| u64::try_from(number).ok()).collect()
         };
         chosen.sort_unstable();
@@ -58,8 +58,8 @@ impl Kind for Batch {
     }
 }
 
-fn rules(batch: &Batch) -> Rules {
-    Rules { agree_digits: batch.agree_digits, answers: batch.answers }
+fn rules(batch: &Batch) -> AnswerRules {
+    AnswerRules { agree_digits: batch.agree_digits, answers: batch.answers }
 }
 
 /// Evaluates a batch. Checks on small integers cost less than a handoff to another thread, so they run first,

@@ -3,22 +3,22 @@
 //! completely.
 
 use job::{
-    expressions::{RangeAnswer, RangePiece},
+    expressions::{RangeAnswer, RangeTask},
     outcome::Outcome,
 };
 use wire::formula::Formula;
 
 use crate::{
     control::{Cancelled, Control},
-    expression::{self, Rules},
-    kinds::{AuditFault, Challenge, EngineError, Kind, Stop, Strength, draw::Draw},
+    expression::{self, AnswerRules},
+    kinds::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength, rng::ChallengeRng},
 };
 
 /// The number of random values to recompute, in addition to the ends of the range and the value that the
 /// outcome names.
-const VALUES: u64 = 32;
+const SAMPLE_SIZE: u64 = 32;
 
-impl Kind for RangePiece {
+impl ComputeKind for RangeTask {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         Ok(Outcome::Range(answer(self, self.first, self.last, control)?))
     }
@@ -27,18 +27,18 @@ impl Kind for RangePiece {
         true
     }
 
-    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, Stop> {
+    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         let Outcome::Range(claimed) = challenge.outcome()? else {
-            return Err(AuditFault::of_another_kind().into());
+            return Err(AuditFault::wrong_kind().into());
         };
-        let (draw, control) = (Draw::new(challenge.seed), challenge.control);
-        Examiner { task: self, claimed: &claimed, draw, control }.examine()
+        let (rng, control) = (ChallengeRng::new(challenge.seed), challenge.control);
+        RangeAuditor { task: self, claimed: &claimed, rng, control }.run()
     }
 }
 
 /// Evaluates the piece's expression over `first..=last`.
-fn answer(piece: &RangePiece, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
-    let rules = Rules { agree_digits: piece.agree_digits, answers: piece.answers };
+fn answer(piece: &RangeTask, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
+    let rules = AnswerRules { agree_digits: piece.agree_digits, answers: piece.answers };
     expression::answer_range(&piece.body, first, last, rules, control)
 }
 
@@ -49,18 +49,18 @@ enum Allowed {
     TrueOrOpen,
 }
 
-struct Examiner<'c> {
-    task: &'c RangePiece,
+struct RangeAuditor<'c> {
+    task: &'c RangeTask,
     claimed: &'c RangeAnswer,
-    draw: Draw,
+    rng: ChallengeRng,
     control: &'c Control,
 }
 
-impl Examiner<'_> {
-    fn examine(mut self) -> Result<Strength, Stop> {
-        let RangePiece { first, last, .. } = *self.task;
+impl RangeAuditor<'_> {
+    fn run(mut self) -> Result<Strength, AuditAbort> {
+        let RangeTask { first, last, .. } = *self.task;
         let members = if first > last { 0 } else { last.abs_diff(first).saturating_add(1) };
-        if members <= u128::from(VALUES) {
+        if members <= u128::from(SAMPLE_SIZE) {
             let computed = self.answer(first, last)?;
             if computed != *self.claimed {
                 return Err(self.fault(first, &computed));
@@ -91,27 +91,27 @@ impl Examiner<'_> {
         // Sample the whole of an all-true range, and otherwise the values before the named one.
         let before_last = if named.is_some() { end.checked_sub(1) } else { Some(end) };
         if let Some(before_last) = before_last.filter(|before_last| *before_last >= first) {
-            checked += self.check_some(first, before_last, allowed)?;
+            checked += self.check_sample(first, before_last, allowed)?;
         }
         if after && end < last {
-            checked += self.check_some(end + 1, last, Allowed::TrueOrOpen)?;
+            checked += self.check_sample(end + 1, last, Allowed::TrueOrOpen)?;
         }
         Ok(Strength::Sampled { checked, members })
     }
 
-    fn answer(&self, first: i128, last: i128) -> Result<RangeAnswer, Stop> {
+    fn answer(&self, first: i128, last: i128) -> Result<RangeAnswer, AuditAbort> {
         Ok(answer(self.task, first, last, self.control)?)
     }
 
-    fn fault(&self, value: i128, computed: &RangeAnswer) -> Stop {
+    fn fault(&self, value: i128, computed: &RangeAnswer) -> AuditAbort {
         let (claimed, computed) = (self.claimed.to_string(), computed.to_string());
         AuditFault::Value { value, claimed, computed }.into()
     }
 
     /// Checks that the value named by the answer has the claimed result.
-    fn check_named(&mut self, value: i128) -> Result<(), Stop> {
+    fn check_named(&mut self, value: i128) -> Result<(), AuditAbort> {
         let computed = self.answer(value, value)?;
-        let is_so = match (self.claimed, &computed) {
+        let is_consistent = match (self.claimed, &computed) {
             (RangeAnswer::Counterexample { .. }, RangeAnswer::Counterexample { .. })
             | (RangeAnswer::ProbablePrime { .. }, RangeAnswer::ProbablePrime { .. }) => true,
             (RangeAnswer::Refused { refusal, .. }, RangeAnswer::Refused { refusal: own, .. }) => {
@@ -122,28 +122,28 @@ impl Examiner<'_> {
             }
             _ => false,
         };
-        if is_so { Ok(()) } else { Err(self.fault(value, &computed)) }
+        if is_consistent { Ok(()) } else { Err(self.fault(value, &computed)) }
     }
 
     /// Checks `first`, `last` and a random sample between them. Returns the number of distinct values
     /// checked.
-    fn check_some(&mut self, first: i128, last: i128, allowed: Allowed) -> Result<u64, Stop> {
+    fn check_sample(&mut self, first: i128, last: i128, allowed: Allowed) -> Result<u64, AuditAbort> {
         let width = last.abs_diff(first);
         let mut values: Vec<i128> =
-            (0..VALUES).map(|_| first.wrapping_add_unsigned(self.draw.below(width))).collect();
+            (0..SAMPLE_SIZE).map(|_| first.wrapping_add_unsigned(self.rng.below(width))).collect();
         values.extend([first, last]);
         values.sort_unstable();
         values.dedup();
         for value in &values {
             let computed = self.answer(*value, *value)?;
-            let is_so = match computed {
+            let is_consistent = match computed {
                 RangeAnswer::AllTrue { .. } => true,
                 RangeAnswer::Unsettled { .. } | RangeAnswer::ProbablePrime { .. } => {
                     allowed == Allowed::TrueOrOpen
                 }
                 RangeAnswer::Counterexample { .. } | RangeAnswer::Refused { .. } => false,
             };
-            if !is_so {
+            if !is_consistent {
                 return Err(self.fault(*value, &computed));
             }
         }

@@ -4,13 +4,13 @@
 use job::{hex_digits::HexTerms, outcome::Outcome};
 use wire::formula::Formula;
 
-use super::{EngineError, Kind};
+use super::{ComputeKind, EngineError};
 use crate::{
     control::Control,
     digit_extraction::{HexSumError, partial_sum},
 };
 
-impl Kind for HexTerms {
+impl ComputeKind for HexTerms {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         Ok(Outcome::HexSum(partial_sum(self, control)?))
     }

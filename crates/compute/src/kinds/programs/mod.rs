@@ -8,14 +8,14 @@ use std::{num::NonZeroUsize, ops::Range, sync::Arc};
 
 use job::{
     outcome::Outcome,
-    programs::{Files, Input, Part, ProgramPiece, RULES, Run, Stop as Stopped},
+    programs::{ProgramFiles, ProgramStep, ProgramTask, Run, RunAbort as Stopped, RunInput, SANDBOX_RULES},
 };
 use wire::{formula::Formula, limits::PROGRAM_INPUT_BYTES_MAX};
 
-use super::{AuditFault, Challenge, EngineError, Kind, Stop, Strength};
+use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength};
 use crate::{
     control::{Cancelled, Control},
-    programs::{NotRun, Programs},
+    programs::{NotRun, ProgramRunner},
 };
 
 /// The memory of the sandbox itself and of a compiled program, in addition to the memory of a run.
@@ -30,7 +30,7 @@ impl From<NotRun> for EngineError {
     }
 }
 
-impl From<NotRun> for Stop {
+impl From<NotRun> for AuditAbort {
     fn from(error: NotRun) -> Self {
         match error {
             NotRun::Cancelled => Cancelled.into(),
@@ -39,9 +39,9 @@ impl From<NotRun> for Stop {
     }
 }
 
-impl Kind for ProgramPiece {
+impl ComputeKind for ProgramTask {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
-        Ok(Outcome::Runs(Desk::open(self, control)?.all()?))
+        Ok(Outcome::Runs(ProgramExecution::open(self, control)?.run_all()?))
     }
 
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
@@ -58,44 +58,44 @@ impl Kind for ProgramPiece {
         self.is_checked
     }
 
-    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, Stop> {
+    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         let Outcome::Runs(claimed) = challenge.outcome()? else {
-            return Err(AuditFault::of_another_kind().into());
+            return Err(AuditFault::wrong_kind().into());
         };
-        let desk = Desk::open(self, challenge.control)?;
-        let Some(check) = desk.files.check() else { return Err(AuditFault::NotAuditable.into()) };
-        let Some(Part::Runs(numbers)) = self.part() else {
-            return if desk.all()? == claimed {
+        let execution = ProgramExecution::open(self, challenge.control)?;
+        let Some(check) = execution.files.check() else { return Err(AuditFault::NotAuditable.into()) };
+        let Some(ProgramStep::Runs(numbers)) = self.step() else {
+            return if execution.run_all()? == claimed {
                 Ok(sampled(1))
             } else {
-                Err(wrong(0, "is another one here"))
+                Err(run_fault(0, "is another one here"))
             };
         };
         if numbers.end - numbers.start != claimed.len() as u64 {
-            return Err(wrong(numbers.start, "or another is missing"));
+            return Err(run_fault(numbers.start, "or another is missing"));
         }
         let (mut outputs, mut checks) = (Vec::new(), Vec::new());
         for (number, run) in numbers.clone().zip(&claimed) {
-            let input = desk.input(number)?;
+            let input = execution.input(number)?;
             match run.result() {
                 Some(output) => {
                     checks.push(self.check(input, output));
                     outputs.push(number);
                 }
-                None if desk.run(vec![input])?.first() == Some(run) => {}
-                None => return Err(wrong(number, "is another one here")),
+                None if execution.run(vec![input])?.first() == Some(run) => {}
+                None => return Err(run_fault(number, "is another one here")),
             }
         }
-        let found = desk.programs.run(check, self.bounds, checks, &desk.is_wanted())?;
-        let failed = outputs.iter().zip(&found).find(|(_, told)| told.run.result().is_none());
+        let found = execution.programs.run(check, self.bounds, checks, &execution.is_wanted())?;
+        let failed = outputs.iter().zip(&found).find(|(_, report)| report.run.result().is_none());
         match failed {
-            Some((number, _)) => Err(wrong(*number, "does not pass the job's check")),
+            Some((number, _)) => Err(run_fault(*number, "does not pass the job's check")),
             None => Ok(sampled(claimed.len() as u64)),
         }
     }
 }
 
-fn wrong(number: u64, reason: &'static str) -> Stop {
+fn run_fault(number: u64, reason: &'static str) -> AuditAbort {
     AuditFault::Run { number: number + 1, reason }.into()
 }
 
@@ -104,20 +104,20 @@ fn sampled(members: u64) -> Strength {
 }
 
 /// A program task with its runner and files.
-struct Desk<'d> {
-    task: &'d ProgramPiece,
-    programs: &'d dyn Programs,
-    files: Arc<Files>,
+struct ProgramExecution<'d> {
+    task: &'d ProgramTask,
+    programs: &'d dyn ProgramRunner,
+    files: Arc<ProgramFiles>,
     control: &'d Control,
 }
 
-impl<'d> Desk<'d> {
-    fn open(task: &'d ProgramPiece, control: &'d Control) -> Result<Self, NotRun> {
+impl<'d> ProgramExecution<'d> {
+    fn open(task: &'d ProgramTask, control: &'d Control) -> Result<Self, NotRun> {
         let failed = |reason: &str| NotRun::Failed(reason.to_owned());
         let programs = control.programs().ok_or_else(|| {
             failed("user programs are disabled; start the worker with --programs, next to quorate-sandbox")
         })?;
-        if task.rules != RULES {
+        if task.rules != SANDBOX_RULES {
             return Err(failed("the program uses the execution rules of another version of quorate"));
         }
         Ok(Self { task, programs, files: programs.files(task.files)?, control })
@@ -129,12 +129,12 @@ impl<'d> Desk<'d> {
     }
 
     /// Executes all runs of the task.
-    fn all(&self) -> Result<Vec<Run>, NotRun> {
-        match self.task.part() {
-            Some(Part::Runs(numbers)) => {
+    fn run_all(&self) -> Result<Vec<Run>, NotRun> {
+        match self.task.step() {
+            Some(ProgramStep::Runs(numbers)) => {
                 self.run(numbers.map(|number| self.input(number)).collect::<Result<_, _>>()?)
             }
-            Some(Part::Fold(tasks)) => match self.outputs(tasks)? {
+            Some(ProgramStep::Fold(tasks)) => match self.outputs(tasks)? {
                 Some(outputs) => self.run(vec![self.task.fold(outputs)]),
                 None => Ok(vec![Run::Stopped(Stopped::Unfounded)]),
             },
@@ -142,15 +142,15 @@ impl<'d> Desk<'d> {
         }
     }
 
-    fn input(&self, number: u64) -> Result<Input, NotRun> {
+    fn input(&self, number: u64) -> Result<RunInput, NotRun> {
         let input = if number < self.files.inputs() { self.files.input(number) } else { Some(Vec::new()) };
         let input = input.ok_or_else(|| NotRun::Failed(format!("input {} is not base64", number + 1)))?;
         Ok(self.task.run(number, input))
     }
 
-    fn run(&self, runs: Vec<Input>) -> Result<Vec<Run>, NotRun> {
-        let told = self.programs.run(self.files.program(), self.task.bounds, runs, &self.is_wanted())?;
-        Ok(told.into_iter().map(|told| told.run).collect())
+    fn run(&self, runs: Vec<RunInput>) -> Result<Vec<Run>, NotRun> {
+        let report = self.programs.run(self.files.program(), self.task.bounds, runs, &self.is_wanted())?;
+        Ok(report.into_iter().map(|report| report.run).collect())
     }
 
     /// Concatenates the outputs of these tasks. Returns `None` if a run has no output or the result would be

@@ -9,13 +9,13 @@ use job::{
 };
 use wire::formula::Formula;
 
-use super::{AuditFault, Challenge, EngineError, Kind, Stop, Strength, digits};
+use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength, digits};
 use crate::{
     constants::{self, Witness},
     control::Control,
 };
 
-impl Kind for SeriesDigits {
+impl ComputeKind for SeriesDigits {
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let (series, is_first) = chosen(self, formula);
         Ok(Outcome::Digits(constants::series_digits(series, self.decimals, is_first, control)?))
@@ -49,7 +49,7 @@ impl Kind for SeriesDigits {
         named(self, formula).map_or(0, |series| digits::witness_bytes_max(series, self.decimals))
     }
 
-    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, Stop> {
+    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         let series = named(self, challenge.formula).ok_or(AuditFault::NotAuditable)?;
         digits::audit(series, self.decimals, challenge.digits()?, challenge)
     }

@@ -1,10 +1,7 @@
 //! Implements vectors of doubles as plain arrays, which the compiler vectorizes. On ARM, each register holds
 //! two doubles.
 
-#![expect(
-    clippy::inline_always,
-    reason = "must be inlined into the callers to use their target features"
-)]
+#![expect(clippy::inline_always, reason = "must be inlined into the callers to use their target features")]
 
 use super::{Lanes, TWO_TO_52};
 

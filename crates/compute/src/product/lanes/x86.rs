@@ -11,30 +11,30 @@ use std::arch::x86_64::{
     _mm512_sub_pd, _mm512_unpackhi_pd, _mm512_unpacklo_pd, _mm512_xor_pd,
 };
 
-use super::{Lanes, Registers, TWO_TO_52, Task};
+use super::{Lanes, Registers, SimdRoutine, TWO_TO_52};
 
 /// The instruction sets that this CPU supports, widest first.
 pub(super) fn found() -> impl Iterator<Item = Registers> {
-    let is_short = is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma");
-    let is_long = is_short
+    let has_avx2 = is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma");
+    let has_avx512 = has_avx2
         && is_x86_feature_detected!("avx512f")
         && is_x86_feature_detected!("avx512dq")
         && is_x86_feature_detected!("avx512vl");
-    [(is_long, Registers::Avx512), (is_short, Registers::Avx2)]
+    [(has_avx512, Registers::Avx512), (has_avx2, Registers::Avx2)]
         .into_iter()
-        .filter_map(|(is_there, found)| is_there.then_some(found))
+        .filter_map(|(is_supported, found)| is_supported.then_some(found))
 }
 
 /// Runs a routine with four doubles per vector.
 #[target_feature(enable = "avx2,fma")]
-pub(super) fn by_fours<T: Task>(task: T) -> T::Output {
-    task.call::<__m256d>()
+pub(super) fn run_avx2<T: SimdRoutine>(routine: T) -> T::Output {
+    routine.call::<__m256d>()
 }
 
 /// Runs a routine with eight doubles per vector.
 #[target_feature(enable = "avx512f,avx512dq,avx512vl,avx2,fma")]
-pub(super) fn by_eights<T: Task>(task: T) -> T::Output {
-    task.call::<__m512d>()
+pub(super) fn run_avx512<T: SimdRoutine>(routine: T) -> T::Output {
+    routine.call::<__m512d>()
 }
 
 macro_rules! lanes {
@@ -226,16 +226,16 @@ fn transpose_4(rows: &mut [__m256d; 4]) {
 #[target_feature(enable = "avx512f")]
 fn transpose_8(rows: &mut [__m512d; 8]) {
     let (mut even, mut odd) = ([rows[0]; 4], [rows[0]; 4]);
-    for (place, pair) in rows.chunks_exact(2).enumerate() {
-        even[place] = _mm512_unpacklo_pd(pair[0], pair[1]);
-        odd[place] = _mm512_unpackhi_pd(pair[0], pair[1]);
+    for (index, pair) in rows.chunks_exact(2).enumerate() {
+        even[index] = _mm512_unpacklo_pd(pair[0], pair[1]);
+        odd[index] = _mm512_unpackhi_pd(pair[0], pair[1]);
     }
-    for (place, [ab, cd, ef, gh]) in [even, odd].into_iter().enumerate() {
+    for (index, [ab, cd, ef, gh]) in [even, odd].into_iter().enumerate() {
         let (low, high) = (_mm512_shuffle_f64x2::<0x88>(ab, cd), _mm512_shuffle_f64x2::<0x88>(ef, gh));
-        rows[place] = _mm512_shuffle_f64x2::<0x88>(low, high);
-        rows[4 + place] = _mm512_shuffle_f64x2::<0xdd>(low, high);
+        rows[index] = _mm512_shuffle_f64x2::<0x88>(low, high);
+        rows[4 + index] = _mm512_shuffle_f64x2::<0xdd>(low, high);
         let (low, high) = (_mm512_shuffle_f64x2::<0xdd>(ab, cd), _mm512_shuffle_f64x2::<0xdd>(ef, gh));
-        rows[2 + place] = _mm512_shuffle_f64x2::<0x88>(low, high);
-        rows[6 + place] = _mm512_shuffle_f64x2::<0xdd>(low, high);
+        rows[2 + index] = _mm512_shuffle_f64x2::<0x88>(low, high);
+        rows[6 + index] = _mm512_shuffle_f64x2::<0xdd>(low, high);
     }
 }

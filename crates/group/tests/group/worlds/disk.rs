@@ -17,8 +17,8 @@ use openraft::{
 };
 
 use super::{
-    Change, Types,
-    runtime::{Moment, Seeded, among},
+    AppendNumber, Types,
+    runtime::{SeededRuntime, VirtualInstant, random_in},
 };
 
 /// The maximum duration of a sync.
@@ -26,13 +26,13 @@ const SYNC_US_MAX: u64 = 10_000;
 
 /// A snapshot of the state.
 #[derive(Debug, Clone, Default)]
-struct Kept {
+struct SimSnapshot {
     applied: Option<LogId<u64>>,
     membership: StoredMembership<u64, openraft::EmptyNode>,
     state: Vec<u64>,
 }
 
-impl Kept {
+impl SimSnapshot {
     fn snapshot(&self) -> Snapshot<Types> {
         let snapshot_id = self.applied.map_or_else(String::new, |applied| applied.to_string());
         let (last_log_id, last_membership) = (self.applied, self.membership.clone());
@@ -42,31 +42,31 @@ impl Kept {
 }
 
 #[derive(Debug, Default)]
-struct Files {
+struct DiskImage {
     vote: Option<Vote<u64>>,
     log: BTreeMap<u64, Entry<Types>>,
     purged: Option<LogId<u64>>,
     committed: Option<LogId<u64>>,
-    kept: Option<Kept>,
+    snapshot: Option<SimSnapshot>,
     /// The index of the first entry that a crash may lose.
     unsynced: u64,
     /// When the last queued sync completes.
-    busy_until: Option<Moment>,
+    busy_until: Option<VirtualInstant>,
     /// Incremented at each crash, so that writes of earlier incarnations are ignored.
-    life: u64,
+    incarnation: u64,
 }
 
 /// One incarnation's handle to the disk.
 #[derive(Debug, Clone)]
-pub(crate) struct Disk {
-    files: Arc<Mutex<Files>>,
-    life: u64,
+pub(crate) struct SimRaftDisk {
+    files: Arc<Mutex<DiskImage>>,
+    incarnation: u64,
     unsynced: Unsynced,
 }
 
-impl Disk {
+impl SimRaftDisk {
     pub(crate) fn of(member: u64) -> Self {
-        Self { files: Arc::default(), life: 0, unsynced: Unsynced::of(member) }
+        Self { files: Arc::default(), incarnation: 0, unsynced: Unsynced::of(member) }
     }
 
     pub(crate) fn unsynced(&self) -> Unsynced {
@@ -76,7 +76,8 @@ impl Disk {
     /// Delays all syncs by `time`.
     pub(crate) fn hang(&self, time: Duration) {
         if let Some(mut files) = self.files() {
-            let begins = files.busy_until.map_or_else(Moment::now, |until| until.max(Moment::now()));
+            let begins =
+                files.busy_until.map_or_else(VirtualInstant::now, |until| until.max(VirtualInstant::now()));
             files.busy_until = Some(begins + time);
         }
     }
@@ -84,49 +85,54 @@ impl Disk {
     /// Drops a random suffix of the unsynced entries, and returns the handle for the next incarnation.
     pub(crate) fn crash(&self, member: u64) -> Self {
         let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
-        files.life += 1;
+        files.incarnation += 1;
         let end = files.log.last_key_value().map_or(0, |(index, _)| index + 1);
-        let left = among(files.unsynced.min(end)..=end);
+        let left = random_in(files.unsynced.min(end)..=end);
         files.log.split_off(&left);
         files.unsynced = left;
         // The commit index is written after the entries that it covers, so it is lost with them.
         files.committed = files.committed.filter(|committed| committed.index < left);
         files.busy_until = None;
-        Self { files: Arc::clone(&self.files), life: files.life, unsynced: Unsynced::of(member) }
+        Self {
+            files: Arc::clone(&self.files),
+            incarnation: files.incarnation,
+            unsynced: Unsynced::of(member),
+        }
     }
 
     /// Stores a snapshot before it is installed. Raft purges the log first, and a crash may come between the
     /// two steps.
-    pub(crate) async fn note_due(&self, due: &Snapshot<Types>) {
+    pub(crate) async fn record_pending_snapshot(&self, due: &Snapshot<Types>) {
         self.sync().await;
         let Some(mut files) = self.files() else { return };
         let SnapshotMeta { last_log_id: applied, last_membership: membership, .. } = due.meta.clone();
-        if files.kept.as_ref().and_then(|kept| kept.applied) < applied {
-            files.kept = Some(Kept { applied, membership, state: (*due.snapshot).clone() });
+        if files.snapshot.as_ref().and_then(|stored| stored.applied) < applied {
+            files.snapshot = Some(SimSnapshot { applied, membership, state: (*due.snapshot).clone() });
         }
     }
 
     /// Returns `None` if this incarnation has crashed.
-    fn files(&self) -> Option<MutexGuard<'_, Files>> {
+    fn files(&self) -> Option<MutexGuard<'_, DiskImage>> {
         let files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
-        (files.life == self.life).then_some(files)
+        (files.incarnation == self.incarnation).then_some(files)
     }
 
     /// Waits for a sync. Syncs run one at a time.
     async fn sync(&self) {
         let Some(until) = self.files().map(|mut files| {
-            let begins = files.busy_until.map_or_else(Moment::now, |until| until.max(Moment::now()));
-            let until = begins + Duration::from_micros(among(0..=SYNC_US_MAX));
+            let begins =
+                files.busy_until.map_or_else(VirtualInstant::now, |until| until.max(VirtualInstant::now()));
+            let until = begins + Duration::from_micros(random_in(0..=SYNC_US_MAX));
             files.busy_until = Some(until);
             until
         }) else {
             return;
         };
-        Seeded::sleep_until(until).await;
+        SeededRuntime::sleep_until(until).await;
     }
 }
 
-impl RaftLogReader<Types> for Disk {
+impl RaftLogReader<Types> for SimRaftDisk {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + Send>(
         &mut self,
         range: RB,
@@ -136,7 +142,7 @@ impl RaftLogReader<Types> for Disk {
     }
 }
 
-impl RaftLogStorage<Types> for Disk {
+impl RaftLogStorage<Types> for SimRaftDisk {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError<u64>> {
@@ -158,7 +164,7 @@ impl RaftLogStorage<Types> for Disk {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
-        Ok(self.files().and_then(|files| files.vote).map(|vote| self.unsynced.begin_with(vote)))
+        Ok(self.files().and_then(|files| files.vote).map(|vote| self.unsynced.startup_vote(vote)))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
@@ -185,10 +191,10 @@ impl RaftLogStorage<Types> for Disk {
         }
         let syncing = self.unsynced.begin(vote.as_ref(), &entries, flushed);
         let disk = self.clone();
-        Seeded::spawn(async move {
+        SeededRuntime::spawn(async move {
             disk.sync().await;
             let synced = disk.files().map(|mut files| files.unsynced = files.unsynced.max(end));
-            syncing.end(synced.ok_or_else(|| std::io::Error::other("it has crashed")));
+            syncing.complete(synced.ok_or_else(|| std::io::Error::other("it has crashed")));
         });
         Ok(())
     }
@@ -214,18 +220,18 @@ impl RaftLogStorage<Types> for Disk {
 /// A member's state machine, which holds a list of numbers in memory. A crash resets it to the last stored
 /// snapshot.
 #[derive(Debug, Clone)]
-pub(crate) struct State {
-    disk: Disk,
-    now: Arc<Mutex<Kept>>,
+pub(crate) struct NumberList {
+    disk: SimRaftDisk,
+    now: Arc<Mutex<SimSnapshot>>,
 }
 
-impl State {
-    pub(crate) fn new(disk: &Disk) -> Self {
-        let kept = disk.files().and_then(|files| files.kept.clone()).unwrap_or_default();
-        Self { disk: disk.clone(), now: Arc::new(Mutex::new(kept)) }
+impl NumberList {
+    pub(crate) fn new(disk: &SimRaftDisk) -> Self {
+        let stored = disk.files().and_then(|files| files.snapshot.clone()).unwrap_or_default();
+        Self { disk: disk.clone(), now: Arc::new(Mutex::new(stored)) }
     }
 
-    fn now(&self) -> MutexGuard<'_, Kept> {
+    fn now(&self) -> MutexGuard<'_, SimSnapshot> {
         self.now.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -234,16 +240,16 @@ impl State {
     }
 
     /// Stores a snapshot, unless the stored one is newer.
-    fn keep(&self, seen: Kept) {
+    fn store_snapshot(&self, seen: SimSnapshot) {
         if let Some(mut files) = self.disk.files()
-            && files.kept.as_ref().is_none_or(|kept| kept.applied <= seen.applied)
+            && files.snapshot.as_ref().is_none_or(|stored| stored.applied <= seen.applied)
         {
-            files.kept = Some(seen);
+            files.snapshot = Some(seen);
         }
     }
 }
 
-impl RaftStateMachine<Types> for State {
+impl RaftStateMachine<Types> for NumberList {
     type SnapshotBuilder = Self;
 
     async fn applied_state(
@@ -264,10 +270,10 @@ impl RaftStateMachine<Types> for State {
             synced.map_err(|error| StorageIOError::write_logs(AnyError::new(&error)))?;
         }
         let mut now = self.now();
-        let mut taken = Vec::new();
+        let mut applied = Vec::new();
         for Entry { log_id, payload } in entries {
-            taken.push(match payload {
-                EntryPayload::Normal(Change { base, number }) if base == now.state.len() => {
+            applied.push(match payload {
+                EntryPayload::Normal(AppendNumber { base, number }) if base == now.state.len() => {
                     now.state.push(number);
                     true
                 }
@@ -280,7 +286,7 @@ impl RaftStateMachine<Types> for State {
             });
             now.applied = Some(log_id);
         }
-        Ok(taken)
+        Ok(applied)
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
@@ -297,24 +303,27 @@ impl RaftStateMachine<Types> for State {
         meta: &SnapshotMeta<u64, openraft::EmptyNode>,
         state: Box<Vec<u64>>,
     ) -> Result<(), StorageError<u64>> {
-        let kept =
-            Kept { applied: meta.last_log_id, membership: meta.last_membership.clone(), state: *state };
+        let stored = SimSnapshot {
+            applied: meta.last_log_id,
+            membership: meta.last_membership.clone(),
+            state: *state,
+        };
         self.disk.sync().await;
-        self.keep(kept.clone());
-        *self.now() = kept;
+        self.store_snapshot(stored.clone());
+        *self.now() = stored;
         Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>, StorageError<u64>> {
-        Ok(self.disk.files().and_then(|files| files.kept.as_ref().map(Kept::snapshot)))
+        Ok(self.disk.files().and_then(|files| files.snapshot.as_ref().map(SimSnapshot::snapshot)))
     }
 }
 
-impl RaftSnapshotBuilder<Types> for State {
+impl RaftSnapshotBuilder<Types> for NumberList {
     async fn build_snapshot(&mut self) -> Result<Snapshot<Types>, StorageError<u64>> {
-        let kept = self.now().clone();
+        let stored = self.now().clone();
         self.disk.sync().await;
-        self.keep(kept.clone());
-        Ok(kept.snapshot())
+        self.store_snapshot(stored.clone());
+        Ok(stored.snapshot())
     }
 }

@@ -18,51 +18,51 @@ use openraft::{
 };
 use serde::{Deserialize, Serialize};
 
-use disk::{Disk, State};
-use network::{Links, Ways};
-use runtime::{Seeded, among, happens, run};
+use disk::{NumberList, SimRaftDisk};
+use network::{SimClientFactory, SimRaftNetwork};
+use runtime::{SeededRuntime, random_in, run, with_probability};
 
 openraft::declare_raft_types!(
     /// The type configuration for openraft.
     pub(crate) Types:
-        D = Change,
+        D = AppendNumber,
         R = bool,
         NodeId = u64,
         Node = EmptyNode,
         SnapshotData = Vec<u64>,
-        AsyncRuntime = Seeded,
+        AsyncRuntime = SeededRuntime,
 );
 
 /// Appends `number` if the state has exactly `base` numbers, as a ledger proposal applies only to its base.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Change {
+pub(crate) struct AppendNumber {
     base: usize,
     number: u64,
 }
 
 /// How long faults are injected.
-const TROUBLE_MS: u64 = 20_000;
+const FAULTS_MS: u64 = 20_000;
 /// How long the group may take to converge after the last fault.
-const REST_MS: u64 = 30_000;
+const CONVERGE_MS: u64 = 30_000;
 
 /// One incarnation of a member.
-struct Member {
+struct SimMember {
     raft: Raft<Types>,
-    disk: Disk,
-    state: State,
+    disk: SimRaftDisk,
+    state: NumberList,
 }
 
 /// A simulated group and its network.
 #[derive(Clone)]
-struct Group {
-    members: Arc<Mutex<BTreeMap<u64, Member>>>,
-    roll: Arc<Mutex<Roll>>,
-    links: Links,
+struct SimGroup {
+    members: Arc<Mutex<BTreeMap<u64, SimMember>>>,
+    roster: Arc<Mutex<SimRoster>>,
+    links: SimRaftNetwork,
 }
 
 /// The members of the group, including those that are down.
 #[derive(Default)]
-struct Roll {
+struct SimRoster {
     numbers: BTreeSet<u64>,
     /// Whether a member is being replaced. Losing two members at once could lose acknowledged proposals.
     is_changing: bool,
@@ -81,13 +81,14 @@ fn config() -> Arc<Config> {
     Arc::new(config.validate().expect("valid timeouts"))
 }
 
-impl Group {
+impl SimGroup {
     async fn begin(count: u64) -> Self {
-        let group = Self { members: Arc::default(), roll: Arc::default(), links: Links::default() };
+        let group =
+            Self { members: Arc::default(), roster: Arc::default(), links: SimRaftNetwork::default() };
         let members: BTreeSet<u64> = (1..=count).collect();
-        group.roll().numbers.clone_from(&members);
+        group.roster().numbers.clone_from(&members);
         for number in &members {
-            group.start(*number, Disk::of(*number)).await;
+            group.start(*number, SimRaftDisk::of(*number)).await;
         }
         let first = group.raft(1).expect("the member is running");
         first.initialize(members).await.expect("the group is new");
@@ -100,28 +101,33 @@ impl Group {
         group
     }
 
-    async fn start(&self, number: u64, disk: Disk) {
-        let state = State::new(&disk);
-        let ways = Ways::of(number, self.links.begin_life(number), self.links.clone(), disk.unsynced());
-        let raft = Raft::new(number, config(), ways, disk.clone(), state.clone()).await;
+    async fn start(&self, number: u64, disk: SimRaftDisk) {
+        let state = NumberList::new(&disk);
+        let clients = SimClientFactory::of(
+            number,
+            self.links.start_incarnation(number),
+            self.links.clone(),
+            disk.unsynced(),
+        );
+        let raft = Raft::new(number, config(), clients, disk.clone(), state.clone()).await;
         let raft = raft.expect("a good disk");
-        Seeded::spawn(group::settle_draws(raft.clone(), || true));
-        self.links.answer(number, (raft.clone(), disk.clone()));
-        self.with(|members| members.insert(number, Member { raft, disk, state }));
+        SeededRuntime::spawn(group::break_split_votes(raft.clone(), || true));
+        self.links.register(number, (raft.clone(), disk.clone()));
+        self.with(|members| members.insert(number, SimMember { raft, disk, state }));
     }
 
-    fn with<T>(&self, look: impl FnOnce(&mut BTreeMap<u64, Member>) -> T) -> T {
+    fn with<T>(&self, look: impl FnOnce(&mut BTreeMap<u64, SimMember>) -> T) -> T {
         look(&mut self.members.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn roll(&self) -> MutexGuard<'_, Roll> {
-        self.roll.lock().unwrap_or_else(PoisonError::into_inner)
+    fn roster(&self) -> MutexGuard<'_, SimRoster> {
+        self.roster.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Chooses a member at random.
-    fn draw(&self) -> u64 {
-        let numbers = self.roll().numbers.clone();
-        let drawn = usize::try_from(among(0..=numbers.len() as u64 - 1)).unwrap_or(0);
+    fn random_member(&self) -> u64 {
+        let numbers = self.roster().numbers.clone();
+        let drawn = usize::try_from(random_in(0..=numbers.len() as u64 - 1)).unwrap_or(0);
         numbers.into_iter().nth(drawn).expect("the group has members")
     }
 
@@ -130,8 +136,8 @@ impl Group {
     }
 
     /// Describes each member's state, for failure messages.
-    fn told(&self) -> Vec<String> {
-        let told = |(number, member): (&u64, &Member)| {
+    fn describe(&self) -> Vec<String> {
+        let told = |(number, member): (&u64, &SimMember)| {
             let metrics = member.raft.metrics();
             format!("{number}, {} numbers: {}", member.state.numbers().len(), metrics.borrow().summary())
         };
@@ -143,11 +149,11 @@ impl Group {
     }
 
     /// Kills a member and returns its disk as the crash leaves it.
-    fn end(&self, number: u64) -> Option<Disk> {
+    fn kill(&self, number: u64) -> Option<SimRaftDisk> {
         let member = self.with(|members| members.remove(&number))?;
-        self.links.end_life(number);
+        self.links.end_incarnation(number);
         let disk = member.disk.crash(number);
-        Seeded::spawn(async move {
+        SeededRuntime::spawn(async move {
             // The member's tasks may run a little longer, but their messages are dropped.
             let _ = member.raft.shutdown().await;
         });
@@ -161,12 +167,12 @@ impl Group {
 
     /// Crashes a member and restarts it after a random delay.
     fn crash(&self, number: u64) {
-        let Some(disk) = self.end(number) else { return };
+        let Some(disk) = self.kill(number) else { return };
         let group = self.clone();
-        Seeded::spawn(async move {
-            Seeded::sleep(Duration::from_millis(among(1..=4000))).await;
+        SeededRuntime::spawn(async move {
+            SeededRuntime::sleep(Duration::from_millis(random_in(1..=4000))).await;
             // The member may have been replaced in the meantime.
-            if group.roll().numbers.contains(&number) {
+            if group.roster().numbers.contains(&number) {
                 group.start(number, disk).await;
             }
         });
@@ -174,132 +180,139 @@ impl Group {
 
     /// Destroys a member with its disk, and adds a replacement under a new number.
     fn replace(&self, lost: u64) {
-        let heir = {
-            let mut roll = self.roll();
-            if roll.is_changing {
+        let replacement = {
+            let mut roster = self.roster();
+            if roster.is_changing {
                 return;
             }
-            roll.is_changing = true;
-            let heir = roll.numbers.last().map_or(1, |last| last + 1);
-            roll.numbers.remove(&lost);
-            roll.numbers.insert(heir);
-            heir
+            roster.is_changing = true;
+            let replacement = roster.numbers.last().map_or(1, |last| last + 1);
+            roster.numbers.remove(&lost);
+            roster.numbers.insert(replacement);
+            replacement
         };
-        self.end(lost);
+        self.kill(lost);
         let group = self.clone();
-        Seeded::spawn(async move {
-            group.start(heir, Disk::of(heir)).await;
-            while !group.admit(heir, lost).await {
-                Seeded::sleep(Duration::from_millis(among(50..=500))).await;
+        SeededRuntime::spawn(async move {
+            group.start(replacement, SimRaftDisk::of(replacement)).await;
+            while !group.admit(replacement, lost).await {
+                SeededRuntime::sleep(Duration::from_millis(random_in(50..=500))).await;
             }
-            group.roll().is_changing = false;
+            group.roster().is_changing = false;
         });
     }
 
-    /// Asks the leader to add `heir` and remove `lost`. Returns `false` if the change must be retried.
-    async fn admit(&self, heir: u64, lost: u64) -> bool {
-        let leads = |member: &&Member| member.raft.metrics().borrow().state.is_leader();
+    /// Asks the leader to add `replacement` and remove `lost`. Returns `false` if the change must be retried.
+    async fn admit(&self, replacement: u64, lost: u64) -> bool {
+        let leads = |member: &&SimMember| member.raft.metrics().borrow().state.is_leader();
         let Some(raft) = self.with(|members| Some(members.values().find(leads)?.raft.clone())) else {
             return false;
         };
         let admitted = async {
-            raft.add_learner(heir, EmptyNode {}, true).await.ok()?;
-            raft.change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([heir])), false).await.ok()?;
+            raft.add_learner(replacement, EmptyNode {}, true).await.ok()?;
+            raft.change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([replacement])), false)
+                .await
+                .ok()?;
             raft.change_membership(ChangeMembers::RemoveVoters(BTreeSet::from([lost])), false).await.ok()
         };
-        matches!(Seeded::timeout(Duration::from_secs(5), admitted).await, Ok(Some(_)))
+        matches!(SeededRuntime::timeout(Duration::from_secs(5), admitted).await, Ok(Some(_)))
     }
 
     /// Proposes `number` to a member that believes it is the leader. Returns the number's position if the
     /// proposal is acknowledged as applied.
     async fn propose(&self, number: u64) -> Option<usize> {
         let leader = self.with(|members| {
-            let leads = |(number, member): (&u64, &Member)| {
+            let leads = |(number, member): (&u64, &SimMember)| {
                 let is_leader = member.raft.metrics().borrow().state.is_leader();
                 is_leader.then(|| (*number, member.raft.clone(), member.state.numbers().len()))
             };
             let leaders: Vec<_> = members.iter().filter_map(leads).collect();
             // A deposed leader may not know it yet, so there can be several.
-            let drawn = usize::try_from(among(0..=leaders.len().max(1) as u64 - 1)).unwrap_or(0);
+            let drawn = usize::try_from(random_in(0..=leaders.len().max(1) as u64 - 1)).unwrap_or(0);
             leaders.into_iter().nth(drawn)
         });
         let (_, raft, base) = leader?;
-        let written = Seeded::timeout(Duration::from_secs(2), raft.client_write(Change { base, number }));
+        let written =
+            SeededRuntime::timeout(Duration::from_secs(2), raft.client_write(AppendNumber { base, number }));
         let written = written.await.ok()?.ok()?;
         written.data.then_some(base)
     }
 }
 
 /// Proposes numbers until `is_over` is set. Returns the position and value of each acknowledged number.
-async fn ask(group: Group, first: u64, is_over: Arc<Mutex<bool>>) -> Vec<(usize, u64)> {
+async fn run_client(group: SimGroup, first: u64, is_over: Arc<Mutex<bool>>) -> Vec<(usize, u64)> {
     let mut told = Vec::new();
     for number in first.. {
         if *is_over.lock().unwrap_or_else(PoisonError::into_inner) {
             break;
         }
-        told.extend(group.propose(number).await.map(|place| (place, number)));
-        Seeded::sleep(Duration::from_millis(among(0..=60))).await;
+        told.extend(group.propose(number).await.map(|position| (position, number)));
+        SeededRuntime::sleep(Duration::from_millis(random_in(0..=60))).await;
     }
     told
 }
 
 /// Waits a random time and injects a random fault.
-async fn trouble(group: &Group) {
-    Seeded::sleep(Duration::from_millis(among(10..=1500))).await;
-    let numbers = group.roll().numbers.clone();
-    match among(0..=11) {
-        0..=4 => group.crash(group.draw()),
+async fn inject_fault(group: &SimGroup) {
+    SeededRuntime::sleep(Duration::from_millis(random_in(10..=1500))).await;
+    let numbers = group.roster().numbers.clone();
+    match random_in(0..=11) {
+        0..=4 => group.crash(group.random_member()),
         // All members crash at once, as in a power failure.
         5 => numbers.into_iter().for_each(|number| group.crash(number)),
-        6 => group.replace(group.draw()),
-        7 => group.hang(group.draw(), Duration::from_millis(among(1..=4000))),
-        _ => group.links.fall_apart(&numbers, Duration::from_millis(among(1..=4000))),
+        6 => group.replace(group.random_member()),
+        7 => group.hang(group.random_member(), Duration::from_millis(random_in(1..=4000))),
+        _ => group.links.partition(&numbers, Duration::from_millis(random_in(1..=4000))),
     }
 }
 
 /// Runs one world and checks that every member ends up with each acknowledged number at its position. Returns
 /// how many numbers were acknowledged.
 async fn world(seed: u64) -> usize {
-    let count = if happens(70) { 3 } else { 5 };
-    let group = Group::begin(count).await;
+    let count = if with_probability(70) { 3 } else { 5 };
+    let group = SimGroup::begin(count).await;
     let is_over = Arc::<Mutex<bool>>::default();
     let clients: Vec<_> = [1, 1 << 32]
-        .map(|first| Seeded::spawn(ask(group.clone(), first, Arc::clone(&is_over))))
+        .map(|first| SeededRuntime::spawn(run_client(group.clone(), first, Arc::clone(&is_over))))
         .into_iter()
         .collect();
-    let calm = <runtime::Moment as openraft::Instant>::now() + Duration::from_millis(TROUBLE_MS);
-    while <runtime::Moment as openraft::Instant>::now() < calm {
-        trouble(&group).await;
+    let faults_end = <runtime::VirtualInstant as openraft::Instant>::now() + Duration::from_millis(FAULTS_MS);
+    while <runtime::VirtualInstant as openraft::Instant>::now() < faults_end {
+        inject_fault(&group).await;
     }
     *is_over.lock().unwrap_or_else(PoisonError::into_inner) = true;
-    group.links.calm();
+    group.links.heal();
     let mut told = Vec::new();
     for client in clients {
         told.extend(client.await.expect("the client finishes"));
     }
-    let rest = <runtime::Moment as openraft::Instant>::now() + Duration::from_millis(REST_MS);
+    let deadline = <runtime::VirtualInstant as openraft::Instant>::now() + Duration::from_millis(CONVERGE_MS);
     let states = loop {
         let last = group.propose(u64::MAX).await;
-        Seeded::sleep(Duration::from_millis(300)).await;
+        SeededRuntime::sleep(Duration::from_millis(300)).await;
         let states = group.states();
-        let are_alike = states.len() as u64 == count && states.windows(2).all(|pair| pair[0] == pair[1]);
-        if are_alike && last.is_some() && !group.roll().is_changing {
+        let converged = states.len() as u64 == count && states.windows(2).all(|pair| pair[0] == pair[1]);
+        if converged && last.is_some() && !group.roster().is_changing {
             break states;
         }
         assert!(
-            <runtime::Moment as openraft::Instant>::now() < rest,
+            <runtime::VirtualInstant as openraft::Instant>::now() < deadline,
             "seed {seed}: no convergence, {:#?}",
-            group.told()
+            group.describe()
         );
     };
-    for (place, number) in &told {
-        assert_eq!(states[0].get(*place), Some(number), "seed {seed}: position {place} was acknowledged");
+    for (position, number) in &told {
+        assert_eq!(
+            states[0].get(*position),
+            Some(number),
+            "seed {seed}: position {position} was acknowledged"
+        );
     }
     told.len()
 }
 
 #[test]
-fn changes_are_not_sent_where_the_first_of_them_were_forgotten() {
+fn an_append_whose_first_entries_were_purged_is_detected() {
     let log_id = |index| LogId::new(CommittedLeaderId::new(1, 0), index);
     let request = |before: Option<u64>, indexes: &[u64]| AppendEntriesRequest::<Types> {
         vote: Vote::new_committed(1, 1),
@@ -317,40 +330,43 @@ fn changes_are_not_sent_where_the_first_of_them_were_forgotten() {
         (None, &[0, 1], true),
         (None, &[1], false),
     ] {
-        assert_eq!(group::is_whole(&request(before, indexes)), is_whole, "{indexes:?} after {before:?}");
+        assert_eq!(group::is_contiguous(&request(before, indexes)), is_whole, "{indexes:?} after {before:?}");
     }
 }
 
 fn worlds(seeds: std::ops::Range<u64>) {
     let count = usize::try_from(seeds.end - seeds.start).expect("the count fits");
     let told: usize = seeds.map(|seed| run(seed, world(seed))).sum();
-    assert!(told > 50 * count, "{told} numbers in {count} worlds: too few were acknowledged to test anything");
+    assert!(
+        told > 50 * count,
+        "{told} numbers in {count} worlds: too few were acknowledged to test anything"
+    );
 }
 
 /// Kills the leader of two followers that started at the same moment, and checks that they elect a new one.
-async fn draw() {
-    let group = Group::begin(3).await;
-    group.end(1);
+async fn split_vote() {
+    let group = SimGroup::begin(3).await;
+    group.kill(1);
     let mut metrics = group.raft(2).expect("the member is running").metrics();
     let elected = async {
         metrics.wait_for(|metrics| metrics.current_leader.is_some_and(|leader| leader != 1)).await.is_ok()
     };
-    let elected = Seeded::timeout(Duration::from_secs(10), elected).await;
-    assert!(matches!(elected, Ok(true)), "{:#?}", group.told());
+    let elected = SeededRuntime::timeout(Duration::from_secs(10), elected).await;
+    assert!(matches!(elected, Ok(true)), "{:#?}", group.describe());
 }
 
 #[test]
-fn members_that_come_forward_together_do_not_do_so_for_ever() {
-    (0..50).for_each(|seed| run(seed, draw()));
+fn split_votes_do_not_repeat_forever() {
+    (0..50).for_each(|seed| run(seed, split_vote()));
 }
 
 #[test]
-fn nothing_that_was_told_is_lost_and_all_become_the_same() {
+fn acknowledged_proposals_survive_and_members_converge() {
     worlds(0..200);
 }
 
 #[test]
 #[ignore = "long: ten thousand worlds"]
-fn nothing_that_was_told_is_lost_in_ten_thousand_worlds() {
+fn acknowledged_proposals_survive_in_ten_thousand_worlds() {
     worlds(1000..11_000);
 }

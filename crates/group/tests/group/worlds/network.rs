@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use group::{Heard, Unsynced};
+use group::{CommitThrottle, Unsynced};
 use openraft::{
     AsyncRuntime, EmptyNode, Raft, RaftNetwork, RaftNetworkFactory, Snapshot, Vote,
     error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
@@ -19,8 +19,8 @@ use openraft::{
 
 use super::{
     Types,
-    disk::Disk,
-    runtime::{Seeded, among, happens},
+    disk::SimRaftDisk,
+    runtime::{SeededRuntime, random_in, with_probability},
 };
 
 /// The maximum delay of a message.
@@ -28,165 +28,172 @@ const DELAY_US_MAX: u64 = 15_000;
 const LOST_PERCENT: u64 = 2;
 
 /// The receiving side of a member.
-type There = (Raft<Types>, Disk);
+type SimEndpoint = (Raft<Types>, SimRaftDisk);
 
 #[derive(Default)]
-struct Between {
+struct SimNetworkState {
     /// The running members.
-    members: BTreeMap<u64, There>,
+    members: BTreeMap<u64, SimEndpoint>,
     /// The current incarnation of each member.
-    lives: BTreeMap<u64, u64>,
-    /// The members on one side of the current partition. `falls` identifies that partition.
-    part: BTreeSet<u64>,
-    falls: u64,
-    is_calm: bool,
+    incarnations: BTreeMap<u64, u64>,
+    /// The members on one side of the current partition. `partition_id` identifies that partition.
+    partition: BTreeSet<u64>,
+    partition_id: u64,
+    is_reliable: bool,
 }
 
 /// A shared handle to the simulated network.
 #[derive(Clone, Default)]
-pub(crate) struct Links(Arc<Mutex<Between>>);
+pub(crate) struct SimRaftNetwork(Arc<Mutex<SimNetworkState>>);
 
-impl Links {
-    fn between(&self) -> MutexGuard<'_, Between> {
+impl SimRaftNetwork {
+    fn state(&self) -> MutexGuard<'_, SimNetworkState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts a new incarnation of a member and returns its number.
-    pub(crate) fn begin_life(&self, number: u64) -> u64 {
-        let mut between = self.between();
-        let life = between.lives.entry(number).or_default();
-        *life += 1;
-        *life
+    pub(crate) fn start_incarnation(&self, number: u64) -> u64 {
+        let mut state = self.state();
+        let incarnation = state.incarnations.entry(number).or_default();
+        *incarnation += 1;
+        *incarnation
     }
 
-    pub(crate) fn end_life(&self, number: u64) {
-        let mut between = self.between();
-        between.members.remove(&number);
-        *between.lives.entry(number).or_default() += 1;
+    pub(crate) fn end_incarnation(&self, number: u64) {
+        let mut state = self.state();
+        state.members.remove(&number);
+        *state.incarnations.entry(number).or_default() += 1;
     }
 
-    pub(crate) fn answer(&self, number: u64, there: There) {
-        self.between().members.insert(number, there);
+    pub(crate) fn register(&self, number: u64, endpoint: SimEndpoint) {
+        self.state().members.insert(number, endpoint);
     }
 
     /// Splits the members into two random partitions for `time`.
-    pub(crate) fn fall_apart(&self, members: &BTreeSet<u64>, time: Duration) {
-        let part: BTreeSet<u64> = members.iter().copied().filter(|_| happens(50)).collect();
-        let fall = {
-            let mut between = self.between();
-            between.part = part;
-            between.falls += 1;
-            between.falls
+    pub(crate) fn partition(&self, members: &BTreeSet<u64>, time: Duration) {
+        let part: BTreeSet<u64> = members.iter().copied().filter(|_| with_probability(50)).collect();
+        let id = {
+            let mut state = self.state();
+            state.partition = part;
+            state.partition_id += 1;
+            state.partition_id
         };
         let links = self.clone();
-        Seeded::spawn(async move {
-            Seeded::sleep(time).await;
-            let mut between = links.between();
-            if between.falls == fall {
-                between.part.clear();
+        SeededRuntime::spawn(async move {
+            SeededRuntime::sleep(time).await;
+            let mut state = links.state();
+            if state.partition_id == id {
+                state.partition.clear();
             }
         });
     }
 
     /// Heals the partition and stops dropping messages.
-    pub(crate) fn calm(&self) {
-        let mut between = self.between();
-        between.part.clear();
-        between.falls += 1;
-        between.is_calm = true;
+    pub(crate) fn heal(&self) {
+        let mut state = self.state();
+        state.partition.clear();
+        state.partition_id += 1;
+        state.is_reliable = true;
     }
 }
 
 /// Creates the Raft clients for one incarnation of a member.
 #[derive(Clone)]
-pub(crate) struct Ways {
+pub(crate) struct SimClientFactory {
     from: u64,
-    life: u64,
-    links: Links,
+    incarnation: u64,
+    links: SimRaftNetwork,
     unsynced: Unsynced,
 }
 
-impl Ways {
-    pub(crate) fn of(from: u64, life: u64, links: Links, unsynced: Unsynced) -> Self {
-        Self { from, life, links, unsynced }
+impl SimClientFactory {
+    pub(crate) fn of(from: u64, incarnation: u64, links: SimRaftNetwork, unsynced: Unsynced) -> Self {
+        Self { from, incarnation, links, unsynced }
     }
 }
 
-impl RaftNetworkFactory<Types> for Ways {
-    type Network = Line;
+impl RaftNetworkFactory<Types> for SimClientFactory {
+    type Network = SimRaftClient;
 
-    async fn new_client(&mut self, to: u64, _: &EmptyNode) -> Line {
-        Line { way: Way { ways: self.clone(), to }, heard: Heard::of(self.unsynced.clone()) }
+    async fn new_client(&mut self, to: u64, _: &EmptyNode) -> SimRaftClient {
+        SimRaftClient {
+            route: SimRoute { source: self.clone(), to },
+            throttle: CommitThrottle::of(self.unsynced.clone()),
+        }
     }
 }
 
 /// The route to one peer.
-struct Way {
-    ways: Ways,
+struct SimRoute {
+    source: SimClientFactory,
     to: u64,
 }
 
 /// The Raft client for one peer.
-pub(crate) struct Line {
-    way: Way,
-    heard: Heard<Types>,
+pub(crate) struct SimRaftClient {
+    route: SimRoute,
+    throttle: CommitThrottle<Types>,
 }
 
 fn unreachable(what: &str) -> Unreachable {
     Unreachable::new(&io::Error::other(what.to_owned()))
 }
 
-impl Way {
+impl SimRoute {
     /// Simulates the transit of one message, and returns the peer unless the message is lost.
-    async fn travel(&self) -> Result<There, Unreachable> {
-        Seeded::sleep(Duration::from_micros(among(50..=DELAY_US_MAX))).await;
-        let Ways { from, life, links, .. } = &self.ways;
-        let is_lost = happens(LOST_PERCENT);
-        let between = links.between();
-        let is_cut = between.part.contains(from) != between.part.contains(&self.to);
-        if is_cut || (is_lost && !between.is_calm) || between.lives.get(from) != Some(life) {
+    async fn travel(&self) -> Result<SimEndpoint, Unreachable> {
+        SeededRuntime::sleep(Duration::from_micros(random_in(50..=DELAY_US_MAX))).await;
+        let SimClientFactory { from, incarnation, links, .. } = &self.source;
+        let is_lost = with_probability(LOST_PERCENT);
+        let state = links.state();
+        let is_cut = state.partition.contains(from) != state.partition.contains(&self.to);
+        if is_cut || (is_lost && !state.is_reliable) || state.incarnations.get(from) != Some(incarnation) {
             return Err(unreachable("the message is lost"));
         }
-        between.members.get(&self.to).cloned().ok_or_else(|| unreachable("the member is down"))
+        state.members.get(&self.to).cloned().ok_or_else(|| unreachable("the member is down"))
     }
 
-    fn life_there(&self) -> Option<u64> {
-        self.ways.links.between().lives.get(&self.to).copied()
+    fn peer_incarnation(&self) -> Option<u64> {
+        self.source.links.state().incarnations.get(&self.to).copied()
     }
 
-    async fn ask<T, E, F: Future<Output = Result<T, E>>>(
+    async fn call<T, E, F: Future<Output = Result<T, E>>>(
         &self,
-        question: impl FnOnce(There) -> F,
+        request: impl FnOnce(SimEndpoint) -> F,
     ) -> Result<T, Unreachable> {
-        let there = self.travel().await?;
-        let life = self.life_there();
-        let answer = question(there).await.map_err(|_| unreachable("it has stopped"))?;
+        let endpoint = self.travel().await?;
+        let incarnation = self.peer_incarnation();
+        let response = request(endpoint).await.map_err(|_| unreachable("it has stopped"))?;
         self.travel().await?;
         // Drop the response if the peer has crashed in the meantime.
-        if life == self.life_there() { Ok(answer) } else { Err(unreachable("it has crashed")) }
+        if incarnation == self.peer_incarnation() { Ok(response) } else { Err(unreachable("it has crashed")) }
     }
 }
 
-type Failed = RPCError<u64, EmptyNode, RaftError<u64>>;
+type SimRpcError = RPCError<u64, EmptyNode, RaftError<u64>>;
 
-impl RaftNetwork<Types> for Line {
+impl RaftNetwork<Types> for SimRaftClient {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, Failed> {
-        if !group::is_whole(&request) {
+    ) -> Result<AppendEntriesResponse<u64>, SimRpcError> {
+        if !group::is_contiguous(&request) {
             return Err(unreachable("the entries that the member lacks were purged").into());
         }
-        let Self { way, heard } = self;
-        let say = async |request| {
-            Ok(way.ask(|(raft, _)| async move { raft.append_entries(request).await }).await?)
+        let Self { route, throttle } = self;
+        let send = async |request| {
+            Ok(route.call(|(raft, _)| async move { raft.append_entries(request).await }).await?)
         };
-        heard.hear(request, say).await
+        throttle.append(request, send).await
     }
 
-    async fn vote(&mut self, request: VoteRequest<u64>, _: RPCOption) -> Result<VoteResponse<u64>, Failed> {
-        Ok(self.way.ask(|(raft, _)| async move { raft.vote(request).await }).await?)
+    async fn vote(
+        &mut self,
+        request: VoteRequest<u64>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<u64>, SimRpcError> {
+        Ok(self.route.call(|(raft, _)| async move { raft.vote(request).await }).await?)
     }
 
     async fn full_snapshot(
@@ -196,8 +203,8 @@ impl RaftNetwork<Types> for Line {
         _: impl Future<Output = ReplicationClosed> + Send + 'static,
         _: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let installed = self.way.ask(|(raft, disk)| async move {
-            disk.note_due(&snapshot).await;
+        let installed = self.route.call(|(raft, disk)| async move {
+            disk.record_pending_snapshot(&snapshot).await;
             raft.install_full_snapshot(vote, snapshot).await
         });
         Ok(installed.await?)

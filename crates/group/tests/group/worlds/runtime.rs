@@ -23,44 +23,44 @@ use openraft::{AsyncRuntime, TokioRuntime};
 use tokio::sync::oneshot;
 
 /// The clock's initial value. It is not zero, because some code subtracts from the current time.
-const BEGIN: Duration = Duration::from_hours(1);
+const CLOCK_START: Duration = Duration::from_hours(1);
 
 thread_local! {
-    static WORLD: RefCell<World> = RefCell::new(World::new(0));
+    static WORLD: RefCell<RuntimeState> = RefCell::new(RuntimeState::new(0));
 }
 
-struct World {
+struct RuntimeState {
     now: Duration,
     /// Keyed by deadline and sequence number.
     timers: BTreeMap<(Duration, u64), Waker>,
     sequence: u64,
-    ready: Arc<Mutex<Vec<Arc<Task>>>>,
-    tasks: Vec<Weak<Task>>,
-    lots: Lots,
+    ready: Arc<Mutex<Vec<Arc<RuntimeTask>>>>,
+    tasks: Vec<Weak<RuntimeTask>>,
+    rng: RuntimeRng,
 }
 
-impl World {
+impl RuntimeState {
     fn new(seed: u64) -> Self {
         Self {
-            now: BEGIN,
+            now: CLOCK_START,
             timers: BTreeMap::new(),
             sequence: 0,
             ready: Arc::default(),
             tasks: Vec::new(),
-            lots: Lots(seed),
+            rng: RuntimeRng(seed),
         }
     }
 }
 
-fn with_world<T>(look: impl FnOnce(&mut World) -> T) -> T {
+fn with_world<T>(look: impl FnOnce(&mut RuntimeState) -> T) -> T {
     WORLD.with_borrow_mut(look)
 }
 
 /// The `SplitMix64` generator.
 #[derive(Debug, Clone)]
-pub(crate) struct Lots(u64);
+pub(crate) struct RuntimeRng(u64);
 
-impl rand::RngCore for Lots {
+impl rand::RngCore for RuntimeRng {
     fn next_u32(&mut self) -> u32 {
         (self.next_u64() >> 32) as u32
     }
@@ -85,23 +85,23 @@ impl rand::RngCore for Lots {
 }
 
 /// Returns a uniformly random number in `range`.
-pub(crate) fn among(range: RangeInclusive<u64>) -> u64 {
+pub(crate) fn random_in(range: RangeInclusive<u64>) -> u64 {
     let count = range.end() - range.start() + 1;
-    range.start() + with_world(|world| rand::RngCore::next_u64(&mut world.lots)) % count
+    range.start() + with_world(|world| rand::RngCore::next_u64(&mut world.rng)) % count
 }
 
 /// Returns `true` with a probability of `percent` percent.
-pub(crate) fn happens(percent: u64) -> bool {
-    among(0..=99) < percent
+pub(crate) fn with_probability(percent: u64) -> bool {
+    random_in(0..=99) < percent
 }
 
-struct Task {
+struct RuntimeTask {
     work: Mutex<Option<Pin<Box<dyn Future<Output = ()> + Send>>>>,
-    ready: Arc<Mutex<Vec<Arc<Task>>>>,
+    ready: Arc<Mutex<Vec<Arc<RuntimeTask>>>>,
     is_ready: AtomicBool,
 }
 
-impl Wake for Task {
+impl Wake for RuntimeTask {
     fn wake(self: Arc<Self>) {
         if !self.is_ready.swap(true, Ordering::Relaxed) {
             let ready = Arc::clone(&self.ready);
@@ -110,7 +110,7 @@ impl Wake for Task {
     }
 }
 
-impl Task {
+impl RuntimeTask {
     fn run(self: &Arc<Self>) {
         self.is_ready.store(false, Ordering::Relaxed);
         let waker = Waker::from(Arc::clone(self));
@@ -134,13 +134,13 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    WORLD.set(World::new(seed));
+    WORLD.set(RuntimeState::new(seed));
     let ready = with_world(|world| Arc::clone(&world.ready));
-    let mut outcome = Seeded::spawn(future);
+    let mut outcome = SeededRuntime::spawn(future);
     let outcome = loop {
         let count = ready.lock().unwrap_or_else(PoisonError::into_inner).len() as u64;
         if count > 0 {
-            let drawn = usize::try_from(among(0..=count - 1)).unwrap_or(0);
+            let drawn = usize::try_from(random_in(0..=count - 1)).unwrap_or(0);
             let task = ready.lock().unwrap_or_else(PoisonError::into_inner).swap_remove(drawn);
             task.run();
             continue;
@@ -166,15 +166,15 @@ where
 
 /// An instant of the virtual clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Moment(Duration);
+pub(crate) struct VirtualInstant(Duration);
 
-impl openraft::Instant for Moment {
+impl openraft::Instant for VirtualInstant {
     fn now() -> Self {
         Self(with_world(|world| world.now))
     }
 }
 
-impl Add<Duration> for Moment {
+impl Add<Duration> for VirtualInstant {
     type Output = Self;
 
     fn add(self, time: Duration) -> Self {
@@ -182,13 +182,13 @@ impl Add<Duration> for Moment {
     }
 }
 
-impl AddAssign<Duration> for Moment {
+impl AddAssign<Duration> for VirtualInstant {
     fn add_assign(&mut self, time: Duration) {
         self.0 += time;
     }
 }
 
-impl Sub<Duration> for Moment {
+impl Sub<Duration> for VirtualInstant {
     type Output = Self;
 
     fn sub(self, time: Duration) -> Self {
@@ -196,7 +196,7 @@ impl Sub<Duration> for Moment {
     }
 }
 
-impl Sub for Moment {
+impl Sub for VirtualInstant {
     type Output = Duration;
 
     fn sub(self, earlier: Self) -> Duration {
@@ -204,7 +204,7 @@ impl Sub for Moment {
     }
 }
 
-impl SubAssign<Duration> for Moment {
+impl SubAssign<Duration> for VirtualInstant {
     fn sub_assign(&mut self, time: Duration) {
         self.0 = self.0.saturating_sub(time);
     }
@@ -248,7 +248,7 @@ impl Drop for Sleep {
 }
 
 /// A future with a timeout.
-pub(crate) struct Within<F> {
+pub(crate) struct WithTimeout<F> {
     future: Pin<Box<F>>,
     sleep: Sleep,
 }
@@ -262,7 +262,7 @@ impl fmt::Display for Elapsed {
     }
 }
 
-impl<F: Future> Future for Within<F> {
+impl<F: Future> Future for WithTimeout<F> {
     type Output = Result<F::Output, Elapsed>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
@@ -274,54 +274,54 @@ impl<F: Future> Future for Within<F> {
 }
 
 #[derive(Debug)]
-pub(crate) struct Ended<T>(oneshot::Receiver<T>);
+pub(crate) struct SimJoinHandle<T>(oneshot::Receiver<T>);
 
 /// The task was dropped before it finished.
 #[derive(Debug)]
-pub(crate) struct BrokenOff;
+pub(crate) struct TaskDropped;
 
-impl fmt::Display for BrokenOff {
+impl fmt::Display for TaskDropped {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("the task was dropped")
     }
 }
 
-impl<T> Future for Ended<T> {
-    type Output = Result<T, BrokenOff>;
+impl<T> Future for SimJoinHandle<T> {
+    type Output = Result<T, TaskDropped>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.0).poll(context).map_err(|_| BrokenOff)
+        Pin::new(&mut self.0).poll(context).map_err(|_| TaskDropped)
     }
 }
 
 /// The runtime as openraft's `AsyncRuntime`.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Seeded;
+pub(crate) struct SeededRuntime;
 
-impl AsyncRuntime for Seeded {
-    type JoinError = BrokenOff;
-    type JoinHandle<T: openraft::OptionalSend + 'static> = Ended<T>;
+impl AsyncRuntime for SeededRuntime {
+    type JoinError = TaskDropped;
+    type JoinHandle<T: openraft::OptionalSend + 'static> = SimJoinHandle<T>;
     type Sleep = Sleep;
-    type Instant = Moment;
+    type Instant = VirtualInstant;
     type TimeoutError = Elapsed;
-    type Timeout<R, T: Future<Output = R> + openraft::OptionalSend> = Within<T>;
-    type ThreadLocalRng = Lots;
+    type Timeout<R, T: Future<Output = R> + openraft::OptionalSend> = WithTimeout<T>;
+    type ThreadLocalRng = RuntimeRng;
     type OneshotSender<T: openraft::OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotSender<T>;
     type OneshotReceiverError = oneshot::error::RecvError;
     type OneshotReceiver<T: openraft::OptionalSend> = oneshot::Receiver<T>;
 
-    fn spawn<T>(future: T) -> Ended<T::Output>
+    fn spawn<T>(future: T) -> SimJoinHandle<T::Output>
     where
         T: Future + Send + 'static,
         T::Output: Send + 'static,
     {
-        let (told, ended) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let work = async move {
             // The join handle may have been dropped.
-            let _ = told.send(future.await);
+            let _ = sender.send(future.await);
         };
         let task = with_world(|world| {
-            let task = Arc::new(Task {
+            let task = Arc::new(RuntimeTask {
                 work: Mutex::new(Some(Box::pin(work))),
                 ready: Arc::clone(&world.ready),
                 is_ready: AtomicBool::new(false),
@@ -330,31 +330,31 @@ impl AsyncRuntime for Seeded {
             task
         });
         task.wake();
-        Ended(ended)
+        SimJoinHandle(receiver)
     }
 
     fn sleep(time: Duration) -> Sleep {
         Sleep { until: with_world(|world| world.now) + time, timer: None }
     }
 
-    fn sleep_until(deadline: Moment) -> Sleep {
+    fn sleep_until(deadline: VirtualInstant) -> Sleep {
         Sleep { until: deadline.0, timer: None }
     }
 
-    fn timeout<R, F: Future<Output = R> + Send>(time: Duration, future: F) -> Within<F> {
-        Within { future: Box::pin(future), sleep: Self::sleep(time) }
+    fn timeout<R, F: Future<Output = R> + Send>(time: Duration, future: F) -> WithTimeout<F> {
+        WithTimeout { future: Box::pin(future), sleep: Self::sleep(time) }
     }
 
-    fn timeout_at<R, F: Future<Output = R> + Send>(deadline: Moment, future: F) -> Within<F> {
-        Within { future: Box::pin(future), sleep: Self::sleep_until(deadline) }
+    fn timeout_at<R, F: Future<Output = R> + Send>(deadline: VirtualInstant, future: F) -> WithTimeout<F> {
+        WithTimeout { future: Box::pin(future), sleep: Self::sleep_until(deadline) }
     }
 
-    fn is_panic(_: &BrokenOff) -> bool {
+    fn is_panic(_: &TaskDropped) -> bool {
         false
     }
 
-    fn thread_rng() -> Lots {
-        Lots(among(0..=u64::MAX - 1))
+    fn thread_rng() -> RuntimeRng {
+        RuntimeRng(random_in(0..=u64::MAX - 1))
     }
 
     fn oneshot<T: Send>() -> (Self::OneshotSender<T>, oneshot::Receiver<T>) {

@@ -62,7 +62,7 @@ impl Constant {
 }
 
 /// The constants without a parameter, with their names.
-const WORDS: [(Constant, &str); 10] = [
+const FIXED_NAMES: [(Constant, &str); 10] = [
     (Constant::Pi, "pi"),
     (Constant::E, "e"),
     (Constant::GoldenRatio, "golden-ratio"),
@@ -77,12 +77,12 @@ const WORDS: [(Constant, &str); 10] = [
 
 impl Constant {
     /// One name for each constant, for messages.
-    pub const NAMES: [&'static str; WORDS.len() + 2] = {
-        let mut names = ["sqrt(2)"; WORDS.len() + 2];
+    pub const NAMES: [&'static str; FIXED_NAMES.len() + 2] = {
+        let mut names = ["sqrt(2)"; FIXED_NAMES.len() + 2];
         names[1] = "ln(3)";
         let mut place = 0;
-        while place < WORDS.len() {
-            names[place + 2] = WORDS[place].1;
+        while place < FIXED_NAMES.len() {
+            names[place + 2] = FIXED_NAMES[place].1;
             place += 1;
         }
         names
@@ -94,7 +94,9 @@ impl fmt::Display for Constant {
         match self {
             Self::Sqrt(n) => write!(f, "sqrt({n})"),
             Self::Ln(n) => write!(f, "ln({n})"),
-            word => f.write_str(WORDS.iter().find(|(known, _)| known == word).map_or("", |(_, name)| name)),
+            word => {
+                f.write_str(FIXED_NAMES.iter().find(|(known, _)| known == word).map_or("", |(_, name)| name))
+            }
         }
     }
 }
@@ -116,7 +118,7 @@ impl FromStr for Constant {
     type Err = ConstantError;
 
     fn from_str(text: &str) -> Result<Self, ConstantError> {
-        if let Some((word, _)) = WORDS.iter().find(|(_, name)| *name == text) {
+        if let Some((word, _)) = FIXED_NAMES.iter().find(|(_, name)| *name == text) {
             return Ok(*word);
         }
         let within = |name: &str| text.strip_prefix(name)?.strip_suffix(')');

@@ -8,10 +8,10 @@ use wire::{
     limits::{OUTCOME_OVERHEAD_BYTES_MAX, WITNESS_BYTES_PER_DIGIT_MAX, WITNESS_OVERHEAD_BYTES_MAX},
 };
 
-use super::super::{Assembly, Outcome, Task, Tasks};
+use super::super::{Assembler, Outcome, Task, TaskList};
 use crate::{
     file::quoted,
-    value::{Class, Value},
+    value::{AnswerClass, ValueWriter},
 };
 
 /// A task that yields decimals and is the only task of its job.
@@ -39,7 +39,7 @@ pub(crate) fn witness_bytes_max(decimals: u64) -> u64 {
 #[derive(Debug)]
 pub(crate) struct OneTask<D>(pub(crate) D);
 
-impl<D: Decimals> Tasks for OneTask<D> {
+impl<D: Decimals> TaskList for OneTask<D> {
     fn count(&self) -> u64 {
         1
     }
@@ -54,53 +54,53 @@ impl<D: Decimals> Tasks for OneTask<D> {
 
     fn difference(&self, _index: u64, accepted: &Outcome, other: &Outcome) -> Option<String> {
         let (Outcome::Digits(accepted), Outcome::Digits(other)) = (accepted, other) else { return None };
-        Some(first_digit(accepted, other))
+        Some(describe_first_difference(accepted, other))
     }
 
     fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
         let (Outcome::Digits(one), Outcome::Digits(other)) = (one, other) else { return None };
-        let same = same_bytes(one, other);
+        let same = common_prefix_len(one, other);
         Some([excerpt(one, same), excerpt(other, same)])
     }
 
-    fn assembly(&self) -> Box<dyn Assembly + Send + '_> {
-        Box::new(AsItIs)
+    fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
+        Box::new(Verbatim)
     }
 }
 
 /// Writes the outcome unchanged.
 #[derive(Debug)]
-struct AsItIs;
+struct Verbatim;
 
-impl Assembly for AsItIs {
-    fn push(&mut self, outcome: Option<&Outcome>, value: &mut Value<'_>) -> io::Result<()> {
+impl Assembler for Verbatim {
+    fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()> {
         match outcome {
             Some(Outcome::Digits(digits)) => self.push_digits(digits, value),
             _ => value.undecided(None),
         }
     }
 
-    fn push_digits(&mut self, digits: &str, value: &mut Value<'_>) -> io::Result<()> {
-        value.bytes(Class::Value, digits.as_bytes())
+    fn push_digits(&mut self, digits: &str, value: &mut ValueWriter<'_>) -> io::Result<()> {
+        value.bytes(AnswerClass::Value, digits.as_bytes())
     }
 }
 
 /// The number of characters quoted on each side of a position.
-const QUOTED_AROUND: usize = 10;
+const EXCERPT_RADIUS: usize = 10;
 
-fn excerpt(text: &str, place: usize) -> String {
-    let start = place.saturating_sub(QUOTED_AROUND);
-    let end = text.len().min(place + QUOTED_AROUND);
+fn excerpt(text: &str, position: usize) -> String {
+    let start = position.saturating_sub(EXCERPT_RADIUS);
+    let end = text.len().min(position + EXCERPT_RADIUS);
     let [before, after] = [start > 0, end < text.len()].map(|is_cut| if is_cut { "…" } else { "" });
     format!("{before}{}{after}", quoted(&String::from_utf8_lossy(&text.as_bytes()[start..end])))
 }
 
-fn same_bytes(one: &str, other: &str) -> usize {
+fn common_prefix_len(one: &str, other: &str) -> usize {
     one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other).count()
 }
 
-fn first_digit(accepted: &str, other: &str) -> String {
-    let same = same_bytes(accepted, other);
+fn describe_first_difference(accepted: &str, other: &str) -> String {
+    let same = common_prefix_len(accepted, other);
     if same == accepted.len().min(other.len()) {
         return format!("{} characters instead of {}", other.len(), accepted.len());
     }

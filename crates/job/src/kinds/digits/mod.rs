@@ -6,16 +6,16 @@ mod decimals;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wire::{domain::Engine, formula::Formula, grouped::grouped, limits::DECIMALS_MAX};
+use wire::{domain::Engine, formula::Formula, limits::DECIMALS_MAX, thousands::with_commas};
 
 pub use constant::{Constant, ConstantError};
 pub(super) use decimals::{Decimals, OneTask, engines, outcome_bytes_max, witness_bytes_max};
 
-use super::{Asked, Outcome, Piece, Table, Task, Tasks, Weight, Yield};
+use super::{Outcome, OutcomeKind, Table, Task, TaskKind, TaskList, Weight, WorkKind};
 use crate::{
     answers::Version,
-    file::{Faults, JobFileErrors, Keys, Located, OwnFault, Section, TableText, nearest, quoted},
-    policy::{Audits, Ways},
+    file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableFault, TableWriter, nearest, quoted},
+    policy::{AuditMethod, TaskCapabilities},
 };
 
 /// The first `decimals` decimals of a constant, truncated.
@@ -27,37 +27,39 @@ pub struct Digits {
 }
 
 impl Table for Digits {
-    const KEYS: Keys = Keys { table: "digits", known: &["constant", "decimals"] };
+    const KEYS: JobKeys = JobKeys { table: "digits", known: &["constant", "decimals"] };
     const EXAMPLE: &'static str = "a table [digits] with `constant` and `decimals`";
-    const WAYS: Ways = Ways { formulas: 2, engines: 2, audited: 1 };
+    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 2, engines: 2, audited: 1 };
 
-    fn read(section: &Section<'_>, _text: &str, faults: &mut Faults) -> Option<Self> {
-        let constant = section.needed("constant", "`constant = \"pi\"`", faults, Section::string);
-        let constant = constant.and_then(|Located { value, offset }| {
+    fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
+        let constant = section.required("constant", "`constant = \"pi\"`", faults, Section::string);
+        let constant = constant.and_then(|AtOffset { value, offset }| {
             // Whitespace, as in `sqrt( 2 )`, is ignored.
             let name: String = value.split_whitespace().collect();
             let read = name.parse::<Constant>();
             read.map_err(|error| faults.push(offset, constant_fault(value, error))).ok()
         });
-        let decimals =
-            section.needed("decimals", "`decimals = 1_000_000`", faults, |section, key, example, faults| {
-                section.integer(key, 1..=DECIMALS_MAX, example, faults)
-            });
+        let decimals = section.required(
+            "decimals",
+            "`decimals = 1_000_000`",
+            faults,
+            |section, key, example, faults| section.integer(key, 1..=DECIMALS_MAX, example, faults),
+        );
         Some(Self { constant: constant?, decimals: decimals?.value })
     }
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error("{error}{help}")]
-struct NoConstant {
+struct InvalidConstant {
     error: ConstantError,
     /// A "did you mean" suggestion, or empty.
     help: String,
 }
 
-impl OwnFault for NoConstant {}
+impl TableFault for InvalidConstant {}
 
-fn constant_fault(value: &str, error: ConstantError) -> NoConstant {
+fn constant_fault(value: &str, error: ConstantError) -> InvalidConstant {
     let (error, help) = match error {
         ConstantError::Unknown(_) => {
             let near = nearest(value, &Constant::NAMES);
@@ -67,33 +69,33 @@ fn constant_fault(value: &str, error: ConstantError) -> NoConstant {
         ConstantError::Argument(argument) => (ConstantError::Argument(quoted(&argument)), String::new()),
         ConstantError::Radicand(radicand) => (ConstantError::Radicand(quoted(&radicand)), String::new()),
     };
-    NoConstant { error, help }
+    InvalidConstant { error, help }
 }
 
-impl Asked for Digits {
+impl WorkKind for Digits {
     fn name(&self) -> &'static str {
         Self::KEYS.table
     }
 
-    fn ways(&self) -> Ways {
-        Ways::of(self.formulas(), self.engines(), self.audits())
+    fn capabilities(&self) -> TaskCapabilities {
+        TaskCapabilities::of(self.formulas(), self.engines(), self.audits())
     }
 
     fn value_is_outcome(&self) -> bool {
         true
     }
 
-    fn write(&self, table: &mut TableText) {
+    fn write(&self, table: &mut TableWriter) {
         table.text("constant", &self.constant.to_string());
         table.plain("decimals", self.decimals);
     }
 
-    fn plan(&self, _file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn Tasks>, JobFileErrors> {
+    fn plan(&self, _file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
         Ok(Arc::new(OneTask(*self)))
     }
 }
 
-impl Piece for Digits {
+impl TaskKind for Digits {
     fn formulas(&self) -> &'static [Formula] {
         self.constant.formulas()
     }
@@ -102,15 +104,15 @@ impl Piece for Digits {
         engines(self.decimals)
     }
 
-    fn audits(&self) -> Audits {
-        Audits::Residues
+    fn audits(&self) -> AuditMethod {
+        AuditMethod::Residues
     }
 
     fn decimals(&self) -> Option<u64> {
         Some(self.decimals)
     }
 
-    fn beginning(&self, decimals: u64) -> Option<Task> {
+    fn prefix(&self, decimals: u64) -> Option<Task> {
         Some(Self { decimals, ..*self }.into())
     }
 
@@ -131,12 +133,12 @@ impl Decimals for Digits {
     fn summary(&self) -> String {
         let Self { constant, decimals } = self;
         let plural = if *decimals == 1 { "" } else { "s" };
-        format!("{} decimal{plural} of {constant}", grouped(*decimals))
+        format!("{} decimal{plural} of {constant}", with_commas(*decimals))
     }
 }
 
-impl Yield for String {
-    fn misplaced(&self) -> &'static str {
+impl OutcomeKind for String {
+    fn mismatch_message(&self) -> &'static str {
         "digits where none were asked for"
     }
 
@@ -152,7 +154,7 @@ impl Yield for String {
         Outcome::Digits(self.chars().enumerate().map(changed).collect())
     }
 
-    fn room_bytes(&self) -> usize {
+    fn capacity_hint(&self) -> usize {
         16 + self.len()
     }
 }

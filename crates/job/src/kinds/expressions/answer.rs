@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
 use super::{
-    super::{Outcome, Yield},
+    super::{Outcome, OutcomeKind},
     Message, Refusal,
 };
 
@@ -36,9 +36,7 @@ impl fmt::Debug for Checksum {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     /// Proven.
-    True {
-        checksum: Checksum,
-    },
+    True { checksum: Checksum },
     /// Disproven.
     False {
         /// The number of significant digits to which the sides of the failed comparison agree. `None` if no
@@ -61,9 +59,7 @@ pub enum Answer {
     /// Not computed. Every worker gives the same reason.
     Refused(Refusal),
     /// The answer depends on a probable prime whose primality could not be proven.
-    ProbablePrime {
-        checksum: Checksum,
-    },
+    ProbablePrime { checksum: Checksum },
 }
 
 /// The answer to an expression over a range.
@@ -90,10 +86,7 @@ pub enum RangeAnswer {
         checksum: Checksum,
     },
     /// The smallest value for which the expression is refused. No smaller value is false.
-    Refused {
-        value: i128,
-        refusal: Refusal,
-    },
+    Refused { value: i128, refusal: Refusal },
     /// Like [`RangeAnswer::Unsettled`], but the first unsettled value depends on a probable prime.
     ProbablePrime {
         value: i128,
@@ -102,8 +95,8 @@ pub enum RangeAnswer {
     },
 }
 
-impl Yield for Vec<Answer> {
-    fn misplaced(&self) -> &'static str {
+impl OutcomeKind for Vec<Answer> {
+    fn mismatch_message(&self) -> &'static str {
         "a list of answers where none was asked for"
     }
 
@@ -124,14 +117,14 @@ impl Yield for Vec<Answer> {
         Outcome::Answers(answers)
     }
 
-    fn room_bytes(&self) -> usize {
+    fn capacity_hint(&self) -> usize {
         // Most answers are `True`, which encodes to 25 bytes.
         12 + 25 * self.len()
     }
 }
 
-impl Yield for RangeAnswer {
-    fn misplaced(&self) -> &'static str {
+impl OutcomeKind for RangeAnswer {
+    fn mismatch_message(&self) -> &'static str {
         "the answer of a range where none was asked for"
     }
 
@@ -152,15 +145,15 @@ impl Outcome {
     /// Clears the message of every refusal and keeps only its kind. Two answer versions may word the same
     /// refusal differently.
     #[must_use]
-    pub fn without_words(mut self) -> Self {
-        let silence = |refusal: &mut Refusal| refusal.message = Message::Text(String::new());
+    pub fn without_refusal_messages(mut self) -> Self {
+        let clear_message = |refusal: &mut Refusal| refusal.message = Message::Text(String::new());
         match &mut self {
             Self::Answers(answers) => answers.iter_mut().for_each(|answer| {
                 if let Answer::Refused(refusal) = answer {
-                    silence(refusal);
+                    clear_message(refusal);
                 }
             }),
-            Self::Range(RangeAnswer::Refused { refusal, .. }) => silence(refusal),
+            Self::Range(RangeAnswer::Refused { refusal, .. }) => clear_message(refusal),
             _ => {}
         }
         self
@@ -168,20 +161,20 @@ impl Outcome {
 }
 
 /// The start of an encoded outcome of 16 to 65,535 answers. Their number follows, in two bytes.
-const ANSWERS: &[u8] = b"\x81\xa7Answers\xdc";
+const ANSWERS_PREFIX: &[u8] = b"\x81\xa7Answers\xdc";
 /// The start of an encoded [`Answer::True`]. Its checksum follows.
-const TRUE: &[u8] = b"\x81\xa4True\x91\xc4\x10";
+const TRUE_PREFIX: &[u8] = b"\x81\xa4True\x91\xc4\x10";
 
 /// Encodes an outcome of 16 to 65,535 answers that are all true, several times as fast as serde. Most long
 /// outcomes have this form. Returns `None` for any other outcome.
 pub(crate) fn encode_all_true(answers: &[Answer]) -> Option<Vec<u8>> {
     let count = u16::try_from(answers.len()).ok().filter(|count| *count >= 16)?;
-    let mut bytes = Vec::with_capacity(ANSWERS.len() + 2 + answers.len() * (TRUE.len() + 16));
-    bytes.extend_from_slice(ANSWERS);
+    let mut bytes = Vec::with_capacity(ANSWERS_PREFIX.len() + 2 + answers.len() * (TRUE_PREFIX.len() + 16));
+    bytes.extend_from_slice(ANSWERS_PREFIX);
     bytes.extend_from_slice(&count.to_be_bytes());
     for answer in answers {
         let Answer::True { checksum } = answer else { return None };
-        bytes.extend_from_slice(TRUE);
+        bytes.extend_from_slice(TRUE_PREFIX);
         bytes.extend_from_slice(&checksum.0);
     }
     Some(bytes)
@@ -189,17 +182,17 @@ pub(crate) fn encode_all_true(answers: &[Answer]) -> Option<Vec<u8>> {
 
 /// The inverse of [`encode_all_true`]. Returns `None` for the bytes of any other outcome.
 pub(crate) fn decode_all_true(bytes: &[u8]) -> Option<Vec<Answer>> {
-    let list = bytes.strip_prefix(ANSWERS)?;
+    let list = bytes.strip_prefix(ANSWERS_PREFIX)?;
     let (count, list) = list.split_first_chunk()?;
-    let (answers, []) = list.as_chunks::<{ TRUE.len() + 16 }>() else { return None };
+    let (answers, []) = list.as_chunks::<{ TRUE_PREFIX.len() + 16 }>() else { return None };
     if answers.len() != usize::from(u16::from_be_bytes(*count)) {
         return None;
     }
-    let truth = |answer: &[u8; TRUE.len() + 16]| {
-        let checksum = Checksum(answer.strip_prefix(TRUE)?.try_into().ok()?);
+    let decode_true = |answer: &[u8; TRUE_PREFIX.len() + 16]| {
+        let checksum = Checksum(answer.strip_prefix(TRUE_PREFIX)?.try_into().ok()?);
         Some(Answer::True { checksum })
     };
-    answers.iter().map(truth).collect()
+    answers.iter().map(decode_true).collect()
 }
 
 impl fmt::Display for Answer {

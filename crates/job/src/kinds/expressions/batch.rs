@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use wire::{codec, domain::Engine, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 
 use super::{
-    super::{Piece, Task, Weight},
-    RangeBody, Texts,
-    cut::Unit,
-    source::Source,
+    super::{Task, TaskKind, Weight},
+    PackedStrings, RangeBody,
+    source::ExpressionStore,
+    split::Unit,
 };
-use crate::{answers::Version, policy::Audits};
+use crate::{answers::Version, policy::AuditMethod};
 
 /// A batch of independent expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ pub struct Batch {
     /// digits".
     pub agree_digits: u32,
     /// The expressions as submitted.
-    pub expressions: Texts,
+    pub expressions: PackedStrings,
     #[serde(default, skip_serializing_if = "Version::is_first")]
     pub answers: Version,
 }
@@ -28,7 +28,7 @@ pub struct Batch {
 /// One expression, checked for every integer from `first` to `last` inclusive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "RangeRecord", into = "RangeRecord")]
-pub struct RangePiece {
+pub struct RangeTask {
     /// See [`Batch`].
     pub agree_digits: u32,
     pub body: RangeBody,
@@ -38,7 +38,7 @@ pub struct RangePiece {
     pub answers: Version,
 }
 
-/// The encoded form of a [`RangePiece`]. Fields are identified by position, so their order is fixed.
+/// The encoded form of a [`RangeTask`]. Fields are identified by position, so their order is fixed.
 #[derive(Serialize, Deserialize)]
 struct RangeRecord {
     agree_digits: u32,
@@ -50,32 +50,32 @@ struct RangeRecord {
     answers: Version,
 }
 
-impl From<RangeRecord> for RangePiece {
+impl From<RangeRecord> for RangeTask {
     fn from(record: RangeRecord) -> Self {
         let RangeRecord { agree_digits, variable, body, first, last, answers } = record;
         Self { agree_digits, body: RangeBody::new(variable, body), first, last, answers }
     }
 }
 
-impl From<RangePiece> for RangeRecord {
-    fn from(piece: RangePiece) -> Self {
-        let RangePiece { agree_digits, body, first, last, answers } = piece;
+impl From<RangeTask> for RangeRecord {
+    fn from(piece: RangeTask) -> Self {
+        let RangeTask { agree_digits, body, first, last, answers } = piece;
         let (variable, body) = (body.variable().to_owned(), body.text().to_owned());
         Self { agree_digits, variable, body, first, last, answers }
     }
 }
 
-impl Piece for Batch {
-    fn answers(&self) -> Version {
+impl TaskKind for Batch {
+    fn answer_version(&self) -> Version {
         self.answers
     }
 
-    fn today(&self) -> Option<Task> {
+    fn upgraded(&self) -> Option<Task> {
         (self.answers < Version::NEWEST).then(|| Self { answers: Version::NEWEST, ..self.clone() }.into())
     }
 
-    fn audits(&self) -> Audits {
-        Audits::Members
+    fn audits(&self) -> AuditMethod {
+        AuditMethod::Members
     }
 
     fn outcome_bytes_max(&self) -> u64 {
@@ -86,27 +86,27 @@ impl Piece for Batch {
         if self.expressions.len() > 64 { Weight::Heavy } else { Weight::Light }
     }
 
-    fn is_one_of_many(&self) -> bool {
+    fn is_cheap_to_recompute(&self) -> bool {
         true
     }
 }
 
-impl Piece for RangePiece {
+impl TaskKind for RangeTask {
     fn engines(&self) -> &'static [Engine] {
         let has_kernel = self.body.expression().is_ok_and(Expression::has_kernel);
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
     }
 
-    fn answers(&self) -> Version {
+    fn answer_version(&self) -> Version {
         self.answers
     }
 
-    fn today(&self) -> Option<Task> {
+    fn upgraded(&self) -> Option<Task> {
         (self.answers < Version::NEWEST).then(|| Self { answers: Version::NEWEST, ..self.clone() }.into())
     }
 
-    fn audits(&self) -> Audits {
-        Audits::Members
+    fn audits(&self) -> AuditMethod {
+        AuditMethod::Members
     }
 
     fn outcome_bytes_max(&self) -> u64 {
@@ -124,34 +124,38 @@ pub(super) fn answers_bytes_max(expressions: u64) -> u64 {
 }
 
 /// The estimated length of an expression, for sizing the buffer.
-const GUESSED_TEXT_BYTES: usize = 24;
+const ESTIMATED_TEXT_BYTES: usize = 24;
 
 /// Returns the canonical encoding of a unit's task. A test checks that it equals the encoding of a [`Batch`].
-pub(super) fn batch_bytes(source: &Source, unit: &Unit, (agree_digits, answers): (u32, Version)) -> Vec<u8> {
-    let expressions = Expressions { source, unit };
+pub(super) fn batch_bytes(
+    source: &ExpressionStore,
+    unit: &Unit,
+    (agree_digits, answers): (u32, Version),
+) -> Vec<u8> {
+    let expressions = BorrowedExpressions { source, unit };
     // Summing the exact lengths would cost more than one reallocation.
-    let room = GUESSED_TEXT_BYTES * unit.expressions() as usize;
-    codec::encode_with_room(&Written::Expressions { agree_digits, expressions, answers }, room)
+    let capacity = ESTIMATED_TEXT_BYTES * unit.expressions() as usize;
+    codec::encode_with_capacity(&BorrowedTask::Expressions { agree_digits, expressions, answers }, capacity)
 }
 
 /// A borrowed form of `Task::Expressions` with the same encoding.
 #[derive(Serialize)]
-enum Written<'p> {
+enum BorrowedTask<'p> {
     Expressions {
         agree_digits: u32,
-        expressions: Expressions<'p>,
+        expressions: BorrowedExpressions<'p>,
         #[serde(skip_serializing_if = "Version::is_first")]
         answers: Version,
     },
 }
 
 /// Serializes the expressions of a unit as a list.
-struct Expressions<'p> {
-    source: &'p Source,
+struct BorrowedExpressions<'p> {
+    source: &'p ExpressionStore,
     unit: &'p Unit,
 }
 
-impl Serialize for Expressions<'_> {
+impl Serialize for BorrowedExpressions<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.unit.expressions() as usize))?;
         for text in self.source.texts(self.unit) {

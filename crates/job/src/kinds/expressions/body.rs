@@ -7,10 +7,10 @@ use expression::{Expression, ParseError, parse_body};
 /// The expression in one variable that a range checks for each value. It is parsed on first use, and all
 /// clones share the result.
 #[derive(Debug, Clone)]
-pub struct RangeBody(Arc<Written>);
+pub struct RangeBody(Arc<RangeBodyInner>);
 
 #[derive(Debug)]
-struct Written {
+struct RangeBodyInner {
     variable: String,
     text: String,
     expression: OnceLock<Result<Expression, ParseError>>,
@@ -21,13 +21,13 @@ impl RangeBody {
     #[must_use]
     pub fn new(variable: impl Into<String>, text: impl Into<String>) -> Self {
         let (variable, text) = (variable.into(), text.into());
-        Self(Arc::new(Written { variable, text, expression: OnceLock::new() }))
+        Self(Arc::new(RangeBodyInner { variable, text, expression: OnceLock::new() }))
     }
 
     /// Creates a body that was already parsed as part of its range.
     pub(super) fn parsed(variable: String, text: &str, expression: Expression) -> Self {
         let expression = OnceLock::from(Ok(expression));
-        Self(Arc::new(Written { variable, text: text.to_owned(), expression }))
+        Self(Arc::new(RangeBodyInner { variable, text: text.to_owned(), expression }))
     }
 
     #[must_use]

@@ -3,7 +3,7 @@
 
 use wire::limits::{EXPRESSION_FILE_BYTES_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX, TASKS_MAX};
 
-use crate::file::OwnFault;
+use crate::file::TableFault;
 
 /// An error in the `[expressions]` table, in an expression or in the expression file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -32,7 +32,7 @@ pub(super) enum ExpressionsFault {
     },
     /// The expression is ambiguous.
     #[error("{message}")]
-    Question {
+    Ambiguous {
         /// States both interpretations.
         message: String,
         /// As in [`ExpressionsFault::Syntax`].
@@ -57,10 +57,10 @@ pub(super) enum ExpressionsFault {
     TooManyTasks,
 }
 
-impl OwnFault for ExpressionsFault {
+impl TableFault for ExpressionsFault {
     fn excerpt(&self) -> Option<&str> {
         match self {
-            Self::Syntax { excerpt, .. } | Self::Question { excerpt, .. } => Some(excerpt),
+            Self::Syntax { excerpt, .. } | Self::Ambiguous { excerpt, .. } => Some(excerpt),
             _ => None,
         }
     }

@@ -4,15 +4,15 @@
 mod answer;
 mod batch;
 mod body;
-mod cut;
+mod classify;
 mod fault;
+mod normalize;
+mod packed_strings;
 mod plan;
 mod range;
-mod reading;
 mod refusal;
 mod source;
-mod texts;
-mod typed;
+mod split;
 
 use std::sync::Arc;
 
@@ -20,21 +20,23 @@ use wire::limits::{AGREE_DIGITS_MAX, EXPRESSIONS_MAX, TASK_EXPRESSIONS_MAX, TASK
 
 pub use answer::{Answer, Checksum, RangeAnswer};
 pub(crate) use answer::{decode_all_true, encode_all_true};
-pub use batch::{Batch, RangePiece};
+pub use batch::{Batch, RangeTask};
 pub use body::RangeBody;
+pub use normalize::{is_list, job_for_list, respelled_job};
+pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
-pub use source::Checks;
-pub use texts::Texts;
-pub use typed::{is_list, job_of_list, respelled_job};
+pub use source::InlineChecks;
 
-use super::{Asked, Beside, Contents, Table, Tasks, Typed};
+use super::{Attachment, AttachmentData, NormalizedInput, Table, TaskList, WorkKind};
 use crate::{
     answers::Version,
-    file::{Faults, JobFileErrors, Keys, Located, Section, TableText, Text, Texts as Strings},
-    policy::Ways,
+    file::{
+        AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlString, TomlStrings as Strings,
+    },
+    policy::TaskCapabilities,
 };
+use classify::classify;
 use fault::ExpressionsFault;
-use reading::read;
 
 /// The default number of significant digits to which two sides are compared.
 pub const AGREE_DIGITS_DEFAULT: u32 = 100;
@@ -54,21 +56,22 @@ pub struct Expressions {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExpressionSource {
     /// In the job file.
-    Inline(Checks),
+    Inline(InlineChecks),
     /// In a file next to the job file, one per line. Blank lines and lines that start with `#` are ignored.
     File(String),
 }
 
 impl Table for Expressions {
-    const KEYS: Keys = Keys { table: "expressions", known: &["check", "file", "agree_digits", "batch"] };
+    const KEYS: JobKeys =
+        JobKeys { table: "expressions", known: &["check", "file", "agree_digits", "batch"] };
     const EXAMPLE: &'static str = "a table [expressions] with `check` or `file`";
     // The contents of an expression file are not known here. A task that supports only one engine then
     // requires only that one.
-    const WAYS: Ways = Ways { formulas: 1, engines: 2, audited: 1 };
+    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 1, engines: 2, audited: 1 };
 
-    fn read(section: &Section<'_>, text: &str, faults: &mut Faults) -> Option<Self> {
+    fn read(section: &Section<'_>, text: &str, faults: &mut JobFaults) -> Option<Self> {
         let check = section.strings("check", CHECK_EXAMPLE, faults);
-        let file = section.path_beside("file", "`file = \"lines.txt\"`", faults);
+        let file = section.relative_path("file", "`file = \"lines.txt\"`", faults);
         let agree_digits =
             section.number("agree_digits", 1..=AGREE_DIGITS_MAX, "`agree_digits = 100`", faults);
         let agree_digits = agree_digits.or(AGREE_DIGITS_DEFAULT);
@@ -78,29 +81,29 @@ impl Table for Expressions {
             let later = section.offset_of("check").max(section.offset_of("file"));
             faults.push(later, ExpressionsFault::TwoSources);
         }
-        if check.is_absent() && file.is_absent() && !faults.is_broken() {
+        if check.is_absent() && file.is_absent() && !faults.has_syntax_errors() {
             faults.push(section.offset(), ExpressionsFault::NoSource);
         }
-        let check = check.good().and_then(|located| inline(text, &located, faults));
-        let file = file.good().map(|located| ExpressionSource::File(located.value));
+        let check = check.valid().and_then(|located| parse_inline(text, &located, faults));
+        let file = file.valid().map(|located| ExpressionSource::File(located.value));
         let source = check.map(ExpressionSource::Inline).or(file);
         Some(Self { agree_digits: agree_digits?, batch: batch?, source: source? })
     }
 
-    fn question(section: &Section<'_>, text: &str, faults: &mut Faults) {
+    fn check_ambiguity(section: &Section<'_>, text: &str, faults: &mut JobFaults) {
         // `read` reports a `check` that is not a list of strings.
-        let check = section.strings("check", CHECK_EXAMPLE, &mut Faults::default()).good();
+        let check = section.strings("check", CHECK_EXAMPLE, &mut JobFaults::default()).valid();
         for expression in check.iter().flat_map(|check| &check.value.texts) {
-            if let Some((at, fault)) = typed::question(expression.value) {
-                faults.push(place_of(text, expression, at), fault);
+            if let Some((at, fault)) = normalize::find_ambiguity(expression.value) {
+                faults.push(file_offset(text, expression, at), fault);
             }
         }
     }
 }
 
-fn inline(text: &str, check: &Located<Strings<'_>>, faults: &mut Faults) -> Option<Checks> {
-    let Strings { texts, are_all } = &check.value;
-    if texts.is_empty() && *are_all {
+fn parse_inline(text: &str, check: &AtOffset<Strings<'_>>, faults: &mut JobFaults) -> Option<InlineChecks> {
+    let Strings { texts, all_strings } = &check.value;
+    if texts.is_empty() && *all_strings {
         faults.push(check.offset, ExpressionsFault::NoExpressions);
         return None;
     }
@@ -111,27 +114,27 @@ fn inline(text: &str, check: &Located<Strings<'_>>, faults: &mut Faults) -> Opti
     let mut range_tasks: u64 = 0;
     let mut readings = Vec::with_capacity(texts.len());
     for expression in texts {
-        match read(expression.value) {
+        match classify(expression.value) {
             Ok(reading) => {
                 range_tasks = range_tasks.saturating_add(reading.pieces());
                 readings.push(reading);
             }
-            Err((at, fault)) => faults.push(place_of(text, expression, at), fault),
+            Err((at, fault)) => faults.push(file_offset(text, expression, at), fault),
         }
     }
     if range_tasks.saturating_add(texts.len() as u64) > TASKS_MAX {
         faults.push(check.offset, ExpressionsFault::TooManyTasks);
         return None;
     }
-    let are_read = *are_all && readings.len() == texts.len();
-    are_read.then(|| Checks::new(texts.iter().map(|text| text.value.to_owned()).zip(readings)))
+    let are_read = *all_strings && readings.len() == texts.len();
+    are_read.then(|| InlineChecks::new(texts.iter().map(|text| text.value.to_owned()).zip(readings)))
 }
 
 /// Maps byte `at` of a TOML string's value to an offset in the file. For a string with escapes, returns the
 /// start of the string.
-fn place_of(text: &str, string: &Text<'_>, at: usize) -> usize {
-    let written = &text[string.written.clone()];
-    let start = string.written.start;
+fn file_offset(text: &str, string: &TomlString<'_>, at: usize) -> usize {
+    let written = &text[string.span.clone()];
+    let start = string.span.start;
     // Without escapes, the value appears verbatim after one quote, or after three quotes and a newline.
     match written.find(string.value) {
         Some(lead) if written.len() - string.value.len() <= 2 * lead && lead <= 5 => start + lead + at,
@@ -139,31 +142,33 @@ fn place_of(text: &str, string: &Text<'_>, at: usize) -> usize {
     }
 }
 
-impl Asked for Expressions {
+impl WorkKind for Expressions {
     fn name(&self) -> &'static str {
         Self::KEYS.table
     }
 
-    fn ways(&self) -> Ways {
+    fn capabilities(&self) -> TaskCapabilities {
         match &self.source {
-            ExpressionSource::Inline(checks) if !checks.have_kernel() => Ways { engines: 1, ..Self::WAYS },
-            _ => Self::WAYS,
+            ExpressionSource::Inline(checks) if !checks.has_kernel() => {
+                TaskCapabilities { engines: 1, ..Self::CAPABILITIES }
+            }
+            _ => Self::CAPABILITIES,
         }
     }
 
-    fn beside(&self) -> Vec<Beside<'_>> {
+    fn attachments(&self) -> Vec<Attachment<'_>> {
         match &self.source {
             ExpressionSource::Inline(_) => Vec::new(),
-            ExpressionSource::File(path) => vec![Beside::Text(path)],
+            ExpressionSource::File(path) => vec![Attachment::Text(path)],
         }
     }
 
-    fn typed(&self, files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
-        let text = files.into_iter().find_map(Contents::into_text);
-        typed::read(&self.source, text)
+    fn normalize(&self, files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
+        let text = files.into_iter().find_map(AttachmentData::into_text);
+        normalize::normalize(&self.source, text)
     }
 
-    fn write(&self, table: &mut TableText) {
+    fn write(&self, table: &mut TableWriter) {
         match &self.source {
             ExpressionSource::Inline(checks) => table.list("check", checks.texts()),
             ExpressionSource::File(path) => table.text("file", path),
@@ -174,11 +179,11 @@ impl Asked for Expressions {
         }
     }
 
-    fn answers(&self) -> Version {
+    fn answer_version(&self) -> Version {
         Version::NEWEST
     }
 
-    fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn Tasks>, JobFileErrors> {
-        Ok(Arc::new(plan::CutExpressions::new(self, file, answers)?))
+    fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
+        Ok(Arc::new(plan::ExpressionPlan::new(self, file, answers)?))
     }
 }

@@ -6,20 +6,20 @@
 use std::fmt;
 
 use super::{super::Outcome, RangeAnswer};
-use crate::value::Class;
+use crate::value::AnswerClass;
 
 /// The combined answer for the subranges seen so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct JoinedRange {
     counterexample: Option<i128>,
     /// The first result that was neither true nor a counterexample.
-    first_open: Option<Open>,
-    /// Whether `first_open` precedes the counterexample.
-    is_open_below: bool,
+    first_inconclusive: Option<Inconclusive>,
+    /// Whether `first_inconclusive` precedes the counterexample.
+    is_inconclusive_below: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Open {
+enum Inconclusive {
     /// No outcome was accepted for a subrange.
     Undecided,
     /// [`RangeAnswer::Unsettled`], [`RangeAnswer::ProbablePrime`] or [`RangeAnswer::Refused`].
@@ -32,41 +32,43 @@ impl JoinedRange {
         if self.counterexample.is_some() {
             return;
         }
-        let open = match outcome {
+        let inconclusive = match outcome {
             Some(Outcome::Range(RangeAnswer::AllTrue { .. })) => return,
             Some(Outcome::Range(RangeAnswer::Counterexample { value, .. })) => {
                 self.counterexample = Some(*value);
-                self.is_open_below = self.first_open.is_some();
+                self.is_inconclusive_below = self.first_inconclusive.is_some();
                 return;
             }
-            Some(Outcome::Range(answer)) => Open::Answer(answer.clone()),
-            _ => Open::Undecided,
+            Some(Outcome::Range(answer)) => Inconclusive::Answer(answer.clone()),
+            _ => Inconclusive::Undecided,
         };
-        self.first_open.get_or_insert(open);
+        self.first_inconclusive.get_or_insert(inconclusive);
     }
 
-    pub(super) fn class(&self) -> Class {
-        match (&self.counterexample, &self.first_open) {
-            (Some(_), _) => Class::False,
-            (None, None) => Class::True,
-            (None, Some(Open::Answer(RangeAnswer::Unsettled { .. }))) => Class::Agrees,
-            (None, Some(Open::Answer(RangeAnswer::ProbablePrime { .. }))) => Class::ProbablePrime,
-            (None, Some(Open::Answer(RangeAnswer::Refused { .. }))) => Class::Refused,
-            (None, Some(Open::Answer(_) | Open::Undecided)) => Class::Undecided,
+    pub(super) fn class(&self) -> AnswerClass {
+        match (&self.counterexample, &self.first_inconclusive) {
+            (Some(_), _) => AnswerClass::False,
+            (None, None) => AnswerClass::True,
+            (None, Some(Inconclusive::Answer(RangeAnswer::Unsettled { .. }))) => AnswerClass::Agrees,
+            (None, Some(Inconclusive::Answer(RangeAnswer::ProbablePrime { .. }))) => {
+                AnswerClass::ProbablePrime
+            }
+            (None, Some(Inconclusive::Answer(RangeAnswer::Refused { .. }))) => AnswerClass::Refused,
+            (None, Some(Inconclusive::Answer(_) | Inconclusive::Undecided)) => AnswerClass::Undecided,
         }
     }
 }
 
 impl fmt::Display for JoinedRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.counterexample, &self.first_open) {
-            (Some(value), _) if self.is_open_below => {
+        match (self.counterexample, &self.first_inconclusive) {
+            (Some(value), _) if self.is_inconclusive_below => {
                 write!(f, "false (counterexample {value}; not every smaller value is settled)")
             }
             (Some(value), _) => write!(f, "false (smallest counterexample {value})"),
             (None, None) => f.write_str("true"),
-            (None, Some(Open::Answer(answer))) => answer.fmt(f),
-            (None, Some(Open::Undecided)) => f.write_str("undecided"),
+            (None, Some(Inconclusive::Answer(answer))) => answer.fmt(f),
+            (None, Some(Inconclusive::Undecided)) => f.write_str("undecided"),
         }
     }
 }

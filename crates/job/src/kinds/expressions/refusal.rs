@@ -140,8 +140,8 @@ words! {
 impl Words {
     /// Fills the placeholders in order.
     #[must_use]
-    pub fn of<const N: usize>(self, gaps: [Message; N]) -> Message {
-        Message::Words(self, gaps.into())
+    pub fn of<const N: usize>(self, arguments: [Message; N]) -> Message {
+        Message::Words(self, arguments.into())
     }
 }
 
@@ -168,13 +168,13 @@ impl fmt::Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Text(text) => f.write_str(text),
-            Self::Words(words, gaps) => {
-                let mut gaps = gaps.iter();
+            Self::Words(words, arguments) => {
+                let mut arguments = arguments.iter();
                 for (number, piece) in words.text().split("{}").enumerate() {
                     if number > 0
-                        && let Some(gap) = gaps.next()
+                        && let Some(argument) = arguments.next()
                     {
-                        gap.fmt(f)?;
+                        argument.fmt(f)?;
                     }
                     f.write_str(piece)?;
                 }
@@ -187,7 +187,7 @@ impl fmt::Display for Message {
 impl Refusal {
     /// Renders the message as text of at most [`TEXT_BYTES_MAX`] bytes, as the first answer version requires.
     #[must_use]
-    pub fn in_words(self) -> Self {
+    pub fn rendered(self) -> Self {
         let mut message = self.message.to_string();
         if message.len() > TEXT_BYTES_MAX {
             let mut end = TEXT_BYTES_MAX - '…'.len_utf8();
@@ -203,19 +203,19 @@ impl Refusal {
     /// Builds the refusal for a parse error. With `in_words`, uses the parser's message, as the first answer
     /// version requires.
     #[must_use]
-    pub fn of_text(error: &ParseError, in_words: bool) -> Self {
+    pub fn from_parse_error(error: &ParseError, as_text: bool) -> Self {
         use expression::limits::{EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX};
-        let place = Message::shown(error.span.start + 1);
+        let position = Message::shown(error.span.start + 1);
         let (kind, message) = match error.kind {
-            ErrorKind::Syntax => (RefusalKind::Syntax, Words::NoExpression.of([place])),
+            ErrorKind::Syntax => (RefusalKind::Syntax, Words::NoExpression.of([position])),
             ErrorKind::Length => {
                 (RefusalKind::Length, Words::TooLong.of([Message::shown(EXPRESSION_BYTES_MAX)]))
             }
             ErrorKind::Depth => {
-                (RefusalKind::Depth, Words::TooDeep.of([Message::shown(EXPRESSION_DEPTH_MAX), place]))
+                (RefusalKind::Depth, Words::TooDeep.of([Message::shown(EXPRESSION_DEPTH_MAX), position]))
             }
-            ErrorKind::Type => (RefusalKind::Type, Words::WrongOperand.of([place])),
+            ErrorKind::Type => (RefusalKind::Type, Words::WrongOperand.of([position])),
         };
-        Self { kind, message: if in_words { Message::shown(error) } else { message } }
+        Self { kind, message: if as_text { Message::shown(error) } else { message } }
     }
 }

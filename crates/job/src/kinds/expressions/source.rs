@@ -9,21 +9,21 @@ use std::{collections::BTreeMap, sync::Arc};
 use wire::limits::EXPRESSION_FILE_BYTES_MAX;
 
 use super::{
+    classify::{ExpressionClass, ParsedRange, classify},
     fault::ExpressionsFault,
-    reading::{RangeReading, Reading, read},
 };
 
 /// The expressions of a job, in order.
 #[derive(Debug, Clone)]
-pub(super) enum Source {
+pub(super) enum ExpressionStore {
     /// In the job file.
-    Inline(Checks),
+    Inline(InlineChecks),
     /// One expression per line. Blank lines and lines that start with `#` are ignored.
     File(Arc<str>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Found<'s> {
+pub(super) struct SourceExpression<'s> {
     /// The text without surrounding whitespace.
     pub(super) text: &'s str,
     /// The byte offset of the text in the file, or 0 for an inline list.
@@ -36,19 +36,19 @@ pub(super) struct Found<'s> {
 
 const _: () = assert!(EXPRESSION_FILE_BYTES_MAX < u32::MAX as u64, "a cursor is a byte offset in 32 bits");
 
-impl Source {
+impl ExpressionStore {
     /// Returns the first expression at or after `cursor`.
-    pub(super) fn find(&self, cursor: u32) -> Option<Found<'_>> {
+    pub(super) fn find(&self, cursor: u32) -> Option<SourceExpression<'_>> {
         match self {
             Self::Inline(checks) => {
                 let text = checks.texts.get(cursor as usize)?;
-                Some(Found { text, offset: 0, cursor, next: cursor + 1 })
+                Some(SourceExpression { text, offset: 0, cursor, next: cursor + 1 })
             }
             Self::File(text) => find_line(text, cursor),
         }
     }
 
-    pub(super) fn from(&self, cursor: u32) -> impl Iterator<Item = Found<'_>> {
+    pub(super) fn iter_from(&self, cursor: u32) -> impl Iterator<Item = SourceExpression<'_>> {
         let mut cursor = cursor;
         std::iter::from_fn(move || {
             let found = self.find(cursor)?;
@@ -58,31 +58,34 @@ impl Source {
     }
 
     /// Classifies an expression. Inline expressions were already classified when the job file was parsed.
-    pub(super) fn reading(&self, found: &Found<'_>) -> Result<Reading, (usize, ExpressionsFault)> {
+    pub(super) fn classify(
+        &self,
+        found: &SourceExpression<'_>,
+    ) -> Result<ExpressionClass, (usize, ExpressionsFault)> {
         match self {
             Self::Inline(checks) => {
                 let range = checks.ranges.get(&found.cursor).cloned();
-                Ok(range.map_or(Reading::Batched, Reading::Ranged))
+                Ok(range.map_or(ExpressionClass::Batched, ExpressionClass::Ranged))
             }
-            Self::File(_) => read(found.text),
+            Self::File(_) => classify(found.text),
         }
     }
 }
 
 /// The `check` list of a job file, with its ranges already parsed.
 #[derive(Debug, Clone)]
-pub struct Checks {
+pub struct InlineChecks {
     texts: Arc<[String]>,
     /// Keyed by index in `texts`.
-    ranges: Arc<BTreeMap<u32, RangeReading>>,
+    ranges: Arc<BTreeMap<u32, ParsedRange>>,
 }
 
-impl Checks {
-    pub(super) fn new(read: impl Iterator<Item = (String, Reading)>) -> Self {
+impl InlineChecks {
+    pub(super) fn new(read: impl Iterator<Item = (String, ExpressionClass)>) -> Self {
         let mut ranges = BTreeMap::new();
-        let keep = |(place, (text, reading)): (u32, (String, Reading))| {
-            if let Reading::Ranged(range) = reading {
-                ranges.insert(place, range);
+        let keep = |(index, (text, reading)): (u32, (String, ExpressionClass))| {
+            if let ExpressionClass::Ranged(range) = reading {
+                ranges.insert(index, range);
             }
             text
         };
@@ -96,25 +99,25 @@ impl Checks {
     }
 
     /// Returns whether a GPU kernel can evaluate any of the ranges.
-    pub(super) fn have_kernel(&self) -> bool {
+    pub(super) fn has_kernel(&self) -> bool {
         self.ranges.values().any(|range| range.has_kernel)
     }
 }
 
 /// Ignores `ranges`, which is determined by the texts.
-impl PartialEq for Checks {
+impl PartialEq for InlineChecks {
     fn eq(&self, other: &Self) -> bool {
         self.texts == other.texts
     }
 }
 
-impl Eq for Checks {}
+impl Eq for InlineChecks {}
 
 /// Classifies each text. A text that fails to parse is treated as batched.
-impl From<Vec<String>> for Checks {
+impl From<Vec<String>> for InlineChecks {
     fn from(texts: Vec<String>) -> Self {
         Self::new(texts.into_iter().map(|text| {
-            let reading = read(&text).unwrap_or(Reading::Batched);
+            let reading = classify(&text).unwrap_or(ExpressionClass::Batched);
             (text, reading)
         }))
     }
@@ -130,7 +133,7 @@ fn trim(line: &str) -> (&str, &str) {
     (trimmed, trimmed.trim_end())
 }
 
-fn find_line(text: &str, cursor: u32) -> Option<Found<'_>> {
+fn find_line(text: &str, cursor: u32) -> Option<SourceExpression<'_>> {
     let mut start = cursor as usize;
     loop {
         let rest = text.get(start..).filter(|rest| !rest.is_empty())?;
@@ -142,7 +145,7 @@ fn find_line(text: &str, cursor: u32) -> Option<Found<'_>> {
         if !expression.is_empty() && !expression.starts_with('#') {
             let lead = line.len() - trimmed.len();
             let narrow = |offset| u32::try_from(offset).unwrap_or(u32::MAX);
-            return Some(Found {
+            return Some(SourceExpression {
                 text: expression,
                 offset: start + lead,
                 cursor: narrow(start),

@@ -50,8 +50,8 @@ impl Fraction {
             return false;
         }
         let mut carry = 0;
-        for (byte, more) in self.0.iter_mut().zip(&other.0).rev() {
-            let sum = u16::from(*byte) + u16::from(*more) + carry;
+        for (byte, addend) in self.0.iter_mut().zip(&other.0).rev() {
+            let sum = u16::from(*byte) + u16::from(*addend) + carry;
             *byte = sum.to_le_bytes()[0];
             carry = sum >> 8;
         }

@@ -6,9 +6,9 @@
 //! [`HexTerms`] defines. Sums wrap around, so their order does not matter, and the sums of a job's tasks add
 //! up to the window of digits.
 
-mod asked;
 mod fraction;
 mod series;
+mod table;
 mod window;
 
 use serde::{Deserialize, Serialize};
@@ -17,10 +17,10 @@ use wire::{
     limits::{HEX_AFTER_MAX, HEX_TERMS_MAX, OUTCOME_OVERHEAD_BYTES_MAX},
 };
 
-use super::{Outcome, Piece, Yield};
-pub use asked::{HEX_GUARD_BITS_DEFAULT, HexDigits};
+use super::{Outcome, OutcomeKind, TaskKind};
 pub use fraction::Fraction;
 pub use series::{DigitSeries, HexConstant, HexFormula, SeriesComponent, UnknownName};
+pub use table::{HEX_GUARD_BITS_DEFAULT, HexDigits};
 pub use window::{HexWindow, Unsettled};
 
 /// A range of terms of a series, to be summed modulo 1 in fixed point.
@@ -122,7 +122,7 @@ impl HexTerms {
     }
 }
 
-impl Piece for HexTerms {
+impl TaskKind for HexTerms {
     fn engines(&self) -> &'static [Engine] {
         &[Engine::Cpu, Engine::Gpu]
     }
@@ -132,8 +132,8 @@ impl Piece for HexTerms {
     }
 }
 
-impl Yield for Fraction {
-    fn misplaced(&self) -> &'static str {
+impl OutcomeKind for Fraction {
+    fn mismatch_message(&self) -> &'static str {
         "a sum of terms where none was asked for"
     }
 

@@ -8,7 +8,7 @@
 //! only if both ends of that interval have the same digits. If the bits after the window behave randomly,
 //! this fails with probability at most `2^(1 - guard_bits)`.
 
-use wire::limits::{HEX_TASK_EVALUATIONS_MAX, HEX_TASK_EVALUATIONS_MIN, HEX_TASKS_AIMED_AT, TASKS_MAX};
+use wire::limits::{HEX_TASK_EVALUATIONS_MAX, HEX_TASK_EVALUATIONS_MIN, HEX_TASKS_TARGET, TASKS_MAX};
 
 use super::{DigitSeries, Fraction, HexTerms};
 
@@ -41,14 +41,15 @@ impl HexWindow {
     pub fn new(series: DigitSeries, after: u64, digits: u32, guard_bits: u32) -> Self {
         // Bound the error with the widest fraction, which has the most terms. A slight overestimate is
         // harmless.
-        let most = HexTerms::FRACTION_BITS_MAX;
-        let error_bits = u64::BITS - error_units(&series, series.terms(after, most)).leading_zeros();
-        let fraction_bits = (4 * digits + error_bits + guard_bits).div_ceil(64).saturating_mul(64).min(most);
+        let widest = HexTerms::FRACTION_BITS_MAX;
+        let error_bits = u64::BITS - error_units(&series, series.terms(after, widest)).leading_zeros();
+        let fraction_bits =
+            (4 * digits + error_bits + guard_bits).div_ceil(64).saturating_mul(64).min(widest);
         let terms = series.terms(after, fraction_bits);
         let components = series.components.len().max(1) as u64;
         let evaluations = terms.saturating_mul(components);
         let aimed =
-            (evaluations / HEX_TASKS_AIMED_AT).clamp(HEX_TASK_EVALUATIONS_MIN, HEX_TASK_EVALUATIONS_MAX);
+            (evaluations / HEX_TASKS_TARGET).clamp(HEX_TASK_EVALUATIONS_MIN, HEX_TASK_EVALUATIONS_MAX);
         let task_terms = aimed.div_ceil(components).max(terms.div_ceil(TASKS_MAX));
         Self { series, after, digits, guard_bits, fraction_bits, terms, task_terms }
     }
@@ -74,7 +75,7 @@ impl HexWindow {
 
     /// Returns the number of digits and the number of digits skipped before them.
     #[must_use]
-    pub fn place(&self) -> (u32, u64) {
+    pub fn position(&self) -> (u32, u64) {
         (self.digits, self.after)
     }
 
@@ -97,8 +98,8 @@ impl HexWindow {
             text
         };
         let (low, high) = (text(u64::overflowing_sub), text(u64::overflowing_add));
-        let is_whole = sum.bits() == self.fraction_bits as usize;
-        if is_whole && low == high { Ok(low) } else { Err(Unsettled { guard_bits: self.guard_bits }) }
+        let has_right_width = sum.bits() == self.fraction_bits as usize;
+        if has_right_width && low == high { Ok(low) } else { Err(Unsettled { guard_bits: self.guard_bits }) }
     }
 }
 

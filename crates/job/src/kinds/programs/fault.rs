@@ -6,8 +6,8 @@ use wire::limits::{
     PROGRAM_INPUT_BYTES_MAX, PROGRAM_TASK_OUTPUT_KIB_MAX, TASKS_MAX,
 };
 
-use super::files::NoFiles;
-use crate::file::OwnFault;
+use super::files::InvalidProgramFiles;
+use crate::file::TableFault;
 
 /// An error in the `[program]` table or in a file that it names.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -21,9 +21,7 @@ pub(super) enum ProgramFault {
          {PROGRAM_ARGUMENT_BYTES_MAX} bytes in total, without NUL characters"
     )]
     Arguments { count: usize, bytes: usize },
-    #[error(
-        "the runs make more than {TASKS_MAX} tasks; raise `step` or `batch`"
-    )]
+    #[error("the runs make more than {TASKS_MAX} tasks; raise `step` or `batch`")]
     TooManyTasks,
     #[error(
         "a task of {batch} runs with outputs of up to {output_kib} KiB has more than the {PROGRAM_TASK_OUTPUT_KIB_MAX} KiB \
@@ -33,7 +31,7 @@ pub(super) enum ProgramFault {
     #[error("the files that the job names were not given; submit them with the job file")]
     FilesNotGiven,
     #[error(transparent)]
-    NoFiles(#[from] NoFiles),
+    NoFiles(#[from] InvalidProgramFiles),
     #[error("the file is empty; `{key}` names a program in WebAssembly, as .wasm or as .wat")]
     NoProgram { key: &'static str },
     #[error("the file is not WebAssembly, which begins with \\0asm as .wasm, and with ( as .wat: {hint}")]
@@ -51,4 +49,4 @@ pub(super) enum ProgramFault {
     FilesTooLong { bytes: u64, encoded: u64 },
 }
 
-impl OwnFault for ProgramFault {}
+impl TableFault for ProgramFault {}

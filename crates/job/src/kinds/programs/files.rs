@@ -8,11 +8,11 @@ use data_encoding::BASE64;
 use wire::digest::{Digest, Domain};
 
 /// The number of lines before the first input.
-const PROGRAMS: usize = 2;
+const PROGRAM_LINES: usize = 2;
 
 /// The packed files of a job, indexed by line.
 #[derive(Debug, Clone)]
-pub struct Files {
+pub struct ProgramFiles {
     text: Arc<str>,
     /// The start offset of each line, followed by the end of the text.
     starts: Vec<u32>,
@@ -37,12 +37,12 @@ impl Code {
 /// A string that is not a valid pack of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("it does not hold a program and its inputs, each in base64 on a line of its own")]
-pub struct NoFiles;
+pub struct InvalidProgramFiles;
 
-impl Files {
+impl ProgramFiles {
     /// Packs the files into a string.
     #[must_use]
-    pub fn text_of(program: &[u8], check: Option<&[u8]>, inputs: &[Vec<u8>]) -> String {
+    pub fn pack(program: &[u8], check: Option<&[u8]>, inputs: &[Vec<u8>]) -> String {
         let mut text = String::new();
         let lines = [program, check.unwrap_or_default()];
         for bytes in lines.into_iter().chain(inputs.iter().map(Vec::as_slice)) {
@@ -55,19 +55,19 @@ impl Files {
     /// Indexes the lines of `text` and decodes the programs.
     ///
     /// # Errors
-    /// [`NoFiles`] if `text` has too few lines, an empty program or a character outside base64.
-    pub fn open(text: Arc<str>) -> Result<Self, NoFiles> {
+    /// [`InvalidProgramFiles`] if `text` has too few lines, an empty program or a character outside base64.
+    pub fn open(text: Arc<str>) -> Result<Self, InvalidProgramFiles> {
         let is_known = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'=' | b'\n');
         if !text.ends_with('\n') || !text.bytes().all(is_known) {
-            return Err(NoFiles);
+            return Err(InvalidProgramFiles);
         }
         let ends = memchr::memchr_iter(b'\n', text.as_bytes()).map(|end| u32::try_from(end + 1));
         let starts: Vec<u32> =
-            std::iter::once(Ok(0)).chain(ends).collect::<Result<_, _>>().map_err(|_| NoFiles)?;
-        let code = |number| line(&text, &starts, number).map(Code::new).ok_or(NoFiles);
+            std::iter::once(Ok(0)).chain(ends).collect::<Result<_, _>>().map_err(|_| InvalidProgramFiles)?;
+        let code = |number| line(&text, &starts, number).map(Code::new).ok_or(InvalidProgramFiles);
         let (program, check) = (code(0)?, code(1)?);
         if program.bytes.is_empty() {
-            return Err(NoFiles);
+            return Err(InvalidProgramFiles);
         }
         let check = Some(check).filter(|check| !check.bytes.is_empty());
         Ok(Self { text, starts, program, check })
@@ -76,7 +76,7 @@ impl Files {
     /// The number of inputs.
     #[must_use]
     pub fn inputs(&self) -> u64 {
-        (self.starts.len() - 1 - PROGRAMS) as u64
+        (self.starts.len() - 1 - PROGRAM_LINES) as u64
     }
 
     #[must_use]
@@ -91,15 +91,16 @@ impl Files {
     }
 
     /// Returns roughly the first `bytes` bytes of an input.
-    pub(super) fn beginning(&self, number: u64, bytes: usize) -> Option<Vec<u8>> {
-        let line = encoded(&self.text, &self.starts, PROGRAMS.checked_add(usize::try_from(number).ok()?)?)?;
+    pub(super) fn input_prefix(&self, number: u64, bytes: usize) -> Option<Vec<u8>> {
+        let line =
+            encoded(&self.text, &self.starts, PROGRAM_LINES.checked_add(usize::try_from(number).ok()?)?)?;
         BASE64.decode(&line[..line.len().min(BASE64.encode_len(bytes))]).ok()
     }
 
     /// Returns input `number`, counted from 0, or `None` if its line is missing or not base64.
     #[must_use]
     pub fn input(&self, number: u64) -> Option<Vec<u8>> {
-        line(&self.text, &self.starts, PROGRAMS.checked_add(usize::try_from(number).ok()?)?)
+        line(&self.text, &self.starts, PROGRAM_LINES.checked_add(usize::try_from(number).ok()?)?)
     }
 }
 
@@ -125,8 +126,8 @@ mod tests {
             check in prop::option::of(prop::collection::vec(any::<u8>(), 1..90)),
             inputs in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..9), 0..9),
         ) {
-            let text = Files::text_of(&program, check.as_deref(), &inputs);
-            let files = Files::open(text.into()).expect("the packed text is valid");
+            let text = ProgramFiles::pack(&program, check.as_deref(), &inputs);
+            let files = ProgramFiles::open(text.into()).expect("the packed text is valid");
             prop_assert_eq!(files.program(), &Code::new(program));
             prop_assert_eq!(files.check().cloned(), check.map(Code::new));
             prop_assert_eq!(files.inputs(), inputs.len() as u64);
@@ -140,7 +141,7 @@ mod tests {
     #[test]
     fn other_texts_are_refused() {
         for text in ["", "\n", "AA==", "AA==\n", "\n\n", "2 + 2 == 4\n\n", "(module)\n\n"] {
-            assert_eq!(Files::open(text.into()).err(), Some(NoFiles), "{text:?}");
+            assert_eq!(ProgramFiles::open(text.into()).err(), Some(InvalidProgramFiles), "{text:?}");
         }
     }
 }

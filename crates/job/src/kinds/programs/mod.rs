@@ -1,13 +1,13 @@
 //! Implements the job kind `program`, which runs a WebAssembly program supplied by the job. The same input
 //! gives the same output on every CPU, so the output of any program can be voted on like digits.
 
-mod cut;
 mod fault;
 mod files;
-mod order;
-mod piece;
+mod layout;
 mod plan;
+mod protocol;
 mod run;
+mod task;
 
 use std::sync::Arc;
 
@@ -22,17 +22,17 @@ use wire::{
     },
 };
 
-pub use cut::{Cut, Part};
-pub use files::{Code, Files, NoFiles};
-pub use order::{Answer, Input, Module, Order, RULES, Told};
-pub use piece::ProgramPiece;
-pub use run::{RefusedRun, Run, Stop, Trap};
+pub use files::{Code, InvalidProgramFiles, ProgramFiles};
+pub use layout::{ProgramStep, RunLayout};
+pub use protocol::{ProgramImage, RunInput, RunReport, SANDBOX_RULES, SandboxRequest, SandboxResponse};
+pub use run::{RefusedRun, Run, RunAbort, Trap};
+pub use task::ProgramTask;
 
-use super::{Asked, Beside, Contents, Table, Tasks, Typed};
+use super::{Attachment, AttachmentData, NormalizedInput, Table, TaskList, WorkKind};
 use crate::{
     answers::Version,
-    file::{Faults, Field, JobFileErrors, Keys, Located, Section, TableText},
-    policy::{Audits, Ways},
+    file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlField},
+    policy::{AuditMethod, TaskCapabilities},
 };
 use fault::ProgramFault;
 
@@ -59,16 +59,16 @@ pub enum Inputs {
     /// There is a single run.
     None,
     /// Each run gets the bounds of an integer subrange as arguments.
-    Numbers(Numbers),
+    Numbers(IntegerRange),
     /// Each run reads one line of this file.
     Lines(String),
     /// Each run reads one file of this directory.
-    Folder(String),
+    Directory(String),
 }
 
 /// A range of integers, divided into subranges of `step` values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Numbers {
+pub struct IntegerRange {
     pub first: i64,
     /// Inclusive.
     pub last: i64,
@@ -90,16 +90,16 @@ impl Default for Bounds {
     }
 }
 
-impl Numbers {
+impl IntegerRange {
     #[must_use]
-    pub fn stretches(&self) -> u64 {
+    pub fn subranges(&self) -> u64 {
         let numbers = i128::from(self.last) - i128::from(self.first) + 1;
         u64::try_from(numbers.max(0).unsigned_abs().div_ceil(self.step.max(1).into())).unwrap_or(u64::MAX)
     }
 
     /// Returns the first and last integer of subrange `number`, or `None` past the last subrange.
     #[must_use]
-    pub fn stretch(&self, number: u64) -> Option<[i64; 2]> {
+    pub fn subrange(&self, number: u64) -> Option<[i64; 2]> {
         let first = i128::from(self.first) + i128::from(number) * i128::from(self.step.max(1));
         let last = (first + i128::from(self.step.max(1)) - 1).min(self.last.into());
         (first <= last).then_some([i64::try_from(first).ok()?, i64::try_from(last).ok()?])
@@ -109,7 +109,7 @@ impl Numbers {
 const FILE_EXAMPLE: &str = "`file = \"search.wasm\"`";
 
 impl Table for Program {
-    const KEYS: Keys = Keys {
+    const KEYS: JobKeys = JobKeys {
         table: "program",
         known: &[
             "file",
@@ -128,18 +128,18 @@ impl Table for Program {
         ],
     };
     const EXAMPLE: &'static str = "a table [program] with `file`";
-    const WAYS: Ways = Ways { formulas: 1, engines: 1, audited: 1 };
+    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 1, engines: 1, audited: 1 };
 
-    fn read(section: &Section<'_>, _text: &str, faults: &mut Faults) -> Option<Self> {
-        let file = section.needed("file", FILE_EXAMPLE, faults, Section::path_beside);
-        let check = section.path_beside("check", "`check = \"check.wasm\"`", faults);
+    fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
+        let file = section.required("file", FILE_EXAMPLE, faults, Section::relative_path);
+        let check = section.relative_path("check", "`check = \"check.wasm\"`", faults);
         let check = check.and_then(|path, _| Some(Some(path))).or(None);
         let arguments = arguments(section, faults);
         let inputs = inputs(section, faults);
         let folds = section.boolean("fold", "`fold = true`", faults).or(false);
         let batch = section.number("batch", 1..=PROGRAM_BATCH_MAX, "`batch = 100`", faults);
         let batch = batch.and_then(|batch, _| Some(Some(batch))).or(None);
-        let usual = Bounds::default();
+        let defaults = Bounds::default();
         let instructions = section.integer(
             "instructions",
             1..=PROGRAM_INSTRUCTIONS_MAX,
@@ -149,9 +149,9 @@ impl Table for Program {
         let memory = section.number("memory_mib", 1..=PROGRAM_MEMORY_MIB_MAX, "`memory_mib = 256`", faults);
         let output = section.number("output_kib", 1..=PROGRAM_OUTPUT_KIB_MAX, "`output_kib = 64`", faults);
         let bounds = Bounds {
-            instructions: instructions.or(usual.instructions)?,
-            memory_mib: memory.or(usual.memory_mib)?,
-            output_kib: output.or(usual.output_kib)?,
+            instructions: instructions.or(defaults.instructions)?,
+            memory_mib: memory.or(defaults.memory_mib)?,
+            output_kib: output.or(defaults.output_kib)?,
         };
         let program = Self {
             file: file?.value,
@@ -163,7 +163,7 @@ impl Table for Program {
             bounds,
         };
         if let Inputs::Numbers(numbers) = &program.inputs
-            && let Err(fault) = program.cut(numbers.stretches())
+            && let Err(fault) = program.layout(numbers.subranges())
         {
             faults.push(section.offset_of("last"), fault);
             return None;
@@ -172,7 +172,7 @@ impl Table for Program {
     }
 }
 
-fn arguments(section: &Section<'_>, faults: &mut Faults) -> Option<Vec<String>> {
+fn arguments(section: &Section<'_>, faults: &mut JobFaults) -> Option<Vec<String>> {
     let read = section.strings("arguments", "`arguments = [\"--depth\", \"7\"]`", faults);
     let read = read.and_then(|texts, offset| {
         let arguments: Vec<String> = texts.texts.iter().map(|text| text.value.to_owned()).collect();
@@ -184,15 +184,15 @@ fn arguments(section: &Section<'_>, faults: &mut Faults) -> Option<Vec<String>> 
         if !is_good {
             faults.push(offset, ProgramFault::Arguments { count, bytes });
         }
-        (is_good && texts.are_all).then_some(arguments)
+        (is_good && texts.all_strings).then_some(arguments)
     });
     read.or(Vec::new())
 }
 
-fn inputs(section: &Section<'_>, faults: &mut Faults) -> Option<Inputs> {
+fn inputs(section: &Section<'_>, faults: &mut JobFaults) -> Option<Inputs> {
     let numbers = numbers(section, faults);
-    let lines = section.path_beside("lines", "`lines = \"inputs.txt\"`", faults);
-    let folder = section.path_beside("folder", "`folder = \"inputs\"`", faults);
+    let lines = section.relative_path("lines", "`lines = \"inputs.txt\"`", faults);
+    let folder = section.relative_path("folder", "`folder = \"inputs\"`", faults);
     let given =
         [("first", !numbers.is_absent()), ("lines", !lines.is_absent()), ("folder", !folder.is_absent())];
     let mut given = given.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| key);
@@ -202,31 +202,31 @@ fn inputs(section: &Section<'_>, faults: &mut Faults) -> Option<Inputs> {
     }
     let numbers = numbers.and_then(|numbers, _| Some(Inputs::Numbers(numbers)));
     let lines = lines.and_then(|path, _| Some(Inputs::Lines(path)));
-    let folder = folder.and_then(|path, _| Some(Inputs::Folder(path)));
-    let is_given = |field: &Field<Inputs>| !field.is_absent();
-    [numbers, lines, folder].into_iter().find(is_given).unwrap_or(Field::Absent).or(Inputs::None)
+    let folder = folder.and_then(|path, _| Some(Inputs::Directory(path)));
+    let is_given = |field: &TomlField<Inputs>| !field.is_absent();
+    [numbers, lines, folder].into_iter().find(is_given).unwrap_or(TomlField::Absent).or(Inputs::None)
 }
 
-fn numbers(section: &Section<'_>, faults: &mut Faults) -> Field<Numbers> {
+fn numbers(section: &Section<'_>, faults: &mut JobFaults) -> TomlField<IntegerRange> {
     if !["first", "last", "step"].iter().any(|key| section.has(key)) {
-        return Field::Absent;
+        return TomlField::Absent;
     }
-    let first = section.needed("first", "`first = 1`", faults, Section::signed_integer);
-    let last = section.needed("last", "`last = 1_000_000`", faults, Section::signed_integer);
+    let first = section.required("first", "`first = 1`", faults, Section::signed_integer);
+    let last = section.required("last", "`last = 1_000_000`", faults, Section::signed_integer);
     let step = section.integer("step", 1..=u64::MAX, "`step = 1_000`", faults).or(1);
-    let (Some(Located { value: first, offset }), Some(last), Some(step)) = (first, last, step) else {
-        return Field::Bad;
+    let (Some(AtOffset { value: first, offset }), Some(last), Some(step)) = (first, last, step) else {
+        return TomlField::Invalid;
     };
     if last.value < first {
         faults.push(last.offset, ProgramFault::EmptyRange { first, last: last.value });
-        return Field::Bad;
+        return TomlField::Invalid;
     }
-    Field::Good(Located { value: Numbers { first, last: last.value, step }, offset })
+    TomlField::Valid(AtOffset { value: IntegerRange { first, last: last.value, step }, offset })
 }
 
 impl Program {
-    fn cut(&self, runs: u64) -> Result<Cut, ProgramFault> {
-        let cut = Cut::new(runs, self.batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
+    fn layout(&self, runs: u64) -> Result<RunLayout, ProgramFault> {
+        let cut = RunLayout::new(runs, self.batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
         let output_kib = self.bounds.output_kib;
         if cut.batch.saturating_mul(output_kib) > PROGRAM_TASK_OUTPUT_KIB_MAX {
             return Err(ProgramFault::TaskTooLong { batch: cut.batch, output_kib });
@@ -235,22 +235,23 @@ impl Program {
     }
 
     /// Treats a `.wat` file as text and any other file as binary.
-    fn program(path: &str) -> Beside<'_> {
-        let is_text = path.rsplit_once('.').is_some_and(|(_, ending)| ending.eq_ignore_ascii_case("wat"));
-        if is_text { Beside::Text(path) } else { Beside::Bytes(path) }
+    fn attachment(path: &str) -> Attachment<'_> {
+        let is_text =
+            path.rsplit_once('.').is_some_and(|(_, extension)| extension.eq_ignore_ascii_case("wat"));
+        if is_text { Attachment::Text(path) } else { Attachment::Bytes(path) }
     }
 
-    fn audits(&self) -> Audits {
-        if self.check.is_some() { Audits::Members } else { Audits::Nothing }
+    fn audits(&self) -> AuditMethod {
+        if self.check.is_some() { AuditMethod::Members } else { AuditMethod::Nothing }
     }
 }
 
 /// Returns the bytes of a program after checking its size and that it starts like WebAssembly.
-fn program_in(contents: Option<Contents>, key: &'static str) -> Result<Vec<u8>, ProgramFault> {
+fn program_bytes(contents: Option<AttachmentData>, key: &'static str) -> Result<Vec<u8>, ProgramFault> {
     let bytes = match contents {
-        Some(Contents::Text(text)) => text.into_bytes(),
-        Some(Contents::Bytes(bytes)) => bytes,
-        Some(Contents::Folder(_)) | None => return Err(ProgramFault::FilesNotGiven),
+        Some(AttachmentData::Text(text)) => text.into_bytes(),
+        Some(AttachmentData::Bytes(bytes)) => bytes,
+        Some(AttachmentData::Directory(_)) | None => return Err(ProgramFault::FilesNotGiven),
     };
     if bytes.len() > PROGRAM_BYTES_MAX {
         return Err(ProgramFault::ProgramTooLong { bytes: bytes.len() });
@@ -270,53 +271,53 @@ fn program_in(contents: Option<Contents>, key: &'static str) -> Result<Vec<u8>, 
     Err(ProgramFault::ForeignProgram { hint })
 }
 
-impl Asked for Program {
+impl WorkKind for Program {
     fn name(&self) -> &'static str {
         Self::KEYS.table
     }
 
-    fn ways(&self) -> Ways {
-        Ways::of(&[Formula::Direct], &[Engine::Cpu], self.audits())
+    fn capabilities(&self) -> TaskCapabilities {
+        TaskCapabilities::of(&[Formula::Direct], &[Engine::Cpu], self.audits())
     }
 
-    fn beside(&self) -> Vec<Beside<'_>> {
-        let mut files = vec![Self::program(&self.file)];
-        files.extend(self.check.as_deref().map(Self::program));
+    fn attachments(&self) -> Vec<Attachment<'_>> {
+        let mut files = vec![Self::attachment(&self.file)];
+        files.extend(self.check.as_deref().map(Self::attachment));
         match &self.inputs {
             Inputs::None | Inputs::Numbers(_) => {}
-            Inputs::Lines(path) => files.push(Beside::Text(path)),
-            Inputs::Folder(path) => files.push(Beside::Folder(path)),
+            Inputs::Lines(path) => files.push(Attachment::Text(path)),
+            Inputs::Directory(path) => files.push(Attachment::Directory(path)),
         }
         files
     }
 
-    fn typed(&self, files: Vec<Contents>) -> Result<Typed, JobFileErrors> {
+    fn normalize(&self, files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
         let mut files = files.into_iter();
-        let wrong = |fault: ProgramFault, path: &str| {
-            let mut faults = Faults::default();
+        let error_in = |fault: ProgramFault, path: &str| {
+            let mut faults = JobFaults::default();
             faults.push(0, fault);
             faults.into_errors("", Some(path))
         };
-        let program = program_in(files.next(), "file").map_err(|fault| wrong(fault, &self.file))?;
+        let program = program_bytes(files.next(), "file").map_err(|fault| error_in(fault, &self.file))?;
         let check = match &self.check {
-            Some(path) => Some(program_in(files.next(), "check").map_err(|fault| wrong(fault, path))?),
+            Some(path) => Some(program_bytes(files.next(), "check").map_err(|fault| error_in(fault, path))?),
             None => None,
         };
         let inputs: Vec<Vec<u8>> = match files.next() {
-            Some(Contents::Text(text)) => {
+            Some(AttachmentData::Text(text)) => {
                 let lines = text.lines().filter(|line| !line.trim().is_empty());
                 lines.map(|line| format!("{line}\n").into_bytes()).collect()
             }
-            Some(Contents::Folder(files)) => files,
-            Some(Contents::Bytes(_)) | None => Vec::new(),
+            Some(AttachmentData::Directory(files)) => files,
+            Some(AttachmentData::Bytes(_)) | None => Vec::new(),
         };
-        if let Inputs::Lines(path) | Inputs::Folder(path) = &self.inputs {
+        if let Inputs::Lines(path) | Inputs::Directory(path) = &self.inputs {
             if inputs.is_empty() {
-                return Err(wrong(ProgramFault::NoInputs, path));
+                return Err(error_in(ProgramFault::NoInputs, path));
             }
             let mut inputs = (1..).zip(&inputs);
             if let Some((number, input)) = inputs.find(|(_, input)| input.len() > PROGRAM_INPUT_BYTES_MAX) {
-                return Err(wrong(ProgramFault::InputTooLong { number, bytes: input.len() }, path));
+                return Err(error_in(ProgramFault::InputTooLong { number, bytes: input.len() }, path));
             }
         }
         let programs = [&program].into_iter().chain(&check);
@@ -325,13 +326,13 @@ impl Asked for Program {
         let encoded =
             sizes.clone().map(|bytes| bytes.div_ceil(3) * 4 + 1).sum::<u64>() + u64::from(check.is_none());
         if encoded > EXPRESSION_FILE_BYTES_MAX {
-            return Err(wrong(ProgramFault::FilesTooLong { bytes: sizes.sum(), encoded }, &self.file));
+            return Err(error_in(ProgramFault::FilesTooLong { bytes: sizes.sum(), encoded }, &self.file));
         }
-        let text = Files::text_of(&program, check.as_deref(), &inputs);
-        Ok(Typed { file: Some(text.into()), notes: Vec::new() })
+        let text = ProgramFiles::pack(&program, check.as_deref(), &inputs);
+        Ok(NormalizedInput { file: Some(text.into()), notes: Vec::new() })
     }
 
-    fn write(&self, table: &mut TableText) {
+    fn write(&self, table: &mut TableWriter) {
         table.text("file", &self.file);
         if let Some(check) = &self.check {
             table.text("check", check);
@@ -339,13 +340,13 @@ impl Asked for Program {
         table.list("arguments", &self.arguments);
         match &self.inputs {
             Inputs::None => {}
-            Inputs::Numbers(Numbers { first, last, step }) => {
+            Inputs::Numbers(IntegerRange { first, last, step }) => {
                 table.plain("first", first);
                 table.plain("last", last);
                 table.plain("step", step);
             }
             Inputs::Lines(path) => table.text("lines", path),
-            Inputs::Folder(path) => table.text("folder", path),
+            Inputs::Directory(path) => table.text("folder", path),
         }
         if let Some(batch) = self.batch {
             table.plain("batch", batch);
@@ -357,10 +358,10 @@ impl Asked for Program {
         table.plain("output_kib", output_kib);
     }
 
-    fn plan(&self, file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn Tasks>, JobFileErrors> {
+    fn plan(&self, file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
         let planned = plan::ProgramTasks::new(self, file);
         Ok(Arc::new(planned.map_err(|fault| {
-            let mut faults = Faults::default();
+            let mut faults = JobFaults::default();
             faults.push(0, fault);
             faults.into_errors("", Some(&self.file))
         })?))

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::super::{Outcome, Yield};
+use super::super::{Outcome, OutcomeKind};
 
 /// How a run ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,12 +18,12 @@ pub enum Run {
         output: Vec<u8>,
     },
     /// The sandbox stopped the program and discarded its output.
-    Stopped(Stop),
+    Stopped(RunAbort),
 }
 
 /// The reason why a run was stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Stop {
+pub enum RunAbort {
     /// The run exceeded its instruction limit.
     Instructions,
     /// The run exceeded its memory limit.
@@ -90,7 +90,7 @@ impl Run {
     }
 }
 
-impl fmt::Display for Stop {
+impl fmt::Display for RunAbort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Instructions => "it took all the instructions that it may; raise `instructions`",
@@ -106,8 +106,8 @@ impl fmt::Display for Stop {
     }
 }
 
-impl Yield for Vec<Run> {
-    fn misplaced(&self) -> &'static str {
+impl OutcomeKind for Vec<Run> {
+    fn mismatch_message(&self) -> &'static str {
         "runs of a program where none were asked for"
     }
 

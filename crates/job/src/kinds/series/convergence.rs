@@ -15,7 +15,7 @@ use wire::limits::{SERIES_FIRST_MAX, SERIES_GAIN_MIN, SERIES_ZEROS_LOG2_MAX};
 use super::{
     Hypergeometric,
     fault::SeriesFault,
-    polynomial::{Factor, Polynomial},
+    polynomial::{Polynomial, PolynomialFactor},
 };
 
 /// The fixed-point scale of logarithms.
@@ -23,7 +23,7 @@ pub const UNITS_PER_BIT: i64 = 1 << 16;
 /// The largest `s` tried in the convergence proof.
 const LOG2_MAX: u32 = 40;
 /// The number of fractional bits in `U` and `L`.
-const POINT: u32 = 24;
+const FRACTION_BITS: u32 = 24;
 /// The smallest `s` tried. Earlier terms need not decrease. For `k >= 2^8`, `((k + 1) / k)^16 < 2^0.1`.
 const SETTLED_LOG2_MIN: u32 = 8;
 
@@ -58,10 +58,10 @@ impl Convergence {
             return Err(SeriesFault::First { first: *first });
         }
         for (name, polynomial) in [("q", q), ("b", b)] {
-            has_no_zero(name, polynomial, *first)?;
+            check_no_zero(name, polynomial, *first)?;
         }
         if p.is_zero() || a.is_zero() {
-            return Err(SeriesFault::Nothing);
+            return Err(SeriesFault::AllTermsZero);
         }
         let degrees_gained = q.degree().checked_sub(p.degree()).ok_or(SeriesFault::Diverges)?;
         let settled = (SETTLED_LOG2_MIN..=LOG2_MAX).find_map(|s| {
@@ -116,10 +116,10 @@ impl Convergence {
 }
 
 /// Checks that `polynomial` has no zero at any index from `first` on.
-fn has_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Result<(), SeriesFault> {
-    let ruled = (0..=SERIES_ZEROS_LOG2_MAX).find(|s| bounds(polynomial, *s).0.is_some());
-    let Some(ruled) = ruled else { return Err(SeriesFault::Uneven { name }) };
-    match (first..1 << ruled).find(|k| !polynomial.is_not_zero_at(*k)) {
+fn check_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Result<(), SeriesFault> {
+    let dominant_log2 = (0..=SERIES_ZEROS_LOG2_MAX).find(|s| bounds(polynomial, *s).0.is_some());
+    let Some(dominant_log2) = dominant_log2 else { return Err(SeriesFault::Uneven { name }) };
+    match (first..1 << dominant_log2).find(|k| !polynomial.is_not_zero_at(*k)) {
         Some(k) => Err(SeriesFault::Zero { name, k }),
         None => Ok(()),
     }
@@ -129,33 +129,33 @@ fn has_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Resul
 /// not positive.
 fn bounds(polynomial: &Polynomial, s: u32) -> (Option<i64>, i64) {
     let constant = log2(polynomial.constant.unsigned_abs().max(1));
-    let mut least = (polynomial.constant != 0).then_some(constant.0);
-    let mut most = constant.1;
+    let mut lower = (polynomial.constant != 0).then_some(constant.0);
+    let mut upper = constant.1;
     for factor in &polynomial.factors {
         let (low, high) = factor_bounds(factor, s);
         let power = i64::from(factor.power);
-        least = least.zip(low).map(|(least, low)| least + power * low);
-        most += power * high;
+        lower = lower.zip(low).map(|(lower, low)| lower + power * low);
+        upper += power * high;
     }
-    (least, most)
+    (lower, upper)
 }
 
-fn factor_bounds(factor: &Factor, s: u32) -> (Option<i64>, i64) {
+fn factor_bounds(factor: &PolynomialFactor, s: u32) -> (Option<i64>, i64) {
     let Some((leading, others)) = factor.coefficients.split_last() else { return (None, 0) };
-    let leading = leading.unsigned_abs() << POINT;
+    let leading = leading.unsigned_abs() << FRACTION_BITS;
     let others: u128 = others
         .iter()
         .rev()
         .zip(1_u32..)
         .map(|(coefficient, below)| {
-            let value = coefficient.unsigned_abs() << POINT;
+            let value = coefficient.unsigned_abs() << FRACTION_BITS;
             // Rounded up.
             value.checked_shr(s * below).unwrap_or(0) + u128::from(value != 0)
         })
         .sum();
-    let point = i64::from(POINT) * UNITS_PER_BIT;
-    let least = leading.checked_sub(others).filter(|least| *least > 0);
-    (least.map(|least| log2(least).0 - point), log2(leading + others).1 - point)
+    let point = i64::from(FRACTION_BITS) * UNITS_PER_BIT;
+    let lower = leading.checked_sub(others).filter(|lower| *lower > 0);
+    (lower.map(|lower| log2(lower).0 - point), log2(leading + others).1 - point)
 }
 
 /// log2 of the leading coefficient's magnitude.

@@ -5,28 +5,18 @@ use wire::limits::{
     SERIES_POLYNOMIAL_BYTES_MAX, SERIES_TERMS_MAX, SERIES_ZEROS_LOG2_MAX,
 };
 
-use crate::file::OwnFault;
+use crate::file::TableFault;
 
 /// An error in the `[series]` table.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum AskedFault {
+pub(super) enum SeriesTableFault {
     #[error("`{key}`: {fault}")]
-    Series {
-        key: &'static str,
-        fault: SeriesFault,
-    },
+    Series { key: &'static str, fault: SeriesFault },
     /// An invalid rational coefficient.
-    #[error(
-        "`{key}` is `{value}`; write a nonzero integer or fraction, such as \"3\" or \"-3/8\""
-    )]
-    Fraction {
-        key: &'static str,
-        value: String,
-    },
+    #[error("`{key}` is `{value}`; write a nonzero integer or fraction, such as \"3\" or \"-3/8\"")]
+    Fraction { key: &'static str, value: String },
     /// The two formulas are not independent.
-    #[error(
-        "both formulas sum the same series, so they are not independent; give two that share no series"
-    )]
+    #[error("both formulas sum the same series, so they are not independent; give two that share no series")]
     SharedSeries,
     /// The policy does not require both formulas.
     #[error(
@@ -35,7 +25,7 @@ pub(super) enum AskedFault {
     Policy,
 }
 
-impl OwnFault for AskedFault {}
+impl TableFault for SeriesTableFault {}
 
 /// An error in a series or a formula.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -51,7 +41,7 @@ pub enum SeriesFault {
     TooLong { bytes: usize },
     /// A valid expression that is not a polynomial.
     #[error("not a polynomial in k; write integers and `k`, joined by `+ - * ^` and parentheses")]
-    NoPolynomial,
+    NotPolynomial,
     #[error(
         "a polynomial is of degree above {SERIES_DEGREE_MAX} or has more than {SERIES_FACTORS_MAX} factors; take common \
          factors out of p and q"
@@ -63,12 +53,10 @@ pub enum SeriesFault {
     )]
     Coefficient,
     #[error("`first` is {first}; it must be from 0 to {SERIES_FIRST_MAX}")]
-    First {
-        first: u64,
-    },
+    First { first: u64 },
     /// All terms are zero.
     #[error("`p` or `a` is 0 everywhere, so that there is nothing to sum; write polynomials that are not 0")]
-    Nothing,
+    AllTermsZero,
     /// A denominator has a zero.
     #[error("`{name}` is 0 at k = {k}; begin after it with `first`, or take the factor out")]
     Zero {
@@ -99,14 +87,8 @@ pub enum SeriesFault {
     TooSlow { terms: u64 },
     /// An invalid `times` or `root`.
     #[error("`{name}` is not {expected}")]
-    Number {
-        name: &'static str,
-        expected: &'static str,
-    },
+    Number { name: &'static str, expected: &'static str },
     /// A formula with no series or with too many.
     #[error("a formula sums {count} series; write at least 1 and at most {max}")]
-    Count {
-        count: usize,
-        max: usize,
-    },
+    Count { count: usize, max: usize },
 }

@@ -8,20 +8,20 @@
 //! series, or its reciprocal, times a rational and the square root of an integer. [`Convergence`] proves
 //! convergence from the coefficients before any computation starts.
 
-mod asked;
 mod convergence;
 mod fault;
 mod polynomial;
+mod table;
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{SERIES_SUMMANDS_MAX, SERIES_TERMS_MAX};
 
-pub use asked::SeriesDigits;
 pub use convergence::{Convergence, UNITS_PER_BIT};
 pub use fault::SeriesFault;
-pub use polynomial::{Factor, INDEX_NAME, Polynomial};
+pub use polynomial::{INDEX_NAME, Polynomial, PolynomialFactor};
+pub use table::SeriesDigits;
 
 /// `plus + sum over k >= first of a(k) / b(k) * product over j from first to k of p(j) / q(j)`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +38,7 @@ pub struct Hypergeometric {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ratio {
+pub struct SeriesRatio {
     /// Nonzero.
     pub numerator: i64,
     /// Positive.
@@ -48,14 +48,14 @@ pub struct Ratio {
 /// A series with its rational coefficient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summand {
-    pub times: Ratio,
+    pub times: SeriesRatio,
     pub series: Hypergeometric,
 }
 
 /// `times * sqrt(root) * (sum of the summands)^(1 or -1)`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeriesFormula {
-    pub times: Ratio,
+    pub times: SeriesRatio,
     /// The radicand, or 1 for no root.
     pub root: u32,
     /// Whether the sum is replaced by its reciprocal.
@@ -63,7 +63,7 @@ pub struct SeriesFormula {
     pub summands: Vec<Summand>,
 }
 
-impl fmt::Display for Ratio {
+impl fmt::Display for SeriesRatio {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.denominator {
             1 => write!(f, "{}", self.numerator),
@@ -72,7 +72,7 @@ impl fmt::Display for Ratio {
     }
 }
 
-impl Ratio {
+impl SeriesRatio {
     pub const ONE: Self = Self { numerator: 1, denominator: 1 };
 
     fn check(self, name: &'static str) -> Result<(), SeriesFault> {
@@ -95,8 +95,8 @@ impl Hypergeometric {
         let convergence = Convergence::of(self)?;
         // The first terms and the factor `a / b` cost a number of bits on the order of log2(terms).
         let enough = |terms: u64| {
-            let spared = 64 + 16 * i128::from(terms.max(1).ilog2() + 1);
-            convergence.bits_of(terms) >= i128::from(bits) + spared
+            let margin = 64 + 16 * i128::from(terms.max(1).ilog2() + 1);
+            convergence.bits_of(terms) >= i128::from(bits) + margin
         };
         let mut high = 1 << convergence.settled_log2.min(62);
         while !enough(high) {
@@ -122,7 +122,7 @@ impl SeriesFormula {
     /// Builds a plain sum, without factor, root or reciprocal.
     #[must_use]
     pub fn sum_of(summands: Vec<Summand>) -> Self {
-        Self { times: Ratio::ONE, root: 1, inverts: false, summands }
+        Self { times: SeriesRatio::ONE, root: 1, inverts: false, summands }
     }
 
     /// Proves that every series converges fast enough for `decimals` decimals.
@@ -132,10 +132,7 @@ impl SeriesFormula {
     pub fn check(&self, decimals: u64) -> Result<(), SeriesFault> {
         self.times.check("times")?;
         if self.root == 0 {
-            return Err(SeriesFault::Number {
-                name: "root",
-                expected: "an integer from 1 to 4294967295",
-            });
+            return Err(SeriesFault::Number { name: "root", expected: "an integer from 1 to 4294967295" });
         }
         let count = self.summands.len();
         if !(1..=SERIES_SUMMANDS_MAX).contains(&count) {

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use expression::{BinaryOperator, Step, parse_value};
+use expression::{BinaryOperator, PostfixStep, parse_value};
 use serde::{Deserialize, Serialize};
 use wire::limits::{SERIES_COEFFICIENT_BITS_MAX, SERIES_DEGREE_MAX, SERIES_FACTORS_MAX};
 
@@ -19,18 +19,18 @@ pub const INDEX_NAME: &str = "k";
 pub struct Polynomial {
     pub constant: i128,
     /// Each factor has degree 1 or more.
-    pub factors: Vec<Factor>,
+    pub factors: Vec<PolynomialFactor>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Factor {
+pub struct PolynomialFactor {
     /// In order of increasing degree. The last coefficient is nonzero.
     pub coefficients: Vec<i128>,
     /// The multiplicity, at least 1.
     pub power: u8,
 }
 
-impl Factor {
+impl PolynomialFactor {
     /// The degree, not counting `power`.
     #[must_use]
     pub fn degree(&self) -> u32 {
@@ -47,20 +47,20 @@ impl Factor {
     }
 }
 
-impl fmt::Display for Factor {
+impl fmt::Display for PolynomialFactor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.coefficients == [0, 1] {
             f.write_str(INDEX_NAME)?;
         } else {
             f.write_str("(")?;
-            for (place, coefficient) in self.coefficients.iter().enumerate() {
-                match (place, *coefficient < 0) {
+            for (degree, coefficient) in self.coefficients.iter().enumerate() {
+                match (degree, *coefficient < 0) {
                     (0, true) => write!(f, "-{}", coefficient.unsigned_abs())?,
                     (0, false) => write!(f, "{coefficient}")?,
                     (1, true) => write!(f, " - {}*{INDEX_NAME}", coefficient.unsigned_abs())?,
                     (1, false) => write!(f, " + {coefficient}*{INDEX_NAME}")?,
-                    (_, true) => write!(f, " - {}*{INDEX_NAME}^{place}", coefficient.unsigned_abs())?,
-                    (_, false) => write!(f, " + {coefficient}*{INDEX_NAME}^{place}")?,
+                    (_, true) => write!(f, " - {}*{INDEX_NAME}^{degree}", coefficient.unsigned_abs())?,
+                    (_, false) => write!(f, " + {coefficient}*{INDEX_NAME}^{degree}")?,
                 }
             }
             f.write_str(")")?;
@@ -93,26 +93,29 @@ impl Polynomial {
         let mut stack: Vec<Self> = Vec::new();
         for step in expression.steps() {
             let value = match step {
-                Step::Integer(value) => Self::constant(i128::from(*value)),
-                Step::Number(number) => Self::constant(whole_number(&number.digits, number.exponent)?),
-                Step::Variable => {
-                    Self { constant: 1, factors: vec![Factor { coefficients: vec![0, 1], power: 1 }] }
+                PostfixStep::Integer(value) => Self::constant(i128::from(*value)),
+                PostfixStep::Number(number) => {
+                    Self::constant(integer_literal(&number.digits, number.exponent)?)
                 }
-                Step::Negate => {
-                    let mut value = stack.pop().ok_or(SeriesFault::NoPolynomial)?;
+                PostfixStep::Variable => Self {
+                    constant: 1,
+                    factors: vec![PolynomialFactor { coefficients: vec![0, 1], power: 1 }],
+                },
+                PostfixStep::Negate => {
+                    let mut value = stack.pop().ok_or(SeriesFault::NotPolynomial)?;
                     value.constant = value.constant.checked_neg().ok_or(SeriesFault::Coefficient)?;
                     value
                 }
-                Step::Binary(operator) => {
-                    let right = stack.pop().ok_or(SeriesFault::NoPolynomial)?;
-                    let left = stack.pop().ok_or(SeriesFault::NoPolynomial)?;
+                PostfixStep::Binary(operator) => {
+                    let right = stack.pop().ok_or(SeriesFault::NotPolynomial)?;
+                    let left = stack.pop().ok_or(SeriesFault::NotPolynomial)?;
                     left.combined(*operator, right)?
                 }
-                Step::Constant(_) | Step::Call(_) => return Err(SeriesFault::NoPolynomial),
+                PostfixStep::Constant(_) | PostfixStep::Call(_) => return Err(SeriesFault::NotPolynomial),
             };
             stack.push(value);
         }
-        let polynomial = stack.pop().ok_or(SeriesFault::NoPolynomial)?;
+        let polynomial = stack.pop().ok_or(SeriesFault::NotPolynomial)?;
         polynomial.check()?;
         Ok(polynomial)
     }
@@ -123,7 +126,7 @@ impl Polynomial {
             BinaryOperator::Subtract => self.plus(&right, -1),
             BinaryOperator::Multiply => self.times(right),
             BinaryOperator::Power if right.factors.is_empty() => self.powered(right.constant),
-            _ => Err(SeriesFault::NoPolynomial),
+            _ => Err(SeriesFault::NotPolynomial),
         }
     }
 
@@ -140,7 +143,7 @@ impl Polynomial {
         Ok(match &sum[..] {
             [] => Self::constant(0),
             [constant] => Self::constant(*constant),
-            _ => Self { constant: 1, factors: vec![Factor { coefficients: sum, power: 1 }] },
+            _ => Self { constant: 1, factors: vec![PolynomialFactor { coefficients: sum, power: 1 }] },
         })
     }
 
@@ -161,7 +164,7 @@ impl Polynomial {
     }
 
     fn powered(mut self, exponent: i128) -> Result<Self, SeriesFault> {
-        let exponent = u32::try_from(exponent).map_err(|_| SeriesFault::NoPolynomial)?;
+        let exponent = u32::try_from(exponent).map_err(|_| SeriesFault::NotPolynomial)?;
         if exponent == 0 {
             return Ok(Self::constant(1));
         }
@@ -182,11 +185,11 @@ impl Polynomial {
         for factor in &self.factors {
             for _ in 0..factor.power {
                 let mut next = vec![0_i128; product.len() + factor.coefficients.len() - 1];
-                for (place, left) in product.iter().enumerate() {
+                for (degree, left) in product.iter().enumerate() {
                     for (other, right) in factor.coefficients.iter().enumerate() {
                         let term = left.checked_mul(*right).ok_or(SeriesFault::Coefficient)?;
-                        let sum = next[place + other].checked_add(term);
-                        next[place + other] = sum.ok_or(SeriesFault::Coefficient)?;
+                        let sum = next[degree + other].checked_add(term);
+                        next[degree + other] = sum.ok_or(SeriesFault::Coefficient)?;
                     }
                 }
                 product = next;
@@ -230,7 +233,7 @@ impl Polynomial {
         if self.factors.len() > SERIES_FACTORS_MAX {
             return Err(SeriesFault::Degree);
         }
-        for Factor { coefficients, power } in &self.factors {
+        for PolynomialFactor { coefficients, power } in &self.factors {
             if !(2..=degree_max + 1).contains(&coefficients.len()) || *power == 0 {
                 return Err(SeriesFault::Degree);
             }
@@ -246,11 +249,11 @@ impl Polynomial {
 }
 
 /// Converts a literal `digits * 10^exponent` to an integer.
-pub(super) fn whole_number(digits: &str, exponent: i64) -> Result<i128, SeriesFault> {
+pub(super) fn integer_literal(digits: &str, exponent: i64) -> Result<i128, SeriesFault> {
     let number: i128 = digits.parse().map_err(|_| SeriesFault::Coefficient)?;
     if number == 0 {
         return Ok(0);
     }
-    let exponent = u32::try_from(exponent).map_err(|_| SeriesFault::NoPolynomial)?;
+    let exponent = u32::try_from(exponent).map_err(|_| SeriesFault::NotPolynomial)?;
     10_i128.checked_pow(exponent).and_then(|power| number.checked_mul(power)).ok_or(SeriesFault::Coefficient)
 }

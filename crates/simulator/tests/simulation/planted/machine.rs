@@ -13,10 +13,10 @@ use record::{
 use vote::{Config, Input, Machine, Output, Rejected, tally::Tally};
 use wire::{
     ballot::{Ballot, CountedBallot, ReplicaId, SignedBallot},
-    bundle::Said,
+    bundle::BundleItem,
     digest::Digest,
     identity::NodeId,
-    names::JobId,
+    ids::JobId,
     status::Liveness,
 };
 
@@ -93,7 +93,7 @@ pub(super) struct Planted {
     refused: Option<Rejected>,
     /// Every bundle of two or more ballots that has arrived.
     bundles: BTreeSet<Vec<(NodeId, ReplicaId)>>,
-    is_again: bool,
+    is_replay: bool,
     struck: Struck,
 }
 
@@ -114,7 +114,7 @@ impl Planted {
             leases: 0,
             refused: None,
             bundles: BTreeSet::new(),
-            is_again: false,
+            is_replay: false,
             struck: Struck::new(),
         }
     }
@@ -128,23 +128,23 @@ impl Planted {
         }
         let agreeing = || ballots.iter().map(|signed| &signed.ballot).filter(|said| said.digest == digest);
         let votes = agreeing().count();
-        let heads = agreeing().map(|said| said.worker).collect::<BTreeSet<_>>().len();
+        let voters = agreeing().map(|said| said.worker).collect::<BTreeSet<_>>().len();
         let quorum = policy.quorum as usize;
         match self.bug {
-            Bug::QuorumOffByOne => heads + 1 >= quorum,
+            Bug::QuorumOffByOne => voters + 1 >= quorum,
             Bug::CountsTwice | Bug::CountsBundlesTwice => {
                 votes >= quorum && 2 * votes > policy.replicas as usize
             }
-            Bug::BarDoesNotGrow => heads >= quorum && 2 * heads > policy.replicas as usize,
+            Bug::BarDoesNotGrow => voters >= quorum && 2 * voters > policy.replicas as usize,
             Bug::AcceptsWithoutAudits => {
                 let computed = agreeing().filter(|said| said.audit.is_none()).count();
-                rule.is_some_and(|rule| !rule.is_alone)
+                rule.is_some_and(|rule| !rule.is_single_prover)
                     && computed >= quorum
                     && 2 * computed > policy.replicas as usize
             }
             Bug::VouchesForItself => rule.is_some_and(|rule| {
                 let passes = agreeing().filter(|said| said.audit.is_some()).count();
-                rule.is_alone && votes + 1 >= quorum && passes + 1 >= rule.passes as usize
+                rule.is_single_prover && votes + 1 >= quorum && passes + 1 >= rule.passes as usize
             }),
             _ => false,
         }
@@ -210,7 +210,7 @@ impl Planted {
             (Bug::WritesNothing, Output::Record(entry)) if matches!(entry.record, Record::Decided(_)) => {
                 return;
             }
-            (Bug::LeasesToTheSilent, Output::Note { worker, liveness: Liveness::Standby }) => {
+            (Bug::LeasesToTheSilent, Output::LivenessChanged { worker, liveness: Liveness::Standby }) => {
                 self.standby = Some(*worker);
             }
             (Bug::LeasesToTheQuarantined, Output::Quarantine { worker, .. }) => self.standby = Some(*worker),
@@ -281,7 +281,7 @@ impl Decider for Planted {
             let (replica, digest) = (signed.ballot.replica, signed.ballot.digest);
             let ballots = self.counted.entry((replica.job, replica.index)).or_default();
             let is_new = ballots.iter().all(|known| known.ballot.worker != signed.ballot.worker);
-            if self.bug == Bug::CountsBundlesTwice && !self.is_again && !is_new {
+            if self.bug == Bug::CountsBundlesTwice && !self.is_replay && !is_new {
                 return Ok(());
             }
             ballots.push(signed);
@@ -293,10 +293,10 @@ impl Decider for Planted {
         Ok(())
     }
 
-    fn bundle_arrives(&mut self, ballots: &[Said<Ballot>]) {
+    fn bundle_arrives(&mut self, ballots: &[BundleItem<Ballot>]) {
         self.refused = None;
         let bundle = ballots.iter().map(|said| (said.ballot.worker, said.ballot.replica)).collect();
-        self.is_again = ballots.len() > 1 && !self.bundles.insert(bundle);
+        self.is_replay = ballots.len() > 1 && !self.bundles.insert(bundle);
     }
 
     fn handle_timeout(&mut self, now_ms: u64) {

@@ -5,7 +5,7 @@ mod machine;
 
 use std::collections::BTreeSet;
 
-use simulator::{Campaign, Options, Violation, options::Faults};
+use simulator::{Campaign, Options, Violation, options::FaultLevel};
 
 use machine::{Bug, Planted};
 
@@ -22,15 +22,15 @@ fn first_violation_from(seed: u64, bug: Bug, options: Options) -> Option<Violati
     campaign.totals().failures.first().map(|failure| failure.violation.clone())
 }
 
-fn assert_found(bug: Bug, options: Options, invariant: &str, words: &str) {
+fn assert_found(bug: Bug, options: Options, invariant: &str, fragment: &str) {
     let violation = first_violation(bug, options).unwrap_or_else(|| panic!("{bug:?} is not found"));
     assert_eq!(violation.invariant, invariant, "{violation}");
-    assert!(violation.what.contains(words), "{violation}");
+    assert!(violation.what.contains(fragment), "{violation}");
 }
 
 #[test]
 fn without_a_bug_nothing_is_found() {
-    for faults in [Faults::None, Faults::Network, Faults::All] {
+    for faults in [FaultLevel::None, FaultLevel::Network, FaultLevel::All] {
         assert_eq!(first_violation(Bug::None, Options { faults, ..Options::default() }), None);
     }
 }
@@ -45,7 +45,7 @@ fn a_quorum_that_is_off_by_one_is_found() {
 fn a_quorum_that_is_off_by_one_lets_a_lie_pass_within_the_fault_bound() {
     // In some world, the first violation is the accepted lie of a single worker, which is checked before the
     // vote count.
-    let options = Options { nodes: Some(3), faulty: Some(1), faults: Faults::None, ..Options::default() };
+    let options = Options { nodes: Some(3), faulty: Some(1), faults: FaultLevel::None, ..Options::default() };
     let mut found = BTreeSet::new();
     for seed in 0..200 {
         let mut campaign = Campaign::new(options, seed, 64);
@@ -57,17 +57,17 @@ fn a_quorum_that_is_off_by_one_lets_a_lie_pass_within_the_fault_bound() {
 
 #[test]
 fn a_ballot_that_is_counted_twice_is_found() {
-    let options = Options { faults: Faults::Network, ..Options::default() };
+    let options = Options { faults: FaultLevel::Network, ..Options::default() };
     assert_found(Bug::CountsTwice, options, "quorum and majority", "is accepted with");
 }
 
 #[test]
-fn a_bar_that_does_not_grow_with_the_ballots_is_found() {
+fn a_majority_threshold_that_does_not_grow_with_the_ballots_is_found() {
     let options = Options {
         nodes: Some(9),
         faulty: Some(4),
         tolerate: Some(1),
-        faults: Faults::None,
+        faults: FaultLevel::None,
         ..Options::default()
     };
     assert_found(Bug::BarDoesNotGrow, options, "quorum and majority", "may still come");
@@ -79,20 +79,20 @@ fn a_second_announcement_is_found() {
 }
 
 #[test]
-fn a_dissenter_that_nobody_corrects_is_found() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+fn an_uncorrected_dissenter_is_found() {
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::CorrectsNobody, options, "every dissenter is corrected", "still holds another outcome");
 }
 
 #[test]
-fn leases_that_go_astray_are_found_once_they_leave_tasks_open() {
-    let options = Options { nodes: Some(3), faulty: Some(1), faults: Faults::None, ..Options::default() };
+fn lost_leases_are_found_once_they_leave_tasks_open() {
+    let options = Options { nodes: Some(3), faulty: Some(1), faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::LosesLeases, options, "every task is decided", "tasks open");
 }
 
 #[test]
 fn an_announcement_before_the_sync_is_found() {
-    for faults in [Faults::None, Faults::Network, Faults::All] {
+    for faults in [FaultLevel::None, FaultLevel::Network, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         assert_found(
             Bug::AnnouncesBeforeTheSync,
@@ -104,8 +104,8 @@ fn an_announcement_before_the_sync_is_found() {
 }
 
 #[test]
-fn a_verdict_that_is_not_written_down_is_found() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+fn an_unrecorded_verdict_is_found() {
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::WritesNothing, options, "accepted means durable", "is not synced");
 }
 
@@ -115,15 +115,15 @@ fn a_coordinator_that_comes_back_without_a_verdict_is_found() {
     let found = |seed| first_violation_from(seed, Bug::ForgetsVerdicts, Options::default());
     let found: Vec<Violation> = (0..10).map(|campaign| 1000 * campaign).filter_map(found).collect();
     assert_eq!(found.len(), 10, "each campaign finds it: {found:?}");
-    let is_by_what_was_told = |it: &Violation| {
+    let is_lost_verdict = |it: &Violation| {
         it.invariant == "accepted means durable" && it.what.contains("a restart lost that verdict")
     };
-    assert!(found.iter().any(is_by_what_was_told), "{found:?}");
+    assert!(found.iter().any(is_lost_verdict), "{found:?}");
 }
 
 #[test]
 fn a_decided_task_that_is_leased_again_is_found() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(
         Bug::LeasesDecidedTasks,
         options,
@@ -144,7 +144,7 @@ fn a_lease_for_a_worker_on_standby_is_found() {
 
 #[test]
 fn the_rest_of_a_bundle_that_is_refused_with_one_of_its_ballots_is_found() {
-    for faults in [Faults::None, Faults::All] {
+    for faults in [FaultLevel::None, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         assert_found(
             Bug::DropsTheRestOfABundle,
@@ -162,13 +162,13 @@ fn the_rest_of_a_bundle_that_is_lost_with_one_of_its_ballots_is_found() {
 
 #[test]
 fn a_bundle_that_is_counted_again_is_found_where_only_liars_send_it_again() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::CountsBundlesTwice, options, "quorum and majority", "is accepted with");
 }
 
 #[test]
 fn an_outcome_that_is_accepted_without_its_audits_is_found() {
-    for faults in [Faults::None, Faults::All] {
+    for faults in [FaultLevel::None, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         assert_found(
             Bug::AcceptsWithoutAudits,
@@ -181,7 +181,7 @@ fn an_outcome_that_is_accepted_without_its_audits_is_found() {
 
 #[test]
 fn a_prover_that_vouches_for_itself_is_found() {
-    let options = Options { tolerate: Some(2), faults: Faults::None, ..Options::default() };
+    let options = Options { tolerate: Some(2), faults: FaultLevel::None, ..Options::default() };
     assert_found(
         Bug::VouchesForItself,
         options,
@@ -192,13 +192,13 @@ fn a_prover_that_vouches_for_itself_is_found() {
 
 #[test]
 fn a_rejection_by_one_auditor_that_strikes_a_prover_out_is_found_once_it_leaves_tasks_open() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::OneRejectionStrikesOut, options, "every task is decided", "");
 }
 
 #[test]
-fn a_lease_for_whoever_is_in_quarantine_is_found() {
-    for faults in [Faults::None, Faults::All] {
+fn a_lease_for_a_quarantined_engine_is_found() {
+    for faults in [FaultLevel::None, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         let invariant = "who is in quarantine gets no lease";
         assert_found(Bug::LeasesToTheQuarantined, options, invariant, "is in quarantine with its");
@@ -212,14 +212,14 @@ fn a_quarantine_that_a_restart_forgets_is_found() {
 }
 
 #[test]
-fn a_machine_that_puts_nobody_in_quarantine_is_found() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+fn a_machine_that_never_quarantines_is_found() {
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::QuarantinesNobody, options, "standing follows from the ledger", "the machine has");
 }
 
 #[test]
-fn a_way_back_before_the_pause_is_over_is_found() {
-    let options = Options { faults: Faults::None, ..Options::default() };
+fn an_early_readmission_is_found() {
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
     let invariant = "standing follows from the ledger";
     assert_found(Bug::LetsBackAtOnce, options, invariant, "but its quarantine ends at");
 }

@@ -16,7 +16,7 @@ use job::series::SeriesFormula;
 
 use super::{
     AuditFault,
-    witness::{Long, Reader},
+    witness::{WitnessInt, WitnessReader},
 };
 
 /// The maximum number of radix conversion steps. Each step halves the remaining digits.
@@ -29,13 +29,13 @@ pub(super) struct Claims<'w> {
     /// The number of guard bits, which are truncated before the radix conversion.
     pub(super) guard: u64,
     pub(super) series: Vec<SeriesClaim<'w>>,
-    pub(super) reciprocal: Option<Division<'w>>,
+    pub(super) reciprocal: Option<ReciprocalClaim<'w>>,
     pub(super) root: Option<RootClaim<'w>>,
     /// The value of the guard bits. `None` if the value is a sum of quotients, which are known exactly.
-    pub(super) below: Option<Long<'w>>,
+    pub(super) below: Option<WitnessInt<'w>>,
     pub(super) steps: Vec<StepClaim<'w>>,
     /// The remainder after the last digits are extracted.
-    pub(super) rest: Long<'w>,
+    pub(super) remainder: WitnessInt<'w>,
 }
 
 pub(super) struct SeriesClaim<'w> {
@@ -43,42 +43,42 @@ pub(super) struct SeriesClaim<'w> {
     /// The exponent of the power of two factored out of the dividend.
     pub(super) dividend_twos: u64,
     /// The low bits of the dividend's mantissa, truncated before the division.
-    pub(super) low: Long<'w>,
+    pub(super) low: WitnessInt<'w>,
     pub(super) divisor: Scaled<'w>,
     /// The numbers of low bits truncated from the mantissas of the dividend and the divisor.
     pub(super) cuts: (u64, u64),
     /// `None` for a single series, whose quotient follows from the other fields.
-    pub(super) quotient: Option<Long<'w>>,
-    pub(super) rest: Long<'w>,
+    pub(super) quotient: Option<WitnessInt<'w>>,
+    pub(super) remainder: WitnessInt<'w>,
 }
 
 /// `mantissa 2^twos`.
 #[derive(Clone, Copy)]
 pub(super) struct Scaled<'w> {
-    pub(super) mantissa: Long<'w>,
+    pub(super) mantissa: WitnessInt<'w>,
     pub(super) twos: u64,
 }
 
-pub(super) struct Division<'w> {
-    pub(super) quotient: Long<'w>,
-    pub(super) rest: Long<'w>,
+pub(super) struct ReciprocalClaim<'w> {
+    pub(super) quotient: WitnessInt<'w>,
+    pub(super) remainder: WitnessInt<'w>,
 }
 
 /// With y = `inverse`: `s0 = n y`, `s0^2 + defect = n 4^width` and `s = s0 2^k + (defect y - lost) 2^-c`.
 /// `low` holds the bits truncated from the product `z s`.
 pub(super) struct RootClaim<'w> {
     pub(super) width: u64,
-    pub(super) inverse: Long<'w>,
-    pub(super) defect: Long<'w>,
-    pub(super) lost: Long<'w>,
-    pub(super) low: Long<'w>,
+    pub(super) inverse: WitnessInt<'w>,
+    pub(super) residual: WitnessInt<'w>,
+    pub(super) truncated: WitnessInt<'w>,
+    pub(super) low: WitnessInt<'w>,
 }
 
 /// `F 5^digits = (extracted digits) 2^point + (next F) 2^cut + low`.
 pub(super) struct StepClaim<'w> {
     pub(super) digits: u64,
     pub(super) cut: u64,
-    pub(super) low: Long<'w>,
+    pub(super) low: WitnessInt<'w>,
 }
 
 impl<'w> Claims<'w> {
@@ -87,68 +87,71 @@ impl<'w> Claims<'w> {
         witness: &'w [&'w [u8]],
         field_max: u64,
     ) -> Result<Self, AuditFault> {
-        let mut reader = Reader::new(witness, field_max)?;
+        let mut reader = WitnessReader::new(witness, field_max)?;
         let bits = reader.field("bits")?;
         let guard = reader.field("guard bits")?;
-        let is_alone = formula.summands.len() == 1;
-        let series = formula.summands.iter().map(|_| SeriesClaim::read(&mut reader, is_alone));
+        let is_single = formula.summands.len() == 1;
+        let series = formula.summands.iter().map(|_| SeriesClaim::read(&mut reader, is_single));
         let series = series.collect::<Result<_, _>>()?;
-        let inverts_sum = formula.inverts && !is_alone;
-        let reciprocal = inverts_sum.then(|| Division::read(&mut reader)).transpose()?;
+        let inverts_sum = formula.inverts && !is_single;
+        let reciprocal = inverts_sum.then(|| ReciprocalClaim::read(&mut reader)).transpose()?;
         let root = (formula.root != 1).then(|| RootClaim::read(&mut reader)).transpose()?;
-        let has_guards = is_alone || root.is_some();
+        let has_guards = is_single || root.is_some();
         let below = has_guards.then(|| reader.magnitude("guards of the value")).transpose()?;
         let count = reader.field("steps")?;
         if count > STEPS_MAX {
             return Err(AuditFault::Witness { what: "steps" });
         }
         let steps = (0..count).map(|_| StepClaim::read(&mut reader)).collect::<Result<_, _>>()?;
-        let rest = reader.magnitude("rest of the digits")?;
+        let remainder = reader.magnitude("rest of the digits")?;
         reader.end()?;
-        Ok(Self { bits, guard, series, reciprocal, root, below, steps, rest })
+        Ok(Self { bits, guard, series, reciprocal, root, below, steps, remainder })
     }
 }
 
 impl<'w> SeriesClaim<'w> {
-    fn read(reader: &mut Reader<'w>, is_alone: bool) -> Result<Self, AuditFault> {
+    fn read(reader: &mut WitnessReader<'w>, is_single: bool) -> Result<Self, AuditFault> {
         Ok(Self {
             terms: reader.field("terms")?,
             dividend_twos: reader.field("power of two of the dividend")?,
-            low: reader.long("low end of the dividend")?,
+            low: reader.integer("low end of the dividend")?,
             divisor: Scaled::read(reader, "divisor")?,
             cuts: (reader.field("cut of the dividend")?, reader.field("cut of the divisor")?),
-            quotient: (!is_alone).then(|| reader.long("quotient")).transpose()?,
-            rest: reader.long("rest of the quotient")?,
+            quotient: (!is_single).then(|| reader.integer("quotient")).transpose()?,
+            remainder: reader.integer("rest of the quotient")?,
         })
     }
 }
 
 impl<'w> Scaled<'w> {
-    fn read(reader: &mut Reader<'w>, what: &'static str) -> Result<Self, AuditFault> {
-        Ok(Self { mantissa: reader.long(what)?, twos: reader.field(what)? })
+    fn read(reader: &mut WitnessReader<'w>, what: &'static str) -> Result<Self, AuditFault> {
+        Ok(Self { mantissa: reader.integer(what)?, twos: reader.field(what)? })
     }
 }
 
-impl<'w> Division<'w> {
-    fn read(reader: &mut Reader<'w>) -> Result<Self, AuditFault> {
-        Ok(Self { quotient: reader.long("reciprocal")?, rest: reader.long("rest of the reciprocal")? })
+impl<'w> ReciprocalClaim<'w> {
+    fn read(reader: &mut WitnessReader<'w>) -> Result<Self, AuditFault> {
+        Ok(Self {
+            quotient: reader.integer("reciprocal")?,
+            remainder: reader.integer("rest of the reciprocal")?,
+        })
     }
 }
 
 impl<'w> RootClaim<'w> {
-    fn read(reader: &mut Reader<'w>) -> Result<Self, AuditFault> {
+    fn read(reader: &mut WitnessReader<'w>) -> Result<Self, AuditFault> {
         Ok(Self {
             width: reader.field("width of the root")?,
             inverse: reader.magnitude("reciprocal root")?,
-            defect: reader.long("defect of the root")?,
-            lost: reader.long("rest of the root")?,
+            residual: reader.integer("defect of the root")?,
+            truncated: reader.integer("rest of the root")?,
             low: reader.magnitude("low part of the product")?,
         })
     }
 }
 
 impl<'w> StepClaim<'w> {
-    fn read(reader: &mut Reader<'w>) -> Result<Self, AuditFault> {
+    fn read(reader: &mut WitnessReader<'w>) -> Result<Self, AuditFault> {
         Ok(Self {
             digits: reader.field("digits of a step")?,
             cut: reader.field("cut of a step")?,

@@ -31,62 +31,64 @@
 use super::{
     AuditFault,
     claims::Claims,
-    field::{Field, Form},
-    witness::Long,
+    field::{PrimePair, ResiduePair},
+    witness::WitnessInt,
 };
 use crate::constants::margin::{LOG2_10, logarithm, margin_bits};
 
 /// The number of digits validated per chunk.
-const PIECE_DIGITS: usize = 4096;
+const CHUNK_DIGITS: usize = 4096;
 
 /// The digits of an outcome, split at the decimal point.
-pub(super) struct Text<'t> {
-    whole: &'t [u8],
-    places: &'t [u8],
+pub(super) struct DigitString<'t> {
+    integer_part: &'t [u8],
+    fraction_part: &'t [u8],
 }
 
-impl<'t> Text<'t> {
+impl<'t> DigitString<'t> {
     pub(super) fn read(text: &'t str, decimals: u64) -> Result<Self, AuditFault> {
-        let (whole, places) = match text.split_once('.') {
-            Some((whole, places)) if !places.is_empty() => (whole.as_bytes(), places.as_bytes()),
+        let (integer_part, fraction_part) = match text.split_once('.') {
+            Some((integer_part, fraction_part)) if !fraction_part.is_empty() => {
+                (integer_part.as_bytes(), fraction_part.as_bytes())
+            }
             None => (text.as_bytes(), &b""[..]),
             Some(_) => return Err(malformed("no digit follows the point")),
         };
-        if places.len() as u64 != decimals {
+        if fraction_part.len() as u64 != decimals {
             return Err(malformed("it has another number of decimals"));
         }
         // Scan without an early exit, so that the loop can be vectorized.
         let is_digits = |part: &[u8]| {
-            let others = |piece: &[u8]| {
-                piece.iter().fold(0, |others, byte| others | u8::from(byte.wrapping_sub(b'0') > 9))
+            let others = |chunk: &[u8]| {
+                chunk.iter().fold(0, |others, byte| others | u8::from(byte.wrapping_sub(b'0') > 9))
             };
-            part.chunks(PIECE_DIGITS).fold(0, |any, piece| any | others(piece)) == 0
+            part.chunks(CHUNK_DIGITS).fold(0, |any, chunk| any | others(chunk)) == 0
         };
-        if !is_digits(whole) || !is_digits(places) {
+        if !is_digits(integer_part) || !is_digits(fraction_part) {
             return Err(malformed("it has other characters than digits and a point"));
         }
-        match whole {
+        match integer_part {
             [] => Err(malformed("no digit stands before the point")),
             [b'0', _, ..] => Err(malformed("it begins with a zero too many")),
-            _ => Ok(Self { whole, places }),
+            _ => Ok(Self { integer_part, fraction_part }),
         }
     }
 }
 
-impl Text<'_> {
+impl DigitString<'_> {
     /// The number of digits before the point.
-    pub(super) fn whole_digits(&self) -> usize {
-        self.whole.len()
+    pub(super) fn integer_digits(&self) -> usize {
+        self.integer_part.len()
     }
 
     /// Returns a `k` such that every number with these digits is below `2^k`.
     pub(super) fn log2_at_most(&self) -> i64 {
-        match self.whole {
+        match self.integer_part {
             b"0" => {
-                let zeros = self.places.iter().take_while(|digit| **digit == b'0').count();
+                let zeros = self.fraction_part.iter().take_while(|digit| **digit == b'0').count();
                 -signed(u64::try_from((zeros as u128 * (LOG2_10 - 1)) >> 40).unwrap_or(0))
             }
-            whole => signed(logarithm(whole.len() as u64, LOG2_10)),
+            integer_part => signed(logarithm(integer_part.len() as u64, LOG2_10)),
         }
     }
 }
@@ -97,18 +99,18 @@ fn malformed(reason: &str) -> AuditFault {
 
 /// Checks that a number between `low` and `low + 3`, in units of `2^-(bits - guard)`, has the digits in
 /// `text`.
-pub(super) fn read_back(
+pub(super) fn check_conversion(
     claims: &Claims<'_>,
-    low: Form,
-    text: &Text<'_>,
-    field: &Field,
+    low: ResiduePair,
+    text: &DigitString<'_>,
+    field: &PrimePair,
 ) -> Result<(), AuditFault> {
     let mut fraction = low;
     let mut bits = claims.bits - claims.guard;
     // The number exceeds `fraction` by at most `width` ulps.
     let mut width: u64 = 3;
-    let mut places = text.places;
-    let mut before = field.decimals(text.whole);
+    let mut places = text.fraction_part;
+    let mut before = field.decimals(text.integer_part);
     for step in &claims.steps {
         let wrong = AuditFault::Witness { what: "step from bits to decimals" };
         let count = usize::try_from(step.digits).map_err(|_| wrong.clone())?;
@@ -119,7 +121,7 @@ pub(super) fn read_back(
             return Err(wrong);
         }
         let digits = field.sum(field.product(before, field.power(10, step.digits)), field.decimals(taken));
-        let theta = left_over(field, fraction, step.digits, (digits, point));
+        let theta = remainder_after(field, fraction, step.digits, (digits, point));
         fraction = field.shifted(field.difference(theta, field.long(step.low)), -signed(step.cut));
         // The error grows by 10^digits, and is then counted in the larger ulps of the next step.
         let growth = signed(logarithm(step.digits, LOG2_10)) - (signed(bits) - signed(next_bits));
@@ -134,24 +136,29 @@ pub(super) fn read_back(
     let point = bits.checked_sub(digits).ok_or(AuditFault::Witness { what: "last step to decimals" })?;
     let places_up = field.power(10, digits);
     let last = field.sum(field.product(before, places_up), field.decimals(places));
-    let rest = left_over(field, fraction, digits, (last, point));
-    field.hold("way from the series to the decimals", rest, field.long(claims.rest))?;
-    if leaves_room(claims.rest, point, digits, width) { Ok(()) } else { Err(AuditFault::NotProven) }
+    let remainder = remainder_after(field, fraction, digits, (last, point));
+    field.check_equal("way from the series to the decimals", remainder, field.long(claims.remainder))?;
+    if cannot_carry(claims.remainder, point, digits, width) { Ok(()) } else { Err(AuditFault::NotProven) }
 }
 
 /// `fraction 5^count - digits 2^point`.
-fn left_over(field: &Field, fraction: Form, count: u64, (digits, point): (Form, u64)) -> Form {
+fn remainder_after(
+    field: &PrimePair,
+    fraction: ResiduePair,
+    count: u64,
+    (digits, point): (ResiduePair, u64),
+) -> ResiduePair {
     let scaled = field.product(fraction, field.power(5, count));
     field.difference(scaled, field.shifted(digits, signed(point)))
 }
 
 /// Returns true only if `rest + width 5^digits < 2^point`, so that no carry reaches the digits. The test is
 /// nearly sharp.
-fn leaves_room(rest: Long<'_>, point: u64, digits: u64, width: u64) -> bool {
+fn cannot_carry(remainder: WitnessInt<'_>, point: u64, digits: u64, width: u64) -> bool {
     // width 5^digits <= 2^from.
     let from = margin_bits(digits, width);
-    let has_zero = (from..point).any(|place| !rest.bit(place));
-    rest.bits() <= signed(point) && has_zero
+    let has_zero = (from..point).any(|place| !remainder.bit(place));
+    remainder.bits() <= signed(point) && has_zero
 }
 
 fn signed(bits: u64) -> i64 {

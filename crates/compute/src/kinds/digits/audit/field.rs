@@ -3,98 +3,103 @@
 
 use rug::Integer;
 
-use super::{AuditFault, witness::Long};
-use crate::residues::{Modulus, StretchResidues, WordReducer, forms, forms_of_decimals, random_primes};
+use super::{AuditFault, witness::WitnessInt};
+use crate::residues::{Modulus, RangeResidues, WordReducer, forms, forms_of_decimals, random_primes};
 
 /// The number of primes per challenge.
 pub(super) const PRIMES: usize = 2;
 
 /// The residues of a number modulo each prime, in Montgomery form.
-pub(super) type Form = [u64; PRIMES];
+pub(super) type ResiduePair = [u64; PRIMES];
 
-pub(super) struct Field([WordReducer; PRIMES]);
+pub(super) struct PrimePair([WordReducer; PRIMES]);
 
-impl Field {
+impl PrimePair {
     /// Derives the primes from the seed of a challenge.
     pub(super) fn new(seed: &[u8; 32]) -> Self {
         let primes = random_primes(seed, PRIMES);
-        Self(std::array::from_fn(|place| WordReducer::new(primes[place])))
+        Self(std::array::from_fn(|index| WordReducer::new(primes[index])))
     }
 
     pub(super) fn primes(&self) -> [Modulus; PRIMES] {
-        std::array::from_fn(|place| *self.0[place].modulus())
+        std::array::from_fn(|index| *self.0[index].modulus())
     }
 
-    fn each(&self, operation: impl Fn(&WordReducer, usize) -> u64) -> Form {
-        std::array::from_fn(|place| operation(&self.0[place], place))
+    fn each(&self, operation: impl Fn(&WordReducer, usize) -> u64) -> ResiduePair {
+        std::array::from_fn(|index| operation(&self.0[index], index))
     }
 
-    pub(super) fn product(&self, a: Form, b: Form) -> Form {
-        self.each(|reducer, place| reducer.modulus().product(a[place], b[place]))
+    pub(super) fn product(&self, a: ResiduePair, b: ResiduePair) -> ResiduePair {
+        self.each(|reducer, index| reducer.modulus().product(a[index], b[index]))
     }
 
-    pub(super) fn sum(&self, a: Form, b: Form) -> Form {
-        self.each(|reducer, place| reducer.modulus().add(a[place], b[place]))
+    pub(super) fn sum(&self, a: ResiduePair, b: ResiduePair) -> ResiduePair {
+        self.each(|reducer, index| reducer.modulus().add(a[index], b[index]))
     }
 
-    pub(super) fn difference(&self, a: Form, b: Form) -> Form {
-        self.each(|reducer, place| reducer.modulus().subtract(a[place], b[place]))
+    pub(super) fn difference(&self, a: ResiduePair, b: ResiduePair) -> ResiduePair {
+        self.each(|reducer, index| reducer.modulus().subtract(a[index], b[index]))
     }
 
     /// Returns `a / b`. Fails if a prime divides b, because the quotient is then undefined.
-    pub(super) fn quotient(&self, what: &'static str, a: Form, b: Form) -> Result<Form, AuditFault> {
-        if let Some(place) = (0..PRIMES).find(|place| b[*place] == 0) {
-            return Err(AuditFault::Divisor { what, prime: self.0[place].modulus().value() });
+    pub(super) fn quotient(
+        &self,
+        what: &'static str,
+        a: ResiduePair,
+        b: ResiduePair,
+    ) -> Result<ResiduePair, AuditFault> {
+        if let Some(index) = (0..PRIMES).find(|index| b[*index] == 0) {
+            return Err(AuditFault::Divisor { what, prime: self.0[index].modulus().value() });
         }
-        Ok(self.each(|reducer, place| reducer.modulus().product(a[place], inverse(reducer, b[place]))))
+        Ok(self.each(|reducer, index| reducer.modulus().product(a[index], inverse(reducer, b[index]))))
     }
 
     /// `2^exponent`. The exponent may be negative, since the primes are odd.
-    pub(super) fn power_of_two(&self, exponent: i64) -> Form {
+    pub(super) fn power_of_two(&self, exponent: i64) -> ResiduePair {
         self.each(|reducer, _| {
             let power = reducer.power_of_two(exponent.unsigned_abs());
             if exponent >= 0 { power } else { inverse(reducer, power) }
         })
     }
 
-    pub(super) fn power(&self, base: u64, exponent: u64) -> Form {
-        self.each(|reducer, _| reducer.modulus().power(reducer.modulus().enter(base), exponent))
+    pub(super) fn power(&self, base: u64, exponent: u64) -> ResiduePair {
+        self.each(|reducer, _| reducer.modulus().power(reducer.modulus().montgomery_form(base), exponent))
     }
 
     /// `a 2^exponent`.
-    pub(super) fn shifted(&self, a: Form, exponent: i64) -> Form {
+    pub(super) fn shifted(&self, a: ResiduePair, exponent: i64) -> ResiduePair {
         if exponent == 0 { a } else { self.product(a, self.power_of_two(exponent)) }
     }
 
-    pub(super) fn word(&self, word: u64) -> Form {
-        self.each(|reducer, _| reducer.modulus().enter(word))
+    pub(super) fn word(&self, word: u64) -> ResiduePair {
+        self.each(|reducer, _| reducer.modulus().montgomery_form(word))
     }
 
-    pub(super) fn integer(&self, value: &Integer) -> Form {
+    pub(super) fn integer(&self, value: &Integer) -> ResiduePair {
         self.signed(forms(self.0.each_ref(), value.as_limbs()), *value < 0)
     }
 
-    pub(super) fn long(&self, long: Long<'_>) -> Form {
+    pub(super) fn long(&self, long: WitnessInt<'_>) -> ResiduePair {
         self.signed(self.magnitude(long), long.is_negative)
     }
 
-    pub(super) fn magnitude(&self, long: Long<'_>) -> Form {
+    pub(super) fn magnitude(&self, long: WitnessInt<'_>) -> ResiduePair {
         self.words(long.words)
     }
 
-    fn words(&self, words: &[[u8; 8]]) -> Form {
+    fn words(&self, words: &[[u8; 8]]) -> ResiduePair {
         forms(self.0.each_ref(), words)
     }
 
-    fn signed(&self, form: Form, is_negative: bool) -> Form {
+    fn signed(&self, form: ResiduePair, is_negative: bool) -> ResiduePair {
         if is_negative { self.difference([0; PRIMES], form) } else { form }
     }
 
     /// Returns the residues of `floor(magnitude / 2^cut)` and of the truncated bits.
-    pub(super) fn split(&self, long: Long<'_>, cut: u64) -> (Form, Form) {
+    pub(super) fn split(&self, long: WitnessInt<'_>, cut: u64) -> (ResiduePair, ResiduePair) {
         let zero = [0; PRIMES];
-        let place = usize::try_from(cut / 64).unwrap_or(usize::MAX);
-        let Some((low, [middle, high @ ..])) = long.words.split_at_checked(place) else {
+        let index = usize::try_from(cut / 64).unwrap_or(usize::MAX);
+        let Some((low, [middle, high @ ..])) = long.words.split_at_checked(index) else {
             return (zero, self.magnitude(long));
         };
         let (middle, bits) = (u64::from_le_bytes(*middle), cut % 64);
@@ -109,15 +114,15 @@ impl Field {
     }
 
     /// The residues of the integer formed by decimal digits.
-    pub(super) fn decimals(&self, digits: &[u8]) -> Form {
+    pub(super) fn decimals(&self, digits: &[u8]) -> ResiduePair {
         forms_of_decimals(self.0.each_ref(), digits)
     }
 
     /// Returns `B Q` and `T + plus B Q` of a range of terms, given its residues modulo each prime.
-    pub(super) fn sum_of_series(&self, residues: &[StretchResidues], plus: i64) -> (Form, Form) {
-        let part = |get: fn(&StretchResidues) -> u64| {
-            self.each(|reducer, place| {
-                residues.get(place).map_or(0, |part| reducer.modulus().enter(get(part)))
+    pub(super) fn sum_of_series(&self, residues: &[RangeResidues], plus: i64) -> (ResiduePair, ResiduePair) {
+        let part = |get: fn(&RangeResidues) -> u64| {
+            self.each(|reducer, index| {
+                residues.get(index).map_or(0, |part| reducer.modulus().montgomery_form(get(part)))
             })
         };
         let denominator = self.product(part(|part| part.q), part(|part| part.b));
@@ -126,10 +131,15 @@ impl Field {
     }
 
     /// Checks that both sides of the relation `what` are equal.
-    pub(super) fn hold(&self, what: &'static str, left: Form, right: Form) -> Result<(), AuditFault> {
-        match (0..PRIMES).find(|place| left[*place] != right[*place]) {
+    pub(super) fn check_equal(
+        &self,
+        what: &'static str,
+        left: ResiduePair,
+        right: ResiduePair,
+    ) -> Result<(), AuditFault> {
+        match (0..PRIMES).find(|index| left[*index] != right[*index]) {
             None => Ok(()),
-            Some(place) => Err(AuditFault::Relation { what, prime: self.0[place].modulus().value() }),
+            Some(index) => Err(AuditFault::Relation { what, prime: self.0[index].modulus().value() }),
         }
     }
 }

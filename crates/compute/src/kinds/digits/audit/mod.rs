@@ -148,13 +148,13 @@ use job::series::{Convergence, Hypergeometric, SeriesFormula};
 use rug::Integer;
 
 use self::{
-    claims::{Claims, Division, RootClaim, SeriesClaim},
-    decimals::{Text, read_back},
-    field::{Field, Form},
+    claims::{Claims, ReciprocalClaim, RootClaim, SeriesClaim},
+    decimals::{DigitString, check_conversion},
+    field::{PrimePair, ResiduePair},
 };
 use crate::{
     control::Control,
-    kinds::{AuditFault, Challenge, SeriesSums, Stop, Strength},
+    kinds::{AuditAbort, AuditFault, Challenge, SeriesSums, Strength},
     residues::{HypergeometricSeries, SeriesResiduesError},
 };
 
@@ -164,22 +164,22 @@ pub(crate) use bounds::witness_bytes_max;
 const PRIMES_LOG2: i64 = 54;
 
 /// A fixed-point number in units of `2^-bits`, known by its residues, with bounds on its size and error.
-struct Value {
-    form: Form,
+struct AuditedValue {
+    form: ResiduePair,
     /// The magnitude is below `2^length`.
     length: i64,
     /// The error is at most `2^error` units.
     error: i64,
     /// The residues of `floor(value / 2^guard)`, if the exact integer is known.
-    above_guard: Option<Form>,
+    above_guard: Option<ResiduePair>,
 }
 
 /// The residues of the denominator and numerator of a summed series.
-struct Summed {
+struct SeriesFraction {
     /// `B Q`.
-    below: Form,
+    denominator: ResiduePair,
     /// `T + plus B Q`.
-    above: Form,
+    numerator: ResiduePair,
 }
 
 /// Audits decimals that were computed with a sum of series.
@@ -191,7 +191,7 @@ pub(crate) fn audit(
     decimals: u64,
     text: &str,
     challenge: &Challenge<'_>,
-) -> Result<Strength, Stop> {
+) -> Result<Strength, AuditAbort> {
     let Challenge { witness, seed, sums, control, .. } = *challenge;
     let witness = witness.ok_or(AuditFault::NoWitness)?;
     let limit = witness_bytes_max(formula, decimals);
@@ -200,12 +200,12 @@ pub(crate) fn audit(
         return Err(AuditFault::WitnessTooLong { bytes: witness_bytes as u64, limit }.into());
     }
     formula.check(decimals).map_err(AuditFault::Series)?;
-    let text = Text::read(text, decimals)?;
+    let text = DigitString::read(text, decimals)?;
     let claims = Claims::read(formula, witness, limit.saturating_mul(8))?;
     if claims.bits > bounds::bits_max(decimals) || claims.guard == 0 || claims.guard >= claims.bits {
         return Err(AuditFault::Witness { what: "bits" }.into());
     }
-    let field = Field::new(seed);
+    let field = PrimePair::new(seed);
     let audit = Audit { formula, claims: &claims, field: &field, sums, control };
     let (sums, series_bits) = audit.sums()?;
     let value = audit.value(&sums, text.log2_at_most())?;
@@ -218,12 +218,12 @@ pub(crate) fn audit(
     }
     let above_guard = match value.above_guard {
         Some(known) => known,
-        None => audit.without_guards(value.form)?,
+        None => audit.strip_guard_bits(value.form)?,
     };
     // floor(value / 2^guard) - 1 is at most three units below the number.
     let low = field.difference(above_guard, field.word(1));
-    read_back(&claims, low, &text, &field)?;
-    let bits = relation_bits(&claims, witness_bytes, text.whole_digits()) + series_bits;
+    check_conversion(&claims, low, &text, &field)?;
+    let bits = relation_bits(&claims, witness_bytes, text.integer_digits()) + series_bits;
     Ok(Strength::ErrorBelow { log2: error_log2(bits) })
 }
 
@@ -250,7 +250,7 @@ fn error_log2(bits: i64) -> i64 {
 struct Audit<'a, 'w> {
     formula: &'a SeriesFormula,
     claims: &'a Claims<'w>,
-    field: &'a Field,
+    field: &'a PrimePair,
     sums: &'a dyn SeriesSums,
     control: &'a Control,
 }
@@ -258,26 +258,26 @@ struct Audit<'a, 'w> {
 impl Audit<'_, '_> {
     /// Sums each series modulo the primes. Also returns a bound on the bit length of the numbers in the
     /// recurrences.
-    fn sums(&self) -> Result<(Vec<Summed>, i64), Stop> {
+    fn sums(&self) -> Result<(Vec<SeriesFraction>, i64), AuditAbort> {
         let (mut sums, mut longest) = (Vec::new(), 0);
         for (number, (summand, claim)) in (1..).zip(self.formula.summands.iter().zip(&self.claims.series)) {
             let terms = claim.terms;
             let series = &summand.series;
             let wrong_terms = AuditFault::Terms { series: number, terms };
-            let (Ok(usual), true) = (series.terms(self.claims.bits + 64), terms > 0) else {
+            let (Ok(expected_terms), true) = (series.terms(self.claims.bits + 64), terms > 0) else {
                 return Err(wrong_terms.into());
             };
-            if terms / 4 > usual {
+            if terms / 4 > expected_terms {
                 return Err(wrong_terms.into());
             }
             let primes = self.field.primes();
-            let stretch = series.first..series.first + terms;
+            let range = series.first..series.first + terms;
             let residues = self
                 .sums
-                .series_residues(&HypergeometricSeries::from(series), stretch, &primes, self.control)
-                .map_err(|error| stop_of_series(&error, wrong_terms))?;
-            let (below, above) = self.field.sum_of_series(&residues, series.plus);
-            sums.push(Summed { below, above });
+                .series_residues(&HypergeometricSeries::from(series), range, &primes, self.control)
+                .map_err(|error| series_abort(&error, wrong_terms))?;
+            let (denominator, numerator) = self.field.sum_of_series(&residues, series.plus);
+            sums.push(SeriesFraction { denominator, numerator });
             longest = longest.max(sum_bits(series, terms));
         }
         Ok((sums, longest))
@@ -285,7 +285,7 @@ impl Audit<'_, '_> {
 
     /// Derives the sum or its reciprocal, times the rational factor. Every number with the claimed digits is
     /// below `2^number_log2`.
-    fn value(&self, sums: &[Summed], number_log2: i64) -> Result<Value, Stop> {
+    fn value(&self, sums: &[SeriesFraction], number_log2: i64) -> Result<AuditedValue, AuditAbort> {
         let ([first, others @ ..], [sum, ..]) = (&self.claims.series[..], sums) else {
             return Err(AuditFault::NotAuditable.into());
         };
@@ -293,14 +293,14 @@ impl Audit<'_, '_> {
         let length = (signed(self.claims.bits) + number_log2 + 2).max(signed(self.claims.guard) + 3);
         if others.is_empty() {
             let (form, error) = self.quotient(1, (first, sum), length)?;
-            return Ok(Value { form, length, error, above_guard: None });
+            return Ok(AuditedValue { form, length, error, above_guard: None });
         }
         let mut total = Integer::new();
         let mut error = i64::MIN;
         for (number, given) in (1..).zip(self.claims.series.iter().zip(sums)) {
             let (_, own) = self.quotient(number, given, length)?;
             total += given.0.quotient.map_or_else(Integer::new, |quotient| quotient.integer());
-            error = larger(error, own);
+            error = add_errors(error, own);
         }
         if let Some(division) = &self.claims.reciprocal {
             error = self.reciprocal(&total, error, division)?;
@@ -308,17 +308,22 @@ impl Audit<'_, '_> {
         }
         let times = self.formula.times;
         total *= times.numerator;
-        error = larger(error + self::length(&times.numerator.into()), 0);
+        error = add_errors(error + self::length(&times.numerator.into()), 0);
         if times.denominator != 1 {
             total = total.div_rem_floor(Integer::from(times.denominator)).0;
         }
         let guard = usize::try_from(self.claims.guard).unwrap_or(usize::MAX);
         let above_guard = Some(self.field.integer(&Integer::from(&total >> guard)));
-        Ok(Value { form: self.field.integer(&total), length: self::length(&total), error, above_guard })
+        Ok(AuditedValue {
+            form: self.field.integer(&total),
+            length: self::length(&total),
+            error,
+            above_guard,
+        })
     }
 
     /// Removes from a value the guard bits that the witness claims.
-    fn without_guards(&self, value: Form) -> Result<Form, AuditFault> {
+    fn strip_guard_bits(&self, value: ResiduePair) -> Result<ResiduePair, AuditFault> {
         let guard = signed(self.claims.guard);
         let below = self.claims.below.filter(|below| below.bits() <= guard);
         let below = below.ok_or(AuditFault::Witness { what: "guards of the value" })?;
@@ -331,25 +336,25 @@ impl Audit<'_, '_> {
     fn quotient(
         &self,
         number: usize,
-        (claim, sum): (&SeriesClaim<'_>, &Summed),
+        (claim, sum): (&SeriesClaim<'_>, &SeriesFraction),
         length_max: i64,
-    ) -> Result<(Form, i64), Stop> {
+    ) -> Result<(ResiduePair, i64), AuditAbort> {
         let (formula, field) = (self.formula, self.field);
         let summand = &formula.summands[number - 1];
-        let is_alone = claim.quotient.is_none();
-        let inverts = is_alone && formula.inverts;
+        let is_single = claim.quotient.is_none();
+        let inverts = is_single && formula.inverts;
         let (mut above, mut below) =
             (Integer::from(summand.times.numerator), Integer::from(summand.times.denominator));
-        let (mut over, mut under) = (sum.above, sum.below);
+        let (mut over, mut under) = (sum.numerator, sum.denominator);
         if inverts {
             std::mem::swap(&mut above, &mut below);
             std::mem::swap(&mut over, &mut under);
         }
-        if is_alone {
+        if is_single {
             above *= formula.times.numerator;
             below *= formula.times.denominator;
         }
-        let too_coarse = || Stop::from(AuditFault::TooCoarse { what: "cut before a division" });
+        let too_coarse = || AuditAbort::from(AuditFault::TooCoarse { what: "cut before a division" });
         let (cut, divisor) = (signed(claim.cuts.0), claim.divisor);
         let d_bits = divisor.mantissa.bits() - signed(claim.cuts.1);
         if d_bits < 1 || (claim.cuts.1 > 0 && d_bits < 4) {
@@ -369,26 +374,30 @@ impl Audit<'_, '_> {
         let up = signed(self.claims.bits) + cut - signed(claim.cuts.1) - twos;
         let left = field.shifted(field.product(n, field.integer(&above)), up.max(0));
         let divisor = field.shifted(field.product(d, field.integer(&below)), (-up).max(0));
-        let whole = field.difference(left, field.long(claim.rest));
+        let whole = field.difference(left, field.long(claim.remainder));
         let (form, own_length) = match claim.quotient {
             Some(quotient) => {
                 let form = field.long(quotient);
-                field.hold("quotient", whole, field.product(form, divisor))?;
+                field.check_equal("quotient", whole, field.product(form, divisor))?;
                 (form, quotient.bits())
             }
             None => (field.quotient("divisor", whole, divisor)?, length_max),
         };
         // The divisor, as it appears in the relation, has magnitude at least 2^d_least.
         let d_least = d_bits - 1 + length(&below) - 1 + (-up).max(0);
-        let of_rest = if claim.rest.is_zero() { i64::MIN } else { claim.rest.bits() - d_least };
+        let remainder_error =
+            if claim.remainder.is_zero() { i64::MIN } else { claim.remainder.bits() - d_least };
         // Truncation removed less than one ulp from the dividend.
-        let of_low = if cut == 0 { i64::MIN } else { length(&above) + up.max(0) - d_least };
-        let size = larger(own_length, larger(of_rest, of_low));
+        let low_bits_error = if cut == 0 { i64::MIN } else { length(&above) + up.max(0) - d_least };
+        let size = add_errors(own_length, add_errors(remainder_error, low_bits_error));
         // The truncated divisor has a relative error of 2^(1 - d_bits), which is doubled for the quotient.
-        let of_cut = if claim.cuts.1 == 0 { i64::MIN } else { size + 2 - d_bits };
+        let truncation_error = if claim.cuts.1 == 0 { i64::MIN } else { size + 2 - d_bits };
         let coefficient = (length(&above), length(&below));
-        let of_tail = self.tail_error(number, claim.terms, (inverts, size), coefficient)?;
-        Ok((form, larger(larger(of_rest, of_tail), larger(of_low, of_cut))))
+        let tail_error = self.tail_error(number, claim.terms, (inverts, size), coefficient)?;
+        Ok((
+            form,
+            add_errors(add_errors(remainder_error, tail_error), add_errors(low_bits_error, truncation_error)),
+        ))
     }
 
     /// Returns log2 of the error that the omitted terms cause in a quotient of about `size` bits. `above` and
@@ -399,7 +408,7 @@ impl Audit<'_, '_> {
         terms: u64,
         (inverts, size): (bool, i64),
         (above, below): (i64, i64),
-    ) -> Result<i64, Stop> {
+    ) -> Result<i64, AuditAbort> {
         let series = &self.formula.summands[number - 1].series;
         let convergence = Convergence::of(series).map_err(AuditFault::Series)?;
         let last = series.first + terms - 1;
@@ -407,15 +416,15 @@ impl Audit<'_, '_> {
         if (last + 1) >> convergence.settled_log2 == 0 {
             return Err(AuditFault::Terms { series: number, terms }.into());
         }
-        let left_out = tail::left_out_log2(series, &convergence, last, self.control)?;
-        let Some(left_out) = left_out else { return Ok(i64::MIN) };
+        let tail_log2 = tail::tail_log2(series, &convergence, last, self.control)?;
+        let Some(tail_log2) = tail_log2 else { return Ok(i64::MIN) };
         let bits = signed(self.claims.bits);
         if !inverts {
-            return Ok(left_out + bits + above - below + 1);
+            return Ok(tail_log2 + bits + above - below + 1);
         }
         // The tail relative to the sum. The sum's reciprocal times the rational factor is below 2^(size + 1 -
         // bits).
-        let relative = left_out + size + 1 - bits + below - above + 1;
+        let relative = tail_log2 + size + 1 - bits + below - above + 1;
         if relative > -2 {
             return Err(AuditFault::Terms { series: number, terms }.into());
         }
@@ -424,9 +433,14 @@ impl Audit<'_, '_> {
     }
 
     /// Checks `4^bits = |total| quotient + rest`, and returns log2 of the reciprocal's error bound.
-    fn reciprocal(&self, total: &Integer, error: i64, division: &Division<'_>) -> Result<i64, Stop> {
+    fn reciprocal(
+        &self,
+        total: &Integer,
+        error: i64,
+        division: &ReciprocalClaim<'_>,
+    ) -> Result<i64, AuditAbort> {
         let (field, bits) = (self.field, signed(self.claims.bits));
-        let Division { quotient, rest } = division;
+        let ReciprocalClaim { quotient, remainder } = division;
         let size = length(total);
         if error > size - 3 {
             return Err(AuditFault::TooCoarse { what: "error of the sum whose reciprocal is taken" }.into());
@@ -436,13 +450,17 @@ impl Audit<'_, '_> {
         }
         let magnitude = field.integer(&Integer::from(total.abs_ref()));
         let product = field.product(magnitude, field.magnitude(*quotient));
-        field.hold("reciprocal", field.power_of_two(2 * bits), field.sum(product, field.long(*rest)))?;
-        let of_rest = if rest.is_zero() { i64::MIN } else { rest.bits() - (size - 1) };
-        Ok(larger(of_rest, error.saturating_add(2 * bits + 1 - 2 * (size - 1))))
+        field.check_equal(
+            "reciprocal",
+            field.power_of_two(2 * bits),
+            field.sum(product, field.long(*remainder)),
+        )?;
+        let remainder_error = if remainder.is_zero() { i64::MIN } else { remainder.bits() - (size - 1) };
+        Ok(add_errors(remainder_error, error.saturating_add(2 * bits + 1 - 2 * (size - 1))))
     }
 
     /// Checks the root, and returns the product of `value` with it.
-    fn times_root(&self, claim: &RootClaim<'_>, value: &Value) -> Result<Value, Stop> {
+    fn times_root(&self, claim: &RootClaim<'_>, value: &AuditedValue) -> Result<AuditedValue, AuditAbort> {
         let (field, bits, width) = (self.field, signed(self.claims.bits), signed(claim.width));
         let n = Integer::from(self.formula.root);
         let lost_places = 3 * width + 1 - bits;
@@ -450,18 +468,18 @@ impl Audit<'_, '_> {
             return Err(AuditFault::Witness { what: "width of the root" }.into());
         }
         let start = field.product(field.integer(&n), field.magnitude(claim.inverse));
-        let square = field.sum(field.product(start, start), field.long(claim.defect));
-        field.hold("root", square, field.shifted(field.integer(&n), 2 * width))?;
-        let step = field.product(field.long(claim.defect), field.magnitude(claim.inverse));
-        let change = field.shifted(field.difference(step, field.long(claim.lost)), -lost_places);
+        let square = field.sum(field.product(start, start), field.long(claim.residual));
+        field.check_equal("root", square, field.shifted(field.integer(&n), 2 * width))?;
+        let step = field.product(field.long(claim.residual), field.magnitude(claim.inverse));
+        let change = field.shifted(field.difference(step, field.long(claim.truncated)), -lost_places);
         let root = field.sum(field.shifted(start, bits - width), change);
         // s0 = sqrt(n) 2^width (1 + e) with |e| <= |defect| / (n 4^width).
-        let relative = claim.defect.bits() - 2 * width - (length(&n) - 1);
+        let relative = claim.residual.bits() - 2 * width - (length(&n) - 1);
         if relative > -2 {
             return Err(AuditFault::TooCoarse { what: "error of the root" }.into());
         }
         // The error is 2 e^2 sqrt(n) 2^bits plus the loss from the last truncation.
-        let of_root = larger(2 * relative + 1 + 16 + bits, claim.lost.bits() - lost_places);
+        let root_error = add_errors(2 * relative + 1 + 16 + bits, claim.truncated.bits() - lost_places);
         // z s = cut 2^bits + low.
         if claim.low.bits() > bits {
             return Err(AuditFault::Witness { what: "low part of the product" }.into());
@@ -469,15 +487,16 @@ impl Audit<'_, '_> {
         let product = field.product(value.form, root);
         let cut = field.shifted(field.difference(product, field.long(claim.low)), -bits);
         // |s| < 2^(bits + 17), and the product of the two errors is smaller than either error.
-        let size = larger(value.length, value.error) - bits;
-        let error = larger(larger(value.error, 0) + 17, larger(of_root, 0) + larger(size, 0));
-        Ok(Value { form: cut, length: value.length, error: error + 1, above_guard: None })
+        let size = add_errors(value.length, value.error) - bits;
+        let error =
+            add_errors(add_errors(value.error, 0) + 17, add_errors(root_error, 0) + add_errors(size, 0));
+        Ok(AuditedValue { form: cut, length: value.length, error: error + 1, above_guard: None })
     }
 }
 
 /// Converts a summation error. A series that is out of bounds is blamed on the witness, which chose the
 /// number of terms.
-fn stop_of_series(error: &SeriesResiduesError, otherwise: AuditFault) -> Stop {
+fn series_abort(error: &SeriesResiduesError, otherwise: AuditFault) -> AuditAbort {
     match error {
         SeriesResiduesError::Cancelled(cancelled) => (*cancelled).into(),
         SeriesResiduesError::Series(_) => otherwise.into(),
@@ -490,7 +509,7 @@ fn sum_bits(series: &Hypergeometric, terms: u64) -> i64 {
 }
 
 /// Bounds the sum of two errors, given as base-2 logarithms: `2^a + 2^b <= 2^(max + 1)`.
-fn larger(a: i64, b: i64) -> i64 {
+fn add_errors(a: i64, b: i64) -> i64 {
     if a == i64::MIN || b == i64::MIN { a.max(b) } else { a.max(b) + 1 }
 }
 

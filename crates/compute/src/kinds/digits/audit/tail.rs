@@ -7,7 +7,7 @@
 //! the segment. Since the degree of q is at least that of p, the remaining powers of k belong to the
 //! denominator, and are multiplied in one at a time.
 
-use job::series::{Convergence, Factor, Hypergeometric, Polynomial};
+use job::series::{Convergence, Hypergeometric, Polynomial, PolynomialFactor};
 use rug::Integer;
 
 use crate::control::{Cancelled, Control};
@@ -15,9 +15,9 @@ use crate::control::{Cancelled, Control};
 /// Indices below this are evaluated individually.
 const SINGLE_BELOW: u64 = 64;
 /// The length of a segment is its first index divided by this.
-const STRETCH_PART: u64 = 16;
+const SEGMENT_DIVISOR: u64 = 16;
 /// The number of fractional bits of `f(k) / k^d`.
-const POINT: u32 = 64;
+const FRACTION_BITS: u32 = 64;
 
 /// `mantissa 2^exponent`, where the mantissa is zero or has exactly 64 bits.
 #[derive(Debug, Clone, Copy)]
@@ -63,8 +63,8 @@ impl Magnitude {
             return Self { mantissa, exponent: exponent + shift };
         }
         let kept = wide >> shift;
-        let is_short = kept << shift != wide && toward == Toward::Infinity;
-        match u64::try_from(kept + u128::from(is_short)) {
+        let rounds_up = kept << shift != wide && toward == Toward::Infinity;
+        match u64::try_from(kept + u128::from(rounds_up)) {
             Ok(mantissa) => Self { mantissa, exponent: exponent + shift },
             // Rounded up to 2^64.
             Err(_) => Self { mantissa: 1 << 63, exponent: exponent + shift + 1 },
@@ -92,18 +92,18 @@ impl Magnitude {
 /// a factor p(k) is zero.
 ///
 /// `last` must be at least the first index, and `last + 1` at least `2^settled_log2` of `convergence`.
-pub(super) fn left_out_log2(
+pub(super) fn tail_log2(
     series: &Hypergeometric,
     convergence: &Convergence,
     last: u64,
     control: &Control,
 ) -> Result<Option<i64>, Cancelled> {
-    let mut product = Product { series, above: Magnitude::ONE, below: Magnitude::ONE };
+    let mut product = RatioProduct { series, above: Magnitude::ONE, below: Magnitude::ONE };
     let mut next = series.first;
     while next <= last {
         control.check()?;
-        let wanted = if next < SINGLE_BELOW { next } else { next + next / STRETCH_PART };
-        product.take(next, wanted.min(last));
+        let wanted = if next < SINGLE_BELOW { next } else { next + next / SEGMENT_DIVISOR };
+        product.multiply_segment(next, wanted.min(last));
         if product.above.mantissa == 0 {
             return Ok(None);
         }
@@ -127,21 +127,21 @@ pub(super) fn left_out_log2(
 
 /// The running products of `p` (`above`) and `q` (`below`). For k from [`SINGLE_BELOW`] on, they exclude the
 /// factor `k^(deg q - deg p)`.
-struct Product<'s> {
+struct RatioProduct<'s> {
     series: &'s Hypergeometric,
     above: Magnitude,
     below: Magnitude,
 }
 
-impl Product<'_> {
+impl RatioProduct<'_> {
     /// Multiplies in the terms `from..=to`.
-    fn take(&mut self, from: u64, to: u64) {
+    fn multiply_segment(&mut self, from: u64, to: u64) {
         if from < SINGLE_BELOW {
-            return (from..=to).for_each(|k| self.take_one(k, false));
+            return (from..=to).for_each(|k| self.multiply_term(k, false));
         }
         let terms = to - from + 1;
-        let p = stretch_bound(&self.series.p, (from, to), Toward::Infinity);
-        let q = stretch_bound(&self.series.q, (from, to), Toward::Zero);
+        let p = segment_bound(&self.series.p, (from, to), Toward::Infinity);
+        let q = segment_bound(&self.series.q, (from, to), Toward::Zero);
         match (p, q) {
             (Some(p), Some(q)) => {
                 self.above = self.above.times(p.power(terms, Toward::Infinity), Toward::Infinity);
@@ -150,18 +150,18 @@ impl Product<'_> {
             // Bisect a segment on which the denominator might vanish.
             _ if terms > 1 => {
                 let middle = from + terms / 2;
-                self.take(from, middle - 1);
-                self.take(middle, to);
+                self.multiply_segment(from, middle - 1);
+                self.multiply_segment(middle, to);
             }
-            _ => self.take_one(from, true),
+            _ => self.multiply_term(from, true),
         }
     }
 
     /// Multiplies in one term. If `is_divided`, cancels the factor `k^(deg q - deg p)`, which the caller
     /// multiplies in separately.
-    fn take_one(&mut self, k: u64, is_divided: bool) {
-        let p = Magnitude::of(&at(&self.series.p, k), 0, Toward::Infinity);
-        let q = Magnitude::of(&at(&self.series.q, k), 0, Toward::Zero);
+    fn multiply_term(&mut self, k: u64, is_divided: bool) {
+        let p = Magnitude::of(&evaluate(&self.series.p, k), 0, Toward::Infinity);
+        let q = Magnitude::of(&evaluate(&self.series.q, k), 0, Toward::Zero);
         self.above = self.above.times(p, Toward::Infinity);
         self.below = self.below.times(q, Toward::Zero);
         if is_divided {
@@ -173,9 +173,9 @@ impl Product<'_> {
     }
 }
 
-fn at(polynomial: &Polynomial, k: u64) -> Integer {
+fn evaluate(polynomial: &Polynomial, k: u64) -> Integer {
     let mut value = Integer::from(polynomial.constant);
-    for Factor { coefficients, power } in &polynomial.factors {
+    for PolynomialFactor { coefficients, power } in &polynomial.factors {
         let factor =
             coefficients.iter().rev().fold(Integer::new(), |value, coefficient| value * k + *coefficient);
         (0..*power).for_each(|_| value *= &factor);
@@ -184,13 +184,13 @@ fn at(polynomial: &Polynomial, k: u64) -> Integer {
 }
 
 /// Bounds `|f(k)| / k^d` for all k in `from..=to`. Returns `None` for a lower bound if a factor might vanish.
-fn stretch_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward) -> Option<Magnitude> {
+fn segment_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward) -> Option<Magnitude> {
     let mut bound = Magnitude::of(&polynomial.constant.into(), 0, toward);
-    for Factor { coefficients, power } in &polynomial.factors {
+    for PolynomialFactor { coefficients, power } in &polynomial.factors {
         let (mut least, mut most) = (Integer::new(), Integer::new());
         let mut powers = (Integer::from(1), Integer::from(1));
         for coefficient in coefficients.iter().rev() {
-            let scaled = Integer::from(*coefficient) << POINT;
+            let scaled = Integer::from(*coefficient) << FRACTION_BITS;
             let (near, far) = (quotients(&scaled, &powers.0), quotients(&scaled, &powers.1));
             least += near.0.min(far.0);
             most += near.1.max(far.1);
@@ -204,7 +204,7 @@ fn stretch_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward
             Toward::Zero if reaches_zero => return None,
             Toward::Zero => least.min(most),
         };
-        let factor = Magnitude::of(&value, POINT, toward);
+        let factor = Magnitude::of(&value, FRACTION_BITS, toward);
         bound = bound.times(factor.power((*power).into(), toward), toward);
     }
     Some(bound)
@@ -212,7 +212,7 @@ fn stretch_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward
 
 /// Returns the floor and the ceiling of the quotient.
 fn quotients(above: &Integer, below: &Integer) -> (Integer, Integer) {
-    let (floor, rest) = Integer::from(above).div_rem_floor(below.clone());
-    let ceiling = if rest == 0 { floor.clone() } else { Integer::from(&floor + 1) };
+    let (floor, remainder) = Integer::from(above).div_rem_floor(below.clone());
+    let ceiling = if remainder == 0 { floor.clone() } else { Integer::from(&floor + 1) };
     (floor, ceiling)
 }

@@ -14,12 +14,12 @@ const FIELD_MAX: u64 = 1 << 44;
 
 /// A big integer that borrows its limbs from the witness.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Long<'w> {
+pub(crate) struct WitnessInt<'w> {
     pub(crate) words: &'w [[u8; 8]],
     pub(crate) is_negative: bool,
 }
 
-impl Long<'_> {
+impl WitnessInt<'_> {
     /// The bit length of the magnitude, which is 0 for zero.
     pub(crate) fn bits(&self) -> i64 {
         match self.words {
@@ -36,10 +36,10 @@ impl Long<'_> {
         self.words.is_empty()
     }
 
-    /// Returns the bit of the magnitude with index `place`.
-    pub(crate) fn bit(&self, place: u64) -> bool {
-        let word = usize::try_from(place / 64).ok().and_then(|word| self.words.get(word));
-        word.is_some_and(|word| u64::from_le_bytes(*word) >> (place % 64) & 1 == 1)
+    /// Returns the bit of the magnitude with index `index`.
+    pub(crate) fn bit(&self, index: u64) -> bool {
+        let word = usize::try_from(index / 64).ok().and_then(|word| self.words.get(word));
+        word.is_some_and(|word| u64::from_le_bytes(*word) >> (index % 64) & 1 == 1)
     }
 
     /// Copies the value into an [`Integer`].
@@ -51,31 +51,31 @@ impl Long<'_> {
 
 /// Reads a witness from one or more slices.
 #[derive(Debug)]
-pub(crate) struct Reader<'w> {
+pub(crate) struct WitnessReader<'w> {
     /// The unread words of the current slice.
     rest: &'w [[u8; 8]],
     /// The slices after the current one.
-    further: &'w [&'w [u8]],
+    later_slices: &'w [&'w [u8]],
     field_max: u64,
 }
 
-impl<'w> Reader<'w> {
+impl<'w> WitnessReader<'w> {
     /// Creates a reader that rejects fields above `field_max`.
-    pub(crate) fn new(pieces: &'w [&'w [u8]], field_max: u64) -> Result<Self, AuditFault> {
-        let mut reader = Self { rest: &[], further: pieces, field_max: field_max.min(FIELD_MAX) };
-        reader.go_on()?;
+    pub(crate) fn new(slices: &'w [&'w [u8]], field_max: u64) -> Result<Self, AuditFault> {
+        let mut reader = Self { rest: &[], later_slices: slices, field_max: field_max.min(FIELD_MAX) };
+        reader.advance()?;
         Ok(reader)
     }
 
     /// Advances to the next slice if the current one is exhausted.
-    fn go_on(&mut self) -> Result<(), AuditFault> {
+    fn advance(&mut self) -> Result<(), AuditFault> {
         while self.rest.is_empty()
-            && let Some((next, further)) = self.further.split_first()
+            && let Some((next, further)) = self.later_slices.split_first()
         {
             let (words, []) = next.as_chunks::<8>() else {
                 return Err(AuditFault::Witness { what: "length" });
             };
-            (self.rest, self.further) = (words, further);
+            (self.rest, self.later_slices) = (words, further);
         }
         Ok(())
     }
@@ -83,7 +83,7 @@ impl<'w> Reader<'w> {
     fn word(&mut self, what: &'static str) -> Result<u64, AuditFault> {
         let (first, rest) = self.rest.split_first().ok_or(AuditFault::Witness { what })?;
         self.rest = rest;
-        self.go_on()?;
+        self.advance()?;
         Ok(u64::from_le_bytes(*first))
     }
 
@@ -92,25 +92,25 @@ impl<'w> Reader<'w> {
         if field <= self.field_max { Ok(field) } else { Err(AuditFault::Witness { what }) }
     }
 
-    pub(crate) fn long(&mut self, what: &'static str) -> Result<Long<'w>, AuditFault> {
+    pub(crate) fn integer(&mut self, what: &'static str) -> Result<WitnessInt<'w>, AuditFault> {
         let header = self.word(what)?;
         let count = usize::try_from(header / 2).map_err(|_| AuditFault::Witness { what })?;
         // The writer never splits an integer across slices.
         let (words, rest) = self.rest.split_at_checked(count).ok_or(AuditFault::Witness { what })?;
         let is_negative = header % 2 == 1;
         // The encoding must be canonical: no leading zero limbs and no negative zero.
-        let is_plain = words.last().map_or(!is_negative, |top| *top != [0; 8]);
-        if !is_plain {
+        let is_canonical = words.last().map_or(!is_negative, |top| *top != [0; 8]);
+        if !is_canonical {
             return Err(AuditFault::Witness { what });
         }
         self.rest = rest;
-        self.go_on()?;
-        Ok(Long { words, is_negative })
+        self.advance()?;
+        Ok(WitnessInt { words, is_negative })
     }
 
     /// Reads a non-negative integer.
-    pub(crate) fn magnitude(&mut self, what: &'static str) -> Result<Long<'w>, AuditFault> {
-        let long = self.long(what)?;
+    pub(crate) fn magnitude(&mut self, what: &'static str) -> Result<WitnessInt<'w>, AuditFault> {
+        let long = self.integer(what)?;
         if long.is_negative { Err(AuditFault::Witness { what }) } else { Ok(long) }
     }
 

@@ -1,0 +1,291 @@
+//! Formats the output of `coordinator verify` as text or JSON: what the certificate proves, who signed it,
+//! under which assumptions, and what it does not prove.
+
+use std::{fmt::Write as _, path::Path, time::Duration};
+
+use job::{answers::Version, policy::Mode};
+use record::certificate::{Cosigners, Findings, WorkerFindings};
+use serde_json::json;
+use wire::identity::NodeId;
+
+use super::{CertificateCheck, Compared, VersionChanges};
+
+/// The maximum number of workers listed individually.
+const WORKERS_SHOWN_MAX: usize = 50;
+
+pub(super) fn to_json(verified: &CertificateCheck) -> serde_json::Value {
+    let value = verified.value.as_ref().map(|(path, compared)| {
+        let (bytes, is_exact) = match compared {
+            Compared::Same { bytes, is_exact } => (Some(*bytes), *is_exact),
+            Compared::Differs(_) => (None, false),
+        };
+        json!({ "file": path, "bytes": bytes, "exact": is_exact })
+    });
+    json!({
+        "holds": true,
+        "findings": verified.findings,
+        "value": value,
+        "rechecked_tasks": verified.rechecked.as_ref().map(|rechecked| rechecked.tasks),
+        "newer_answers": verified.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(versions_to_json),
+        "assumes": assumptions(&verified.findings),
+        "does_not_prove": LIMITS,
+    })
+}
+
+pub(super) fn to_text(verified: &CertificateCheck, file: &Path) -> String {
+    let found = &verified.findings;
+    let mut text = String::new();
+    // Writing to a string cannot fail.
+    let _ = writeln!(text, "{} holds: job {} ({})", file.display(), found.name, found.job);
+    let mut section = |title: &str, sentences: &[String]| {
+        if !sentences.is_empty() {
+            let _ = writeln!(text, "{title}:");
+        }
+        for sentence in sentences {
+            let _ = writeln!(text, "  - {sentence}");
+        }
+    };
+    section("proven", &proven(verified));
+    section("by", &signers(found));
+    section("if", &assumptions(found));
+    section("not proven", &LIMITS.map(str::to_owned));
+    if let Some(value) = &verified.uncompared_value {
+        let _ = writeln!(
+            text,
+            "to compare the value: coordinator verify {} --value {}",
+            file.display(),
+            value.display()
+        );
+    }
+    text
+}
+
+fn proven(verified: &CertificateCheck) -> Vec<String> {
+    let found = &verified.findings;
+    let mut sentences = vec![task_counts(found)];
+    if let (Some(quorum), Some(together)) = (found.quorum_min, found.wrong_together_min) {
+        let is_alone = found.policy.auditing.mode == Mode::Audited;
+        sentences.push(if is_alone {
+            format!(
+                "at least {quorum} workers signed each accepted value, as the policy asks: one computed it, and the others \
+                 tested it"
+            )
+        } else {
+            format!(
+                "at least {quorum} workers signed each accepted value, as the policy asks, and they were more than half of those \
+                 who voted on it"
+            )
+        });
+        sentences.extend(audits(found));
+        sentences.push(match together {
+            0 | 1 => "one worker's mistake would stand: nobody checked its values".to_owned(),
+            _ => format!(
+                "a wrong value would need the same mistake, or the same lie, from at least {together} workers"
+            ),
+        });
+        sentences.extend(differences(found));
+    }
+    if found.disputed > 0 || found.corrections > 0 {
+        sentences.push(format!(
+            "disputed: {}; wrong answers that their workers have corrected: {}",
+            tasks(found.disputed),
+            found.corrections
+        ));
+    }
+    match &verified.value {
+        Some((path, Compared::Same { bytes, is_exact: true })) => {
+            sentences.push(format!("{} is the accepted value, all {bytes} bytes of it", path.display()));
+        }
+        Some((path, Compared::Same { bytes, is_exact: false })) => {
+            sentences.push(format!(
+                "{} is the accepted value, all {bytes} bytes of it, in another layout (line ends, blanks, a header, or digits \
+                 without the integer part)",
+                path.display()
+            ));
+        }
+        Some((_, Compared::Differs(_))) | None => {}
+    }
+    if let Some(rechecked) = &verified.rechecked {
+        let count = tasks(rechecked.tasks);
+        sentences.push(format!("computed again on this machine, {count} gave the same digests"));
+        sentences.extend(rechecked.version_changes.as_ref().map(versions));
+    }
+    sentences
+}
+
+/// Describes how the newest version of answers differs from the certificate's older version.
+fn versions(today: &VersionChanges) -> String {
+    let newest = Version::NEWEST.number();
+    let changed = match (today.changed, &today.first_change) {
+        (0, _) => "which says the same".to_owned(),
+        (changed, Some(place)) => format!("which says otherwise in {}, at first in {place}", tasks(changed)),
+        (changed, None) => format!("which says otherwise in {}", tasks(changed)),
+    };
+    format!("its answers are of an earlier version, and were compared with version {newest}, {changed}")
+}
+
+fn versions_to_json(today: &VersionChanges) -> serde_json::Value {
+    let VersionChanges { changed, first_change } = today;
+    json!({ "version": Version::NEWEST.number(), "changed_tasks": changed, "first_change": first_change })
+}
+
+/// Describes what the audits show. Returns `None` if there were no audits.
+fn audits(found: &Findings) -> Option<String> {
+    let passed = found.audits_min?;
+    let count = if passed == 1 { "1 audit".to_owned() } else { format!("{passed} audits") };
+    let worth = match found.audit_error_log2 {
+        Some(log2) => format!(
+            "; wrong digits pass one by an honest auditor with a probability below 2^{log2}, as docs/trust.md explains"
+        ),
+        None => "; each computed some members again, and says nothing of the others".to_owned(),
+    };
+    Some(format!(
+        "each accepted value passed at least {count}: tests by challenges that their auditors drew and signed{worth}"
+    ))
+}
+
+fn task_counts(found: &Findings) -> String {
+    let mut sentence = format!("accepted: {} of {}", found.accepted, tasks(found.tasks));
+    for (count, what) in [
+        (found.undecided, "ended undecided"),
+        (found.failed, "could be run by no worker"),
+        (found.open, "are open"),
+    ] {
+        if count > 0 {
+            let _ = write!(sentence, ", {count} {what}");
+        }
+    }
+    if found.over.is_none() {
+        sentence.push_str("; the ledger does not say that the job was over");
+    }
+    sentence
+}
+
+fn tasks(count: u64) -> String {
+    if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") }
+}
+
+fn differences(found: &Findings) -> Vec<String> {
+    let named = |alike: bool| {
+        let axes = found.spread.iter().filter(|spread| (spread.values_min <= 1) == alike);
+        axes.map(|spread| spread.axis).collect::<Vec<_>>().join(", ")
+    };
+    let (different, alike) = (named(false), named(true));
+    let mut sentences = Vec::new();
+    if !different.is_empty() {
+        sentences
+            .push(format!("the workers that agreed on a value differ in {different}, by their own report"));
+    }
+    if !alike.is_empty() {
+        sentences.push(format!(
+            "the workers that agreed on some value have the same {alike}: a fault there could have misled all of them"
+        ));
+    }
+    sentences
+}
+
+fn signers(found: &Findings) -> Vec<String> {
+    let mut sentences: Vec<String> = found.workers.iter().take(WORKERS_SHOWN_MAX).map(worker).collect();
+    if let Some(more) = found.workers.len().checked_sub(WORKERS_SHOWN_MAX).filter(|more| *more > 0) {
+        sentences.push(format!("{more} more workers; --json names them all"));
+    }
+    sentences.push(format!(
+        "coordinator {}{}: its ledger of {} entries, signed at {}, holds the job",
+        found.coordinator,
+        if found.trusted.coordinator { ", which you trust" } else { "" },
+        found.ledger.size,
+        time(found.head_at_ms)
+    ));
+    sentences.extend(found.cosigned.as_ref().map(cosigners));
+    sentences
+}
+
+/// Describes which coordinators signed the ledger, and how many would have to lie to fork it.
+fn cosigners(found: &Cosigners) -> String {
+    let Cosigners { coordinators, signed, liars_needed } = found;
+    let keys: Vec<String> = signed.iter().map(ToString::to_string).collect();
+    let worth = match liars_needed {
+        0 => "another history may have as many signatures".to_owned(),
+        1 => "another history with as many signatures needs one of them to sign both".to_owned(),
+        liars => format!("another history with as many signatures needs {liars} of them to sign both"),
+    };
+    format!(
+        "{} of the {coordinators} coordinators that share this ledger signed that it has these entries: {}; {worth}",
+        signed.len(),
+        keys.join(", ")
+    )
+}
+
+fn worker(found: &WorkerFindings) -> String {
+    let operators: Vec<&str> = found.operators.iter().map(String::as_str).collect();
+    let mut sentence = format!("worker {} of {}", found.worker, operators.join(" and "));
+    if found.trusted {
+        sentence.push_str(", which you trust");
+    }
+    let agreed = found.agreed > 0 || found.audits == 0;
+    let first = if agreed { format!("agreed on {}", tasks(found.agreed)) } else { String::new() };
+    let _ = write!(sentence, ": {first}");
+    if found.audits > 0 {
+        let comma = if agreed { ", " } else { "" };
+        let plural = if found.audits == 1 { "" } else { "s" };
+        let _ = write!(sentence, "{comma}made {} audit{plural}", found.audits);
+    }
+    for (count, what) in [
+        (found.dissented, "outvoted on"),
+        (found.corrected, "corrected on"),
+        (found.undecided, "voted without a result on"),
+        (found.equivocated, "signed two different answers on"),
+    ] {
+        if count > 0 {
+            let _ = write!(sentence, ", {what} {count}");
+        }
+    }
+    sentence
+}
+
+/// Lists the claims that rest on the certificate alone, and how the user can confirm them.
+fn assumptions(found: &Findings) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if found.trusted.workers {
+        sentences.push(
+            "the workers whose keys you named do not lie together: they alone make up the quorum of each task".to_owned(),
+        );
+    } else {
+        sentences.push(
+            "the keys above belong to different workers: only the certificate itself says so; compare them with the keys that their owners publish, and name them with --trust"
+                .to_owned(),
+        );
+    }
+    if found.fewer_ways > 0 {
+        sentences.push(format!(
+            "{} could be computed in fewer ways when decided than today: only the coordinator says so, and less difference was \
+             asked of the winners",
+            tasks(found.fewer_ways)
+        ));
+    }
+    if !found.trusted.coordinator {
+        let key: NodeId = found.coordinator;
+        sentences.push(format!("{key} is the coordinator's key: only the certificate itself says so"));
+    }
+    if found.cosigned.is_some() {
+        sentences.push(
+            "these are the coordinators that share the ledger: only the certificate itself says so; compare the beginnings of \
+             their keys with `coordinator members`"
+                .to_owned(),
+        );
+    }
+    sentences
+}
+
+/// The claims that no certificate proves.
+const LIMITS: [&str; 4] = [
+    "that the value is true: it is what these workers signed, and workers with the same fault agree",
+    "what operators, engines, devices and builds are: the coordinator assigned the operator names, and the workers reported the rest themselves",
+    "when it happened: all times are by the coordinator's clock",
+    "that nothing was left out: a coordinator can withhold ballots, but it cannot make them up",
+];
+
+fn time(ms: u64) -> String {
+    let at = std::time::UNIX_EPOCH.checked_add(Duration::from_millis(ms));
+    at.map_or_else(|| format!("{ms} ms"), |at| humantime::format_rfc3339_seconds(at).to_string())
+}

@@ -1,0 +1,402 @@
+//! Runs a coordinator from start to shutdown and switches between its roles. A standalone coordinator always
+//! leads. A group member follows until it is elected, and leads until it is deposed.
+
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
+
+use group::{Group, GroupError, MemberConfig, View, ViewWatch};
+use tokio::{
+    sync::{mpsc, oneshot, watch},
+    time::timeout,
+};
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tracing::{info, warn};
+use transport::{Backoff, CertificateFiles, Listener, task};
+use wire::{group::LeaderStatus, identity::SecretKey};
+
+use super::{
+    joining, membership::Membership, monitor, peer_service::PeerService, proposer::Proposer,
+    shared_ledger::SharedLedger,
+};
+use crate::{
+    client::Target,
+    ledger::{Committer, Durability, LedgerError},
+    server::{
+        ServeError, Server, ServerOptions,
+        acceptor::{Acceptor, CoordinatorRole},
+        core::RestoreError,
+        follower,
+        leader::Leader,
+        local_ledger::{LocalLedger, StateLocation},
+        peer_group::PeerGroup,
+        state, stop_on_failure,
+    },
+};
+
+/// The number of Raft log entries retained for lagging members. A member that lags further copies the ledger
+/// instead.
+const LOG_ENTRIES_RETAINED: u64 = 4096;
+/// How long a new leader waits for a peer's list of files.
+const FILE_LIST_TIMEOUT: Duration = Duration::from_millis(300);
+/// How long a deposed or stopping leader waits for its last proposals.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a deposed leader waits to learn of its successor.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(500);
+/// The delay before a newly elected member retries to confirm its leadership.
+const CONFIRM_RETRY_DELAY: Duration = Duration::from_millis(50);
+
+/// A coordinator's identity and settings.
+#[derive(Clone)]
+pub struct CoordinatorConfig {
+    /// The key that all coordinators of a group share.
+    pub key: SecretKey,
+    pub state_dir: PathBuf,
+    /// The settings that apply while this coordinator leads.
+    pub options: ServerOptions,
+    /// The address at which other nodes reach this coordinator, as `host:port`.
+    pub address: String,
+    /// The TLS certificates to present, if the cluster uses a CA.
+    pub certificates: Option<CertificateFiles>,
+}
+
+/// The components that outlive a change of role.
+struct Services {
+    disk: LocalLedger,
+    peers: Arc<PeerService>,
+    /// Signals that a peer wants to join this standalone coordinator.
+    join_requests: mpsc::Receiver<()>,
+    role: watch::Sender<CoordinatorRole>,
+    stop: CancellationToken,
+}
+
+/// Starts a coordinator that is a group member or can become one. It runs until `stop` is cancelled.
+///
+/// # Errors
+/// Fails if the state directory or the ledger cannot be used.
+pub fn start(
+    config: CoordinatorConfig,
+    listener: Listener,
+    stop: &CancellationToken,
+) -> Result<Server, ServeError> {
+    let state_dir = config.state_dir.clone();
+    let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
+    let address = listener.local_address();
+    let disk = LocalLedger::open(config.location())?;
+    let (join_sender, join_requests) = mpsc::channel(1);
+    let (role, published) = watch::channel(CoordinatorRole::default());
+    let peers =
+        PeerService::new(&config.key, (&config.address, &state_dir), &disk, join_sender, published.clone());
+    let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
+    let services = Services { disk, peers: Arc::clone(&peers), join_requests, role, stop: stop.clone() };
+    let tasks = TaskTracker::new();
+    let (failure, failed) = oneshot::channel();
+    match membership {
+        // Start the leader synchronously, so that errors in the state surface before the coordinator reports
+        // that it is running.
+        None => {
+            state::write_address(&config.state_dir, &config.address)
+                .map_err(ServeError::state(&config.state_dir))?;
+            services.disk.leave_group();
+            let term_leader = config.begin_standalone(&services)?;
+            tasks.spawn(task::boxed(stop_on_failure(
+                config.run_standalone(term_leader, services),
+                failure,
+                stop.clone(),
+            )));
+        }
+        Some(mut membership) => {
+            if membership.joins.is_none() && membership.address != config.address {
+                // Request admission again, so that the group learns the new address.
+                let others = state::read_address(&state_dir).unwrap_or_default();
+                membership.joins = Some(format!("{},{others}", config.address));
+            }
+            membership.address.clone_from(&config.address);
+            tasks.spawn(task::boxed(stop_on_failure(
+                config.run_as_member(membership, services),
+                failure,
+                stop.clone(),
+            )));
+        }
+    }
+    let monitored = Arc::clone(&peers);
+    let monitor =
+        stop.clone().run_until_cancelled_owned(async move { monitor::run(&monitored, &state_dir).await });
+    tasks.spawn(task::boxed(async move { monitor.await.unwrap_or_default() }));
+    let acceptor = Acceptor {
+        role: published,
+        peers: Some(peers),
+        follower: Some(follower),
+        tasks: tasks.clone(),
+        stop: stop.clone(),
+    };
+    tasks.spawn(task::boxed(acceptor.accept_connections(listener)));
+    tasks.close();
+    Ok(Server { address, tasks, failed })
+}
+
+/// The result of running the coordinator or one of its terms.
+type TermResult = Result<(), Arc<LedgerError>>;
+
+impl CoordinatorConfig {
+    #[must_use]
+    pub fn location(&self) -> StateLocation<'_> {
+        StateLocation { key: &self.key, state_dir: &self.state_dir, durability: Durability::Synced }
+    }
+
+    /// Returns the client settings for connecting to the group at `address`.
+    fn target(&self, address: &str) -> Target {
+        Target::of_owner(address.to_owned(), &self.key, self.certificates.clone())
+    }
+
+    /// Starts a term as leader, committing through the log that `open` returns.
+    fn begin_term(
+        &self,
+        services: &Services,
+        open: impl Fn() -> Result<Box<dyn Committer>, ServeError>,
+    ) -> Result<Leader, ServeError> {
+        let peers: Arc<dyn PeerGroup> = services.peers.clone();
+        Leader::begin(self.location(), self.options, Some(&peers), &services.stop.child_token(), open()?)
+    }
+
+    fn begin_standalone(&self, services: &Services) -> Result<Leader, ServeError> {
+        self.begin_term(services, || Ok(Box::new(services.disk.clone())))
+    }
+
+    /// Leads as a standalone coordinator until a peer asks to join, and then founds a group.
+    async fn run_standalone(self, term_leader: Leader, mut services: Services) -> TermResult {
+        let term_stop = term_leader.shared.stop.clone();
+        services.role.send_modify(|role| {
+            role.standing.leads = true;
+            role.context = Some(Arc::clone(&term_leader.shared));
+        });
+        let mut leader_task = tokio::spawn(term_leader.run());
+        tokio::select! {
+            ended = &mut leader_task => return self.shut_down(services, flatten_join(ended)).await,
+            Some(()) = services.join_requests.recv() => {}
+        }
+        services.role.send_modify(|role| {
+            role.context = None;
+            // Connections that arrive in the meantime are told to retry at this address.
+            role.standing.coordinators = vec![self.address.clone()];
+        });
+        term_stop.cancel();
+        flatten_join(leader_task.await)?;
+        // The leader's last entries must be durable before the group is founded.
+        services.disk.sync().await?;
+        let membership = Membership::new(&self.state_dir, self.address.clone());
+        let membership = membership.map(|membership| Membership { founds: true, ..membership });
+        let written =
+            membership.and_then(|membership| membership.write(&self.state_dir).map(|()| membership));
+        match written {
+            Ok(membership) => Box::pin(self.run_as_member(membership, services)).await,
+            Err(error) => Err(out_of_service(&error)),
+        }
+    }
+
+    /// Closes the ledger cleanly and passes `ended` through.
+    async fn shut_down(&self, services: Services, ended: TermResult) -> TermResult {
+        services.role.send_modify(|role| role.context = None);
+        let disk = services.disk.clone();
+        // If closing fails, the journal still has the entries.
+        let _ = task::spawn_blocking(move || disk.close()).await;
+        ended
+    }
+
+    /// Runs as a group member until the coordinator stops.
+    async fn run_as_member(self, membership: Membership, services: Services) -> TermResult {
+        let target = self.target(&membership.address);
+        let (disk, state_dir) = (services.disk.clone(), self.state_dir.clone());
+        let setup = MemberConfig {
+            journal: disk.journal().clone(),
+            old_log_dir: Membership::old_log_dir(&self.state_dir),
+            member: membership.member,
+            address: membership.address.clone(),
+            key: self.key.clone(),
+            connection: target.connection(),
+            entries_retained: LOG_ENTRIES_RETAINED,
+        };
+        let ledger = SharedLedger { disk, last: 0, target: target.clone(), state_dir };
+        let opened = async {
+            let group = Group::open(setup, Box::new(ledger)).await?;
+            if membership.founds {
+                group.found().await?;
+            }
+            Ok::<_, GroupError>(group)
+        };
+        let group = tokio::select! {
+            group = opened => group.map_err(|error| out_of_service(&error))?,
+            // Opening can take long if the member is installing a snapshot.
+            () = services.stop.cancelled() => return self.shut_down(services, Ok(())).await,
+        };
+        services.peers.set_group(group.clone(), membership.key(&self.state_dir));
+        let joining = membership.joins.clone().map(|at| {
+            let target = Target { address: at, ..target };
+            let (disk, files) = (services.disk.clone(), services.peers.files());
+            task::spawn(joining::request_admission(
+                target,
+                membership.clone(),
+                self.state_dir.clone(),
+                (disk, files),
+            ))
+        });
+        let ended = self.follow(&group, &services).await;
+        if let Some(joining) = joining {
+            joining.abort();
+        }
+        group.close().await;
+        self.shut_down(services, ended).await
+    }
+
+    /// Follows the current leader, and leads whenever this member is elected.
+    async fn follow(&self, group: &Group, services: &Services) -> TermResult {
+        let mut views = group.views();
+        // A follower checks for missing files soon after each change of the group, and at least once a
+        // minute.
+        let (mut published, mut backoff) = (String::new(), Backoff::between_ms(500, 60_000));
+        let mut surplus = BTreeSet::new();
+        while !services.stop.is_cancelled() {
+            let view = views.now();
+            self.publish_view(&view, services, &mut published);
+            group.prune_connections();
+            if let Some(reason) = views.failed() {
+                return Err(out_of_service(&reason));
+            }
+            if view.leads {
+                self.lead(group, services, &mut views, &mut published).await?;
+                continue;
+            }
+            tokio::select! {
+                () = services.stop.cancelled() => return Ok(()),
+                is_running = views.changed() => {
+                    if !is_running {
+                        return Err(out_of_service(&views.failed().unwrap_or_default()));
+                    }
+                    backoff.reset();
+                }
+                // An election cancels this branch, which matters because the queried peer may hang.
+                was_removed = async {
+                    backoff.wait().await;
+                    services.peers.mirror_leader(&mut surplus).await;
+                    joining::was_removed(&self.state_dir, &self.target(&view.addresses().join(","))).await
+                } => {
+                    if was_removed {
+                        return Err(out_of_service(
+                            &"it was taken out of its group; start it with --join TOKEN to share the ledger again",
+                        ));
+                    }
+                                    }
+            }
+        }
+        Ok(())
+    }
+
+    /// Publishes the current leader to the acceptor, and saves the members' addresses in the state directory.
+    fn publish_view(&self, view: &View, services: &Services, published: &mut String) {
+        let leader = view.leader_address().filter(|_| !view.leads).map(str::to_owned);
+        let coordinators = view.addresses();
+        let addresses = coordinators.join(",");
+        if *published != addresses && !addresses.is_empty() {
+            if let Err(error) = state::write_address(&self.state_dir, &addresses) {
+                warn!(%error, "commands on this machine will not find the other coordinators");
+            }
+            *published = addresses;
+        }
+        services.role.send_if_modified(|role| {
+            let standing = LeaderStatus { leads: role.context.is_some(), term: view.term, coordinators };
+            let has_changed = role.standing != standing || role.leader != leader;
+            (role.standing, role.leader) = (standing, leader);
+            has_changed
+        });
+    }
+
+    /// Leads the group for one term.
+    async fn lead(
+        &self,
+        group: &Group,
+        services: &Services,
+        views: &mut ViewWatch,
+        published: &mut String,
+    ) -> TermResult {
+        let term = views.now().term;
+        let led = tokio::select! {
+            led = group.confirm_leadership() => led,
+            () = services.stop.cancelled() => return Ok(()),
+        };
+        match led {
+            Ok(()) => {}
+            Err(GroupError::Stopped(reason)) => return Err(out_of_service(&reason)),
+            Err(GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy) => {
+                // Wait briefly for the peers to respond or for another leader to appear.
+                let _ = timeout(CONFIRM_RETRY_DELAY, views.changed()).await;
+                return Ok(());
+            }
+        }
+        let has_all_files = tokio::select! {
+            has_all_files = services.peers.fetch_from_majority(FILE_LIST_TIMEOUT) => has_all_files,
+            () = services.stop.cancelled() => return Ok(()),
+            // Another member may be elected in the meantime.
+            _ = views.changed() => return Ok(()),
+        };
+        if !has_all_files {
+            let _ = timeout(CONFIRM_RETRY_DELAY, views.changed()).await;
+            return Ok(());
+        }
+        let proposing = TaskTracker::new();
+        let open = || {
+            let proposer = Proposer::start(group.clone(), services.disk.clone(), &proposing);
+            Ok(Box::new(proposer.map_err(RestoreError::Ledger)?) as Box<dyn Committer>)
+        };
+        let term_leader = tokio::task::block_in_place(|| self.begin_term(services, open))
+            .map_err(|error| out_of_service(&error))?;
+        warn!(term, "this coordinator leads now");
+        let term_stop = term_leader.shared.stop.clone();
+        let (shared, mut health) = (Arc::clone(&term_leader.shared), services.peers.health.subscribe());
+        let mut leader_task = tokio::spawn(term_leader.run());
+        let ended = loop {
+            let view = views.now();
+            if !view.leads || view.term != term {
+                term_stop.cancel();
+                break flatten_join((&mut leader_task).await);
+            }
+            // Raft never deposes an isolated leader. Until the majority returns, new connections see this
+            // coordinator as a follower. The vote keeps running, so that workers keep their leases.
+            let majority_lost = health.borrow().majority_lost;
+            services.role.send_modify(|role| role.context = (!majority_lost).then(|| Arc::clone(&shared)));
+            self.publish_view(&view, services, published);
+            tokio::select! {
+                () = async { drop(health.wait_for(|health| health.majority_lost != majority_lost).await) } => {}
+                ended = &mut leader_task => break flatten_join(ended),
+                is_running = views.changed() => if !is_running {
+                    term_stop.cancel();
+                    break flatten_join((&mut leader_task).await)
+                        .and_then(|()| Err(out_of_service(&views.failed().unwrap_or_default())));
+                },
+            }
+        };
+        services.role.send_modify(|role| {
+            role.context = None;
+            role.standing.leads = false;
+        });
+        // Give the vote's last proposals a bounded time to commit.
+        proposing.close();
+        let _ = timeout(DRAIN_TIMEOUT, proposing.wait()).await;
+        match ended {
+            Err(error) if matches!(*error, LedgerError::Deposed { .. }) => {
+                info!(%error, "another coordinator takes over");
+                term_stop.cancel();
+                // Until the view shows the new leader, this member would start another term.
+                let _ = timeout(SUCCESSOR_TIMEOUT, views.changed()).await;
+                Ok(())
+            }
+            ended => ended,
+        }
+    }
+}
+
+fn out_of_service(error: &dyn std::fmt::Display) -> Arc<LedgerError> {
+    Arc::new(LedgerError::OutOfService { reason: error.to_string() })
+}
+
+/// Flattens the result of the leader's task, turning a panic into an error.
+fn flatten_join(ended: Result<TermResult, tokio::task::JoinError>) -> TermResult {
+    ended.unwrap_or_else(|panic| Err(out_of_service(&panic)))
+}

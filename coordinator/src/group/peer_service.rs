@@ -1,0 +1,624 @@
+//! Serves and sends the requests between the coordinators of a group: Raft messages, membership changes, and
+//! transfers of the files that the ledger refers to.
+
+use std::{
+    collections::BTreeSet,
+    io,
+    net::SocketAddr,
+    path::Path,
+    sync::{Arc, PoisonError, RwLock},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use group::{Group, GroupError, Member};
+use tokio::{
+    sync::{mpsc, watch},
+    task::JoinSet,
+    time::{Instant, timeout},
+};
+use tracing::{debug, info, warn};
+use transport::{Backoff, Connection, FrameError, Opening, Stream, blob, task};
+use wire::{
+    codec,
+    cosigned::Cosigned,
+    group::{GroupRequest, GroupResponse},
+    health::Health,
+    identity::SecretKey,
+    limits::GROUP_MEMBERS_MAX,
+    merkle::TreeRoot,
+    message::{BlobName, Hello, Request, Welcome},
+    status::MemberStatus,
+};
+
+use super::{
+    cosigning,
+    files::SharedFiles,
+    peers::{call, other_members},
+};
+use crate::{
+    ledger::unix_now_ms,
+    server::{
+        acceptor::{CoordinatorRole, HelloRejection, refuse},
+        admission::Admission,
+        client_link::{self, ClientRequestError, listing, standby},
+        local_ledger::LocalLedger,
+        peer_group::{PeerFuture, PeerGroup},
+    },
+};
+
+/// The maximum number of concurrent requests per peer.
+const REQUESTS_MAX: u32 = 64;
+/// How long one attempt to replicate a file to a member keeps retrying.
+const OFFER_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long the peers may take to confirm this coordinator's leadership.
+const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a member may take to respond before its promotion is refused.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a member may take to catch up before its promotion is refused.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The size limit for an encoded list of file names, enough for a million.
+const NAMES_BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// How long a member may take to list its files.
+const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// This coordinator's handle to its group.
+#[derive(Clone)]
+struct MemberHandle {
+    group: Group,
+    /// The member's own key, for cosigning.
+    key: Option<SecretKey>,
+}
+
+/// This coordinator's endpoint for its peers.
+pub(super) struct PeerService {
+    /// Admits peers that have the group's key or a coordinator token.
+    admission: Admission,
+    /// The address that this coordinator advertises.
+    pub(super) address: String,
+    pub(super) disk: LocalLedger,
+    files: SharedFiles,
+    /// `None` while this coordinator is standalone.
+    membership: RwLock<Option<MemberHandle>>,
+    /// Signals that a peer wants to join this standalone coordinator.
+    join_requests: mpsc::Sender<()>,
+    pub(super) role: watch::Receiver<CoordinatorRole>,
+    pub(super) health: watch::Sender<Health>,
+}
+
+impl PeerService {
+    pub(super) fn new(
+        key: &SecretKey,
+        (address, state_dir): (&str, &Path),
+        disk: &LocalLedger,
+        join_requests: mpsc::Sender<()>,
+        role: watch::Receiver<CoordinatorRole>,
+    ) -> Arc<Self> {
+        let files = SharedFiles::new(state_dir, disk.reader().clone());
+        let (admission, address, disk) = (Admission::new(key.clone()), address.to_owned(), disk.clone());
+        Arc::new(Self {
+            admission,
+            address,
+            disk,
+            files,
+            membership: RwLock::default(),
+            join_requests,
+            role,
+            health: watch::Sender::default(),
+        })
+    }
+
+    pub(super) fn set_group(&self, group: Group, key: Option<SecretKey>) {
+        *self.membership.write().unwrap_or_else(PoisonError::into_inner) = Some(MemberHandle { group, key });
+    }
+
+    fn membership(&self) -> Option<MemberHandle> {
+        self.membership.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn group(&self) -> Option<Group> {
+        self.membership().map(|handle| handle.group)
+    }
+
+    pub(super) fn files(&self) -> SharedFiles {
+        self.files.clone()
+    }
+
+    async fn serve(self: Arc<Self>, connection: Connection, mut control: Stream, hello: Hello) {
+        if let Err(error) = self.admission.check(connection.peer(), &hello) {
+            return refuse(&connection, control, HelloRejection::of(&error)).await;
+        }
+        connection.allow_streams(REQUESTS_MAX);
+        let coordinators = self.group().map(|group| group.views().now().addresses()).unwrap_or_default();
+        let welcome = Welcome::Accepted { operator: String::new(), heartbeat_ms: 0, coordinators };
+        if control.writer.send(&welcome).await.is_err() {
+            return;
+        }
+        while let Ok(stream) = connection.accept_stream().await {
+            let (this, connection) = (Arc::clone(&self), connection.clone());
+            task::spawn(async move {
+                if let Err(error) = this.handle_request(stream, &connection).await {
+                    debug!(%error, "a request from a peer was not answered");
+                }
+            });
+        }
+        drop(control);
+    }
+
+    async fn handle_request(
+        &self,
+        mut stream: Stream,
+        connection: &Connection,
+    ) -> Result<(), ClientRequestError> {
+        let is_member = self.admission.is_owner(connection.peer());
+        let request = match stream.opening().await? {
+            Opening::Group(request) => request,
+            Opening::Blob(request) if is_member => {
+                return Ok(blob::serve(stream, request, &self.files).await.map(drop)?);
+            }
+            Opening::Request(Request::FollowLedger { copy, awaited_bytes }) if is_member => {
+                let source = self.files.source(self.disk.progress())?;
+                return standby::follow(&mut stream, (copy, awaited_bytes), connection, source).await;
+            }
+            Opening::Request(Request::Ledger) if is_member => {
+                return client_link::send_ledger(&mut stream, self.disk.reader()).await;
+            }
+            Opening::Request(Request::Archive { folder, before_ms }) if is_member => {
+                return listing::archive(&mut stream, folder, before_ms, self.disk.reader()).await;
+            }
+            Opening::Request(Request::FindJob(text)) if is_member => {
+                return listing::find_job(&mut stream, text, self.disk.reader()).await;
+            }
+            Opening::Request(Request::List(selection)) if is_member => {
+                return listing::list(&mut stream, selection, self.disk.reader()).await;
+            }
+            _ => return Err(ClientRequestError::NoRequest),
+        };
+        let response = match request {
+            GroupRequest::Key => GroupResponse::Key(self.admission.key().seed()),
+            _ if !is_member => GroupResponse::Refused("this request needs the key of the group".to_owned()),
+            GroupRequest::Log { length_bytes } => {
+                let message = group::read_message(&mut stream.reader, length_bytes).await?;
+                match self.group() {
+                    Some(group) => group
+                        .handle_message(&message)
+                        .await
+                        .map_or_else(|error| refused(&error), GroupResponse::Log),
+                    None => GroupResponse::Refused("this coordinator belongs to no group".to_owned()),
+                }
+            }
+            GroupRequest::Admit { member, address, ledger, votes } => match self.check_prefix(ledger).await {
+                Ok(()) => self.admit(member, &resolve_wildcard(&address, connection), votes).await,
+                Err(reason) => GroupResponse::Refused(reason),
+            },
+            GroupRequest::Keep { file, from } => self.fetch_from_member(file, from).await,
+            GroupRequest::Probe { member, address } => {
+                let moved_to = self.group().and_then(|group| {
+                    let moved_to = group.observe_address(member, &resolve_wildcard(&address, connection))?;
+                    record_move(&group, member, moved_to.clone());
+                    Some(moved_to)
+                });
+                GroupResponse::Probed { now_ms: unix_now_ms(), moved_to }
+            }
+            GroupRequest::Campaign { term } => {
+                if let Some(group) = self.group() {
+                    group.campaign(term).await;
+                }
+                GroupResponse::Done
+            }
+            GroupRequest::Files => return self.send_file_list(stream).await,
+            // Members of older versions request a snapshot, and read the ledger instead if it is empty.
+            GroupRequest::Memory(_) => GroupResponse::Memory { length_bytes: 0, entries: 0 },
+            GroupRequest::Cosign(tree) => match self.membership() {
+                Some(MemberHandle { group, key }) => {
+                    cosigning::sign((&group, key.as_ref()), &self.disk, tree).await
+                }
+                None => GroupResponse::Refused("this coordinator is alone".to_owned()),
+            },
+        };
+        stream.writer.feed(&response).await?;
+        Ok(stream.writer.finish().await?)
+    }
+
+    /// Checks that a joining member's ledger is a prefix of the local one. It is not if that member has run
+    /// standalone since copying it.
+    async fn check_prefix(&self, ledger: TreeRoot) -> Result<(), String> {
+        if cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger) {
+            return Ok(());
+        }
+        let reason = "its ledger is not a prefix of the group's: it has run alone, or the group has lost entries; start it \
+                      with an empty --state-dir to join";
+        Err(reason.to_owned())
+    }
+
+    /// Adds a member that already has a copy of the ledger.
+    async fn admit(&self, member: u64, address: &str, votes: bool) -> GroupResponse {
+        let Some(group) = self.group() else {
+            if is_unspecified(&self.address) {
+                let reason = format!(
+                    "the coordinator there says that it is reached at {}, which other machines cannot use; start it with \
+                     --advertise HOST:PORT",
+                    self.address
+                );
+                return GroupResponse::Refused(reason);
+            }
+            info!(%address, "another coordinator is joining; founding a group");
+            // If the channel is full, a request is already pending.
+            let _ = self.join_requests.try_send(());
+            return GroupResponse::Wait;
+        };
+        let members = group.views().now().members;
+        if members.len() >= GROUP_MEMBERS_MAX && members.iter().all(|known| known.address != address) {
+            let reason = format!("there are {GROUP_MEMBERS_MAX} coordinators already, which is the limit");
+            return GroupResponse::Refused(reason);
+        }
+        match group.admit(member, address, votes).await {
+            Ok(()) => {
+                info!(%address, "another coordinator shares the ledger");
+                GroupResponse::Done
+            }
+            Err(GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy) => GroupResponse::Wait,
+            Err(error) => refused(&error),
+        }
+    }
+
+    /// Fetches a file from member `from` and stores it.
+    async fn fetch_from_member(&self, file: BlobName, from: u64) -> GroupResponse {
+        let Some(group) = self.group() else { return GroupResponse::Wait };
+        let members = group.views().now().members;
+        let member = members.iter().find(|member| member.number == from);
+        let Some(connection) = member.and_then(|member| group.connection(member)) else {
+            return GroupResponse::Wait;
+        };
+        match self.files.fetch(file, &connection).await {
+            Ok(true) => GroupResponse::Done,
+            Ok(false) => GroupResponse::Refused("the member does not have the file".to_owned()),
+            Err(error) => GroupResponse::Refused(error.to_string()),
+        }
+    }
+
+    async fn send_file_list(&self, mut stream: Stream) -> Result<(), ClientRequestError> {
+        // A leader starts serving only after it has fetched the files of its peers.
+        let is_whole = self.role.borrow().context.is_some();
+        let files = self.files.clone();
+        let names = task::spawn_blocking(move || files.names()).await;
+        let names = match names.map_err(io::Error::other).flatten() {
+            Ok(names) => codec::encode(&names),
+            Err(error) => {
+                stream.writer.send(&GroupResponse::Refused(error.to_string())).await?;
+                return Ok(stream.writer.finish().await?);
+            }
+        };
+        stream.writer.send(&GroupResponse::Files { length_bytes: names.len() as u64, is_whole }).await?;
+        stream.writer.send_bytes(Bytes::from(names)).await?;
+        Ok(stream.writer.finish().await?)
+    }
+
+    /// Returns the connection to the leader, if another member leads.
+    fn leader(&self) -> Option<Connection> {
+        let group = self.group()?;
+        let view = group.views().now();
+        let leader = other_members(&group).into_iter().find(|member| view.leader == Some(member.number))?;
+        group.connection(&leader)
+    }
+
+    /// Fetches the files that peers have and this coordinator lacks. It queries enough peers to form a
+    /// majority with itself, so one of them has every file that a committed entry refers to. A peer that does
+    /// not list its files within `list_timeout` counts as unreachable. Returns `false` if too few peers respond
+    /// or a fetch fails.
+    pub(super) async fn fetch_from_majority(&self, list_timeout: Duration) -> bool {
+        let Some(group) = self.group() else { return true };
+        let voters: Vec<Member> = other_members(&group).into_iter().filter(|member| member.votes).collect();
+        let needed = voters.len().div_ceil(2);
+        let mut requests = JoinSet::new();
+        for member in voters {
+            if let Some(connection) = group.connection(&member) {
+                requests.spawn(async move {
+                    let theirs = timeout(list_timeout, list_peer_files(&connection)).await.ok()?.ok()?;
+                    Some((connection, theirs))
+                });
+            }
+        }
+        let mut told = Vec::new();
+        while told.len() < needed
+            && let Some(ended) = requests.join_next().await
+        {
+            told.extend(ended.ok().flatten());
+        }
+        if told.len() < needed {
+            return false;
+        }
+        for (connection, theirs) in told {
+            if let Err(error) = fetch_missing(&self.files, &connection, &theirs.names).await {
+                warn!(%error, "a file that another coordinator has cannot be fetched now");
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Synchronises the local files with the leader's. A local file is deleted if the leader lacks it in two
+    /// consecutive calls, and `surplus` carries those files from one call to the next.
+    pub(super) async fn mirror_leader(&self, surplus: &mut BTreeSet<BlobName>) {
+        let Some(connection) = self.leader() else { return };
+        let Ok(theirs) = list_peer_files(&connection).await else { return };
+        let Ok(ours) = fetch_missing(&self.files, &connection, &theirs.names).await else { return };
+        // A newly elected leader may still need to fetch the files that it lacks.
+        let now: BTreeSet<BlobName> =
+            if theirs.is_complete { &ours - &theirs.names } else { BTreeSet::new() };
+        now.intersection(surplus).for_each(|file| self.files.remove(file));
+        *surplus = now;
+    }
+}
+
+/// A peer's list of files.
+struct PeerFileList {
+    names: BTreeSet<BlobName>,
+    /// Whether the list contains every file that the group needs.
+    is_complete: bool,
+}
+
+/// Fetches the files that the peer has and this coordinator lacks.
+///
+/// # Errors
+/// Fails if the peer disconnects or a disk write fails.
+pub(super) async fn fetch_files_from(
+    files: &SharedFiles,
+    connection: &Connection,
+) -> Result<(), ClientRequestError> {
+    let theirs = list_peer_files(connection).await?;
+    fetch_missing(files, connection, &theirs.names).await?;
+    Ok(())
+}
+
+/// Fetches the files in `theirs` that are missing locally. Returns the names of the files that were present
+/// before.
+async fn fetch_missing(
+    files: &SharedFiles,
+    connection: &Connection,
+    theirs: &BTreeSet<BlobName>,
+) -> io::Result<BTreeSet<BlobName>> {
+    let this = files.clone();
+    let ours = task::spawn_blocking(move || this.names()).await.map_err(io::Error::other)??;
+    for file in theirs.difference(&ours) {
+        if files.fetch(*file, connection).await? {
+            info!("fetched a file that was missing here");
+        } else {
+            debug!(?file, "a file is missing or damaged at the peer");
+        }
+    }
+    Ok(ours)
+}
+
+fn refused(error: &GroupError) -> GroupResponse {
+    GroupResponse::Refused(error.to_string())
+}
+
+/// Returns whether `address` is a wildcard such as `0.0.0.0`, which a peer cannot dial.
+fn is_unspecified(address: &str) -> bool {
+    address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified())
+}
+
+/// Replaces a wildcard IP in a peer's advertised address with the source IP of its connection.
+fn resolve_wildcard(address: &str, connection: &Connection) -> String {
+    match address.parse::<SocketAddr>() {
+        Ok(told) if told.ip().is_unspecified() => {
+            SocketAddr::new(connection.remote_address().ip().to_canonical(), told.port()).to_string()
+        }
+        _ => address.to_owned(),
+    }
+}
+
+/// Records a member's new address if this coordinator leads. If that fails, the next probe tries again.
+pub(super) fn record_move(group: &Group, member: u64, address: String) {
+    let view = group.views().now();
+    if view.leads && view.members.iter().any(|known| known.number == member && known.address != address) {
+        let group = group.clone();
+        task::spawn(async move {
+            if group.relocate(member, address.clone()).await.is_ok() {
+                warn!(%address, "a member has a new address");
+            }
+        });
+    }
+}
+
+fn is_member(group: &Group, member: &Member) -> bool {
+    group.views().now().members.iter().any(|known| known.number == member.number)
+}
+
+/// Converts the result of an operation on the member at `address` into a message for the operator.
+/// `Ok(false)` means that no member has that address.
+fn describe_result(group: &Group, address: &str, done: Result<bool, GroupError>) -> Result<(), String> {
+    match done {
+        Ok(true) => Ok(()),
+        Ok(false) => {
+            let addresses = group.views().now().addresses().join(", ");
+            Err(format!("no coordinator of the group is at {address}; they are at {addresses}"))
+        }
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+async fn list_peer_files(connection: &Connection) -> Result<PeerFileList, FrameError> {
+    let mut stream = connection.send_request(&Opening::Group(GroupRequest::Files), Vec::new()).await?;
+    match stream.reader.require_within(NAMES_TIMEOUT).await? {
+        GroupResponse::Files { length_bytes, is_whole: is_complete } => {
+            let names = stream.reader.exact_bytes(length_bytes, NAMES_BYTES_MAX, NAMES_TIMEOUT).await?;
+            Ok(PeerFileList { names: codec::decode("names of files", &names, names.len())?, is_complete })
+        }
+        _ => Err(FrameError::Ended { what: "list of files" }),
+    }
+}
+
+/// Asks a member to fetch a file, and returns whether it did so in time. An unreachable member fetches the
+/// file later, when it synchronises with the leader.
+async fn offer(group: Group, member: Member, file: BlobName) -> (Member, bool) {
+    let (from, began) = (group.member(), Instant::now());
+    let mut backoff = Backoff::between_ms(50, 400);
+    while began.elapsed() < OFFER_TIMEOUT && is_member(&group, &member) {
+        if let Some(connection) = group.connection(&member) {
+            match call(&connection, GroupRequest::Keep { file, from }).await {
+                Ok(GroupResponse::Done) => return (member, true),
+                answer => debug!(?answer, address = %member.address, "a member did not fetch a file"),
+            }
+        }
+        backoff.wait().await;
+    }
+    (member, false)
+}
+
+impl PeerGroup for PeerService {
+    fn serve_peer(self: Arc<Self>, connection: Connection, control: Stream, hello: Hello) -> PeerFuture<()> {
+        Box::pin(self.serve(connection, control, hello))
+    }
+
+    fn confirm_leadership(&self) -> PeerFuture<bool> {
+        let Some(group) = self.group() else { return Box::pin(std::future::ready(true)) };
+        let leads = async move {
+            let mut backoff = Backoff::between_ms(10, 50);
+            loop {
+                match group.confirm_leadership().await {
+                    Ok(()) => return true,
+                    // A member that has just joined may not be connected yet.
+                    Err(GroupError::NoQuorum) => backoff.wait().await,
+                    Err(_) => return false,
+                }
+            }
+        };
+        Box::pin(async move { timeout(LEADERSHIP_TIMEOUT, leads).await.unwrap_or(false) })
+    }
+
+    fn replicate_file(&self, file: BlobName) -> PeerFuture<()> {
+        let Some(group) = self.group() else { return Box::pin(std::future::ready(())) };
+        Box::pin(async move {
+            let members = other_members(&group);
+            // Together with this coordinator, `needed` voters form a majority.
+            let needed = members.iter().filter(|member| member.votes).count().div_ceil(2);
+            let mut offers = JoinSet::new();
+            for member in members {
+                offers.spawn(offer(group.clone(), member, file));
+            }
+            let mut replicas = 0;
+            while replicas < needed
+                && let Some(ended) = offers.join_next().await
+            {
+                match ended {
+                    Ok((member, true)) => replicas += usize::from(member.votes),
+                    // Retry, because nothing that depends on the file may be reported before a majority has
+                    // it.
+                    Ok((member, false)) if group.views().now().leads && is_member(&group, &member) => {
+                        offers.spawn(offer(group.clone(), member, file));
+                    }
+                    _ => {}
+                }
+            }
+            // Replication to the remaining members continues in the background.
+            offers.detach_all();
+        })
+    }
+
+    fn cosign(&self, tree: TreeRoot) -> PeerFuture<Option<Cosigned>> {
+        let Some(MemberHandle { group, key }) = self.membership() else {
+            return Box::pin(std::future::ready(None));
+        };
+        let disk = self.disk.clone();
+        Box::pin(async move { cosigning::collect_signatures((&group, key), &disk, tree).await })
+    }
+
+    fn members(&self) -> Vec<MemberStatus> {
+        let Some(group) = self.group() else { return Vec::new() };
+        let views = group.views();
+        let (view, behind) = (views.now(), views.lags());
+        let health = self.health();
+        let status = |member: Member| MemberStatus {
+            number: member.number,
+            leads: view.leader == Some(member.number) && !(view.leads && health.majority_lost),
+            votes: member.votes,
+            term: view.term,
+            behind: behind.iter().find(|(number, _)| *number == member.number).map_or(0, |(_, count)| *count),
+            reached: member.number == group.member()
+                || group.connection(&member).is_some() && !health.away.contains(&member.address),
+            address: member.address,
+        };
+        view.members.iter().cloned().map(status).collect()
+    }
+
+    fn health(&self) -> Health {
+        self.health.borrow().clone()
+    }
+
+    fn hand_over(&self, address: &str) -> Result<(), String> {
+        let group = self.group().ok_or("this coordinator is alone")?;
+        let view = group.views().now();
+        let Some(successor) = view.members.into_iter().find(|member| member.address == address) else {
+            return describe_result(&group, address, Ok(false));
+        };
+        if successor.number == group.member() {
+            return Ok(());
+        }
+        if !successor.votes {
+            return Err(format!(
+                "the coordinator at {address} has no vote; run `coordinator members promote {address}` first"
+            ));
+        }
+        let connection = group.connection(&successor).filter(|_| !self.health().away.contains(address));
+        let connection = connection
+            .ok_or_else(|| format!("the coordinator at {address} is away; it can lead once it runs"))?;
+        task::spawn(async move {
+            let ask_to_campaign =
+                async { drop(call(&connection, GroupRequest::Campaign { term: view.term }).await) };
+            group.hand_over(successor.number, Box::pin(ask_to_campaign)).await;
+        });
+        Ok(())
+    }
+
+    fn dismiss(&self, address: String) -> PeerFuture<Result<(), String>> {
+        let Some(group) = self.group() else {
+            return Box::pin(std::future::ready(Err("this coordinator is alone".to_owned())));
+        };
+        Box::pin(async move { describe_result(&group, &address, group.dismiss(&address).await) })
+    }
+
+    fn promote(&self, address: String) -> PeerFuture<Result<(), String>> {
+        let Some(group) = self.group() else {
+            return Box::pin(std::future::ready(Err("this coordinator is alone".to_owned())));
+        };
+        let files = self.files.clone();
+        Box::pin(async move {
+            let members = group.views().now().members;
+            let Some(member) = members.into_iter().find(|member| member.address == address) else {
+                return describe_result(&group, &address, Ok(false));
+            };
+            if member.votes {
+                return Ok(());
+            }
+            // An unreachable voter could block the quorum, and a connection can outlive its peer for a while,
+            // so require a response.
+            let theirs = match group.connection(&member) {
+                Some(connection) => {
+                    timeout(RESPONSE_TIMEOUT, list_peer_files(&connection)).await.ok().and_then(Result::ok)
+                }
+                None => None,
+            };
+            let Some(theirs) = theirs else {
+                return Err(format!("the coordinator at {address} is away; it can vote once it runs"));
+            };
+            // Once the member votes, the others may leave, so it must have every file first.
+            let ours = task::spawn_blocking(move || files.names()).await;
+            let ours = ours.map_err(io::Error::other).flatten().map_err(|error| error.to_string())?;
+            let caught_up = timeout(CATCH_UP_TIMEOUT, group.wait_caught_up(member.number)).await;
+            if !ours.is_subset(&theirs.names) || caught_up.is_err() {
+                return Err(format!(
+                    "the coordinator at {address} is still catching up; try again in a minute"
+                ));
+            }
+            // Spawned so that the membership change completes even if the requester disconnects.
+            let promoted = tokio::spawn({
+                let group = group.clone();
+                async move { group.promote(member.number).await.map(|()| true) }
+            });
+            let promoted = promoted.await.map_err(|error| error.to_string())?;
+            describe_result(&group, &address, promoted)
+        })
+    }
+}

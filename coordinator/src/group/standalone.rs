@@ -1,0 +1,90 @@
+//! Turns a member into a standalone coordinator after its group is lost.
+//!
+//! Every entry that was reported to a client is in the logs of a majority. This member may hold such an entry
+//! without knowing that it was committed, so it applies its whole log. No other member remains to contradict
+//! it.
+
+use std::{io, path::Path};
+
+use bytes::Bytes;
+use journal::{JournalContents, JournalOp, Payload};
+use tracing::warn;
+use transport::identity;
+
+use super::{membership::Membership, shared_ledger::apply_proposals};
+use crate::{
+    ledger::{
+        LedgerReader,
+        change::{ChangeError, decode_next},
+        stopped_journal,
+    },
+    server::{
+        ServeError,
+        local_ledger::{LocalLedger, StateLocation},
+    },
+};
+
+/// Applies the member's whole Raft log to the ledger and leaves the group permanently. If interrupted, it
+/// must be run again, because the group may commit different entries.
+///
+/// # Errors
+/// Fails if the state cannot be used. The directory then still belongs to the group.
+pub async fn force_standalone(home: StateLocation<'_>) -> Result<(), ServeError> {
+    let failed = || ServeError::state(home.state_dir);
+    let Some(membership) = Membership::read(home.state_dir).map_err(failed())? else { return Ok(()) };
+    let disk = LocalLedger::open(home)?;
+    let changes =
+        proposals(&disk.journal().with_contents(JournalContents::clone), &membership, home.state_dir)
+            .map_err(failed())?;
+    (Membership { leaves: true, ..membership }).write(home.state_dir).map_err(failed())?;
+    let mut last = 0;
+    for change in changes {
+        match apply_proposals(&disk, &mut last, vec![change]).await {
+            Ok(_) => {}
+            Err(ChangeError::Gap { follows, ends }) => {
+                warn!(
+                    follows,
+                    ends, "this coordinator was catching up: the last changes of the group are lost"
+                );
+                break;
+            }
+            Err(misfit) => return Err(failed()(io::Error::other(misfit.to_string()))),
+        }
+    }
+    let settled = disk.sync().await;
+    settled.map_err(|error| failed()(io::Error::other(error.to_string())))?;
+    disk.close();
+    Membership::delete(home.state_dir).map_err(failed())
+}
+
+/// Applies in memory the entries that [`force_standalone`] would add to the ledger of a stopped member. Returns the
+/// number of added entries.
+///
+/// # Errors
+/// Fails if the log or the key cannot be read, or if the log does not continue the ledger.
+pub fn overlay_log(state_dir: &Path, ledger: &LedgerReader) -> io::Result<u64> {
+    let Some(membership) = Membership::read(state_dir)? else { return Ok(0) };
+    let key = identity::load(state_dir)
+        .map_err(io::Error::other)?
+        .ok_or_else(|| io::Error::other("the coordinator's key is missing"))?;
+    let mut tree = ledger.head().map_err(io::Error::other)?.head.tree;
+    let size = tree.size;
+    for change in proposals(&stopped_journal(state_dir).map_err(io::Error::other)?, &membership, state_dir)? {
+        if let Some((batch, _)) = decode_next(ledger, &change, &mut tree).map_err(io::Error::other)? {
+            ledger.append_in_memory(batch, &key).map_err(io::Error::other)?;
+        }
+    }
+    Ok(tree.size - size)
+}
+
+/// Returns the proposals in a member's log, whether or not they are committed.
+fn proposals(journal: &JournalContents, membership: &Membership, state_dir: &Path) -> io::Result<Vec<Bytes>> {
+    if journal.member == Some(membership.member) {
+        return Ok(journal.changes().map(Bytes::copy_from_slice).collect());
+    }
+    let change = |operation| match operation {
+        JournalOp::Append(_, Payload::Change(bytes)) => Some(Bytes::copy_from_slice(&bytes)),
+        _ => None,
+    };
+    Ok(group::read_old_log(&Membership::old_log_dir(state_dir))?.into_iter().filter_map(change).collect())
+}

@@ -1,0 +1,275 @@
+//! Accepts connections, reads their hello, and serves each one in its own task until the server stops.
+//!
+//! The acceptor keeps running while the coordinator switches between leader and follower. It passes a new
+//! connection to the current term's vote, or redirects it to the leader.
+
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+
+use tokio::sync::watch;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tracing::{debug, warn};
+use transport::{CloseCode, Connection, Listener, Opening, Stream, task};
+use wire::{
+    group::LeaderStatus,
+    message::{Hello, Introduction, Welcome},
+};
+
+use super::{
+    ServerContext, admission::AdmissionError, client_link, core::CoreEvent, follower, peer_group::PeerGroup,
+    worker_link, worker_link::WorkerLink,
+};
+
+/// How long a new connection may take to send its hello.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a new connection waits for a leader to become known or ready.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The coordinator's current role and, while it is leader, the state that serves requests.
+#[derive(Clone, Default)]
+pub struct CoordinatorRole {
+    /// The status that is sent to nodes that look for the leader.
+    pub standing: LeaderStatus,
+    /// The address of the leader, if another coordinator is known to lead.
+    pub leader: Option<String>,
+    /// Set while this coordinator is the leader.
+    pub context: Option<Arc<ServerContext>>,
+}
+
+/// Accepts connections and dispatches them according to the coordinator's role.
+pub struct Acceptor {
+    pub role: watch::Receiver<CoordinatorRole>,
+    /// Serves connections from other coordinators.
+    pub peers: Option<Arc<dyn PeerGroup>>,
+    /// Serves read requests while this coordinator is not the leader.
+    pub follower: Option<Arc<ServerContext>>,
+    /// Tracks the connection tasks and all other tasks that shutdown waits for.
+    pub tasks: TaskTracker,
+    pub stop: CancellationToken,
+}
+
+impl Acceptor {
+    /// Accepts connections until the server stops.
+    pub async fn accept_connections(self, mut listener: Listener) {
+        let acceptor = Arc::new(self);
+        loop {
+            let connection = tokio::select! {
+                () = acceptor.stop.cancelled() => break,
+                connection = listener.accept() => connection,
+            };
+            let Some(connection) = connection else { break };
+            let task_acceptor = Arc::clone(&acceptor);
+            acceptor.tasks.spawn(task::boxed(async move {
+                let handshake = task_acceptor.handshake(&connection);
+                unless_stopped(&connection, &task_acceptor.stop, handshake).await;
+            }));
+        }
+        // Each connection task closes its own connection. Waiting for QUIC to drain them all would take much
+        // longer.
+        drop(listener);
+    }
+
+    /// Reads a connection's hello and dispatches it. An admitted node is served in a new task, so that the
+    /// many long-lived tasks do not carry the memory of the handshake.
+    async fn handshake(&self, connection: &Connection) {
+        let peer = connection.peer();
+        let mut stream = match tokio::time::timeout(HELLO_TIMEOUT, connection.accept_stream()).await {
+            Ok(Ok(stream)) => stream,
+            Ok(Err(lost)) => {
+                return debug!(peer = %peer.short(), %lost, "a connection ended before its hello");
+            }
+            Err(_) => return connection.close(CloseCode::BadInput, "no hello came in time"),
+        };
+        let hello = match stream.opening().await {
+            Ok(Opening::Control(hello)) => hello,
+            Ok(_) => {
+                return connection.close(CloseCode::BadInput, "the first stream must start with a hello");
+            }
+            Err(error) => {
+                warn!(peer = %peer.short(), %error, "a connection sent no valid hello");
+                return connection.close(CloseCode::BadInput, &error.to_string());
+            }
+        };
+        match hello.introduction {
+            Introduction::Lookout => self.stream_leader_status(connection, stream).await,
+            Introduction::Coordinator => {
+                let Some(peers) = &self.peers else {
+                    let reason = "this coordinator does not accept peers".to_owned();
+                    let refusal = HelloRejection { reason, temporary: false, coordinators: Vec::new() };
+                    return refuse(connection, stream, refusal).await;
+                };
+                let serving_peer = Arc::clone(peers).serve_peer(connection.clone(), stream, hello);
+                let (connection, stop) = (connection.clone(), self.stop.clone());
+                self.tasks.spawn(task::boxed(async move {
+                    unless_stopped(&connection, &stop, serving_peer).await
+                }));
+            }
+            Introduction::Reader => {
+                let context = self.role.borrow().context.clone();
+                let known = match (context, &self.follower) {
+                    (Some(shared), _) => Ok(shared),
+                    (None, Some(shared)) => {
+                        follower::update_admission(shared).await.map(|()| Arc::clone(shared))
+                    }
+                    (None, None) => Err("the coordinator stops".to_owned()),
+                };
+                match known {
+                    Ok(shared) => {
+                        admit(connection, stream, hello, (shared, Vec::new()), &self.tasks).await;
+                    }
+                    Err(reason) => {
+                        let refusal = HelloRejection { reason, temporary: true, coordinators: Vec::new() };
+                        refuse(connection, stream, refusal).await;
+                    }
+                }
+            }
+            Introduction::Worker(_) | Introduction::Client => {
+                let CoordinatorRole { standing: LeaderStatus { coordinators, .. }, leader, context } =
+                    self.current_role().await;
+                if let Some(shared) = context {
+                    return admit(connection, stream, hello, (shared, coordinators), &self.tasks).await;
+                }
+                let reason = leader.map_or_else(
+                    || {
+                        "no coordinator of the group leads now: more than half of them must be there"
+                            .to_owned()
+                    },
+                    |leader| format!("the coordinator that leads is at {leader}"),
+                );
+                refuse(connection, stream, HelloRejection { reason, temporary: true, coordinators }).await;
+            }
+        }
+    }
+
+    /// Returns the current role, after waiting up to `LEADER_TIMEOUT` for a leader.
+    async fn current_role(&self) -> CoordinatorRole {
+        let mut role = self.role.clone();
+        let has_leader = |role: &CoordinatorRole| role.context.is_some() || role.leader.is_some();
+        // After a timeout, continue with the role as it is.
+        let _ = tokio::time::timeout(LEADER_TIMEOUT, role.wait_for(has_leader)).await;
+        let now = role.borrow().clone();
+        match &self.peers {
+            Some(peers) if now.context.is_some() && !peers.confirm_leadership().await => {
+                CoordinatorRole { context: None, ..role.borrow().clone() }
+            }
+            _ => now,
+        }
+    }
+
+    /// Sends the leadership status now and after every change.
+    async fn stream_leader_status(&self, connection: &Connection, mut stream: Stream) {
+        let mut role = self.role.clone();
+        loop {
+            let standing = role.borrow_and_update().standing.clone();
+            if stream.writer.send(&standing).await.is_err() {
+                return;
+            }
+            let has_changed = |role: &CoordinatorRole| role.standing != standing;
+            tokio::select! {
+                changed = role.wait_for(has_changed) => if changed.is_err() { return },
+                _ = connection.closed() => return,
+            }
+        }
+    }
+}
+
+/// Runs `work` for a connection. If the coordinator stops first, closes the connection with that reason.
+async fn unless_stopped(connection: &Connection, stop: &CancellationToken, work: impl Future<Output = ()>) {
+    tokio::select! {
+        () = stop.cancelled() => {}
+        () = work => return,
+    }
+    connection.close_and_flush(CloseCode::ShuttingDown, "the coordinator stops").await;
+}
+
+/// Checks a worker or client for admission and, if it passes, spawns the task that serves it.
+async fn admit(
+    connection: &Connection,
+    mut stream: Stream,
+    hello: Hello,
+    (shared, coordinators): (Arc<ServerContext>, Vec<String>),
+    tasks: &TaskTracker,
+) {
+    let peer = connection.peer();
+    let operator = match shared.admission.check(peer, &hello) {
+        Ok(operator) => operator,
+        Err(error) => return refuse(connection, stream, HelloRejection::of(&error)).await,
+    };
+    if let Introduction::Worker(_) = hello.introduction
+        && let Some(other) = worker_link::find_duplicate_worker(peer, &shared).await
+    {
+        let reason = worker_link::duplicate_key_message(other);
+        return refuse(
+            connection,
+            stream,
+            HelloRejection { reason, temporary: true, coordinators: Vec::new() },
+        )
+        .await;
+    }
+    if let Introduction::Client | Introduction::Reader = hello.introduction {
+        connection.allow_streams(client_link::REQUESTS_MAX);
+    }
+    let heartbeat_ms = shared.heartbeat_ms;
+    let welcome = Welcome::Accepted { operator: operator.clone(), heartbeat_ms, coordinators };
+    if let Err(error) = stream.writer.send(&welcome).await {
+        return debug!(peer = %peer.short(), %error, "a connection ended at its welcome");
+    }
+    let connection = connection.clone();
+    let session = shared.sessions.fetch_add(1, Ordering::Relaxed);
+    if let Introduction::Worker(introduction) = hello.introduction {
+        let link = WorkerLink { connection, stream, session, shared };
+        if let Some(serving) = link.admit(introduction, operator).await {
+            tasks.spawn(task::boxed(serving));
+        }
+        return;
+    }
+    let is_member = !shared.admission.is_owner(peer);
+    if is_member {
+        // Sent before the client's first request, so that every response follows the commit of its enrolment.
+        let client_in = CoreEvent::ClientConnected { operator, connection: connection.clone(), session };
+        if shared.events.send(client_in).await.is_err() {
+            return;
+        }
+    }
+    let requests = tasks.clone();
+    tasks.spawn(task::boxed(async move {
+        let serving = client_link::serve(connection.clone(), &shared, &requests);
+        unless_stopped(&connection, &shared.stop, serving).await;
+        if is_member {
+            // The send fails only if the coordinator is stopping.
+            let _ = shared.events.send(CoreEvent::ClientDisconnected { session }).await;
+        }
+        // The control stream stays open as long as the connection.
+        drop(stream);
+    }));
+}
+
+/// Why a connection is rejected.
+pub(crate) struct HelloRejection {
+    reason: String,
+    /// Whether a later retry may succeed.
+    temporary: bool,
+    /// The addresses of other coordinators to try.
+    coordinators: Vec<String>,
+}
+
+impl HelloRejection {
+    pub(crate) fn of(error: &AdmissionError) -> Self {
+        Self { reason: error.to_string(), temporary: error.is_temporary(), coordinators: Vec::new() }
+    }
+}
+
+pub(crate) async fn refuse(connection: &Connection, mut stream: Stream, refusal: HelloRejection) {
+    let HelloRejection { reason, temporary, coordinators } = refusal;
+    let (peer, address) = (connection.peer(), connection.remote_address());
+    if coordinators.is_empty() {
+        warn!(peer = %peer.short(), %address, %reason, "refused");
+    }
+    // The peer may have disconnected. The close frame carries the reason too.
+    let _ = stream.writer.send(&Welcome::Refused { reason: reason.clone(), temporary, coordinators }).await;
+    let _ = tokio::time::timeout(Duration::from_secs(1), stream.writer.delivered()).await;
+    let code = if temporary { CloseCode::Full } else { CloseCode::Refused };
+    connection.close_and_flush(code, &reason).await;
+}

@@ -1,0 +1,111 @@
+//! Fetches and compares outcomes in background tasks, which report their results to the core as events.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use driver::Order;
+use job::{outcome::Outcome, plan::Plan};
+use record::state::NOTES_MAX;
+use transport::{Connection, blob, task};
+use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, ids::JobId, message::BlobName};
+
+use super::{Core, CoreEvent};
+use crate::server::outcomes::AcceptedOutcomes;
+
+impl Core {
+    /// Fetches and stores the accepted outcome from a worker that voted for it.
+    pub(super) fn fetch(&self, worker: NodeId, job: JobId, index: u64, digest: Digest) {
+        let work = self.jobs.get(&job).and_then(|record| record.work.as_ref());
+        let (Some(sender), Some(work)) = (self.sender.upgrade(), work) else { return };
+        let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
+        let outcomes = Arc::clone(&self.outcomes);
+        let plan = Arc::clone(&work.plan);
+        task::spawn(async move {
+            let result = match connection {
+                Some(connection) => fetch_and_store(&connection, &outcomes, &plan, index, digest).await,
+                None => Err("the worker is not connected".to_owned()),
+            };
+            // The send fails only if the coordinator is stopping.
+            let _ =
+                sender.send(CoreEvent::Fetched { job, index, worker, result: result.map(|()| digest) }).await;
+        });
+    }
+
+    /// Finds where a dissenter's outcome differs from the accepted one, for the report. The correction is
+    /// sent afterwards.
+    pub(super) fn compare(&mut self, worker: NodeId, replica: ReplicaId, accepted: Digest) {
+        let index = replica.index;
+        let cast = self.driver.machine().job(replica.job).and_then(|job| job.tally(index));
+        let dissenting =
+            cast.and_then(|tally| tally.ballots().get(&worker)).map(|cast| cast.ballot.ballot().digest);
+        let (Some(record), Some(dissenting), Some(sender)) =
+            (self.jobs.get_mut(&replica.job), dissenting, self.sender.upgrade())
+        else {
+            return self.driver.order(worker, Order::Correct { replica, accepted });
+        };
+        // The dissenting bytes are needed only for this comparison.
+        let inline = record.inline.get_mut(&index).and_then(|outcomes| outcomes.remove(&dissenting));
+        if record.inline.get(&index).is_some_and(BTreeMap::is_empty) {
+            record.inline.remove(&index);
+        }
+        let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
+        let known = self.driver.machine().state().job(replica.job).is_none_or(|job| {
+            let places = &job.notes.differences;
+            places.range((worker, 0)..=(worker, u64::MAX)).count() >= NOTES_MAX
+                || places.contains_key(&(worker, index))
+        });
+        // A finished job has no plan, so a late dissenter is corrected without a comparison.
+        let plan = record.work.as_ref().filter(|_| !known).map(|work| Arc::clone(&work.plan));
+        let outcomes = Arc::clone(&self.outcomes);
+        task::spawn(async move {
+            let difference = if let Some(plan) = plan {
+                let other = match (inline, connection) {
+                    (Some(bytes), _) => Some(bytes.into()),
+                    (None, Some(connection)) => {
+                        let limit_bytes = plan.outcome_bytes_max(index);
+                        blob::fetch(&connection, BlobName::Outcome(dissenting), limit_bytes).await.ok()
+                    }
+                    (None, None) => None,
+                };
+                let find = move || {
+                    let accepted = outcomes.get(replica.job, &accepted)?;
+                    describe_difference(&plan, index, &accepted, &other?)
+                };
+                task::spawn_blocking(find).await.ok().flatten()
+            } else {
+                None
+            };
+            // The send fails only if the coordinator is stopping.
+            let _ = sender.send(CoreEvent::Compared { worker, replica, accepted, difference }).await;
+        });
+    }
+}
+
+pub(super) async fn fetch_and_store(
+    connection: &Connection,
+    outcomes: &Arc<AcceptedOutcomes>,
+    plan: &Plan,
+    index: u64,
+    digest: Digest,
+) -> Result<(), String> {
+    let limit_bytes = plan.outcome_bytes_max(index);
+    let bytes = blob::fetch(connection, BlobName::Outcome(digest), limit_bytes)
+        .await
+        .map_err(|error| error.to_string())?;
+    let store = Arc::clone(outcomes);
+    let stored = task::spawn_blocking(move || store.put(digest, bytes)).await;
+    stored
+        .map_err(|error| error.to_string())?
+        .map_err(|error| format!("the outcome cannot be stored: {error}"))?;
+    if outcomes.is_long(&digest) {
+        outcomes.replicate(BlobName::Outcome(digest)).await;
+    }
+    Ok(())
+}
+
+fn describe_difference(plan: &Plan, index: u64, accepted: &[u8], other: &[u8]) -> Option<String> {
+    let decode = |bytes: &[u8]| Outcome::from_bytes(bytes, bytes.len()).ok();
+    match decode(other) {
+        Some(other) => plan.describe_difference(index, &decode(accepted)?, &other),
+        None => Some("it is not a well-formed outcome".to_owned()),
+    }
+}

@@ -1,0 +1,102 @@
+//! Holds a job's definition: its text, its expression file and the plan derived from them. The definition
+//! stays in memory while the job is open. Afterwards, a request for the result reloads it from the ledger.
+
+use std::sync::Arc;
+
+use job::{Priority, is_question, plan::Plan};
+use record::ledger::{Record, Submitted};
+use vote::{Submitter, TaskTerms, Tasks};
+use wire::ids::JobId;
+
+use crate::ledger::{LedgerError, LedgerReader};
+
+#[derive(Debug, Clone)]
+pub struct JobDefinition {
+    pub submitted: Submitted,
+    /// The text of the job's expression file.
+    pub file: Option<Arc<str>>,
+    pub plan: Arc<Plan>,
+    pub(super) priority: Priority,
+}
+
+impl JobDefinition {
+    /// Plans a job as it was planned at submission. Returns `None` if its expression file is gone or its text
+    /// cannot be planned. Blocks on the disk.
+    ///
+    /// # Errors
+    /// Fails if the expression file cannot be read.
+    pub(super) fn of(submitted: &Submitted, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
+        let file: Option<Arc<str>> = match &submitted.file {
+            None => None,
+            Some(digest) => {
+                let bytes = ledger.files().get(digest)?;
+                let text = bytes.and_then(|bytes| Some(Arc::from(std::str::from_utf8(&bytes).ok()?)));
+                let Some(text) = text else { return Ok(None) };
+                Some(text)
+            }
+        };
+        let Ok((spec, plan)) = submitted.plan(file.clone()) else { return Ok(None) };
+        Ok(Some(Self { submitted: submitted.clone(), file, plan: Arc::new(plan), priority: spec.priority }))
+    }
+
+    /// Reads a job from the ledger and plans it. Returns `None` if the job is unknown or its expression file
+    /// is gone.
+    ///
+    /// # Errors
+    /// Fails if the ledger cannot be read.
+    pub fn load(job: JobId, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
+        match ledger.job_entries(job)?.next().transpose()? {
+            Some((_, entry)) => match &entry.record {
+                Record::Submitted(submitted) => Self::of(submitted, ledger),
+                _ => Ok(None),
+            },
+            None => Ok(None),
+        }
+    }
+}
+
+/// Adapts a job's plan to the vote's `Tasks` trait.
+pub(super) struct PlannedTasks {
+    plan: Arc<Plan>,
+    is_question: bool,
+    submitter: Submitter,
+    priority: Priority,
+}
+
+impl PlannedTasks {
+    pub(super) fn new(work: &JobDefinition, submitter: Submitter) -> Self {
+        Self {
+            plan: Arc::clone(&work.plan),
+            is_question: is_question(&work.submitted.text),
+            submitter,
+            priority: work.priority,
+        }
+    }
+}
+
+impl Tasks for PlannedTasks {
+    fn count(&self) -> u64 {
+        self.plan.tasks()
+    }
+
+    fn terms(&self, index: u64) -> TaskTerms {
+        // The vote only asks for indices below `count`.
+        self.plan.task(index).as_ref().map_or_else(TaskTerms::impossible, TaskTerms::of)
+    }
+
+    fn prerequisites(&self, index: u64) -> u64 {
+        self.plan.prerequisites(index)
+    }
+
+    fn is_question(&self) -> bool {
+        self.is_question
+    }
+
+    fn submitter(&self) -> Submitter {
+        self.submitter
+    }
+
+    fn priority(&self) -> Priority {
+        self.priority
+    }
+}

@@ -1,0 +1,198 @@
+//! Handles requests to the core, and builds the replies about jobs, workers and results.
+
+use record::report::ReportContext;
+use tokio::sync::{oneshot, watch};
+use vote::{Input, Job};
+use wire::{
+    identity::NodeId,
+    ids::JobId,
+    status::{JobProgress, JobStatus, WorkerStatus},
+};
+
+use super::{Core, CoreRequest, DeferredAction, JobResult};
+use crate::server::queries::{self, unknown};
+
+impl Core {
+    pub(super) fn on_request(&mut self, request: CoreRequest) {
+        match request {
+            CoreRequest::Submit { submission, follow, reply } => {
+                let admitted = self.submit(*submission, follow);
+                let answer = move || drop(reply.send(admitted));
+                if follow {
+                    // Reply at once. The connection task waits for the commit before it reports the job, so
+                    // no urgent commit is needed.
+                    answer();
+                } else {
+                    self.driver.when_durable(DeferredAction::Reply(Box::new(answer)));
+                }
+            }
+            CoreRequest::Watch { job, reply } => {
+                if let Some(progress) = self.progress(job) {
+                    self.driver.when_durable(DeferredAction::Progress(job, Box::new(progress)));
+                }
+                let receiver = match self.jobs.get(&job) {
+                    Some(record) => {
+                        self.watched.insert(job);
+                        Some(record.progress.subscribe())
+                    }
+                    // The job is finished, so its progress will not change.
+                    None => self.progress(job).map(|progress| watch::channel(progress).1),
+                };
+                self.reply(reply, receiver);
+            }
+            CoreRequest::Abandon { job, by, reply } => {
+                let stopped = self.abandon(job, by);
+                self.reply(reply, stopped);
+            }
+            CoreRequest::Forget { job, by, is_owner, reply } => {
+                let forgotten = self.forget(job, by, is_owner);
+                self.reply(reply, forgotten);
+            }
+            // These replies reveal no uncommitted state, so they do not wait for a stalled disk.
+            CoreRequest::StorageUsage(reply) => drop(reply.send(self.storage_usage())),
+            CoreRequest::Status(reply) => drop(reply.send(self.status())),
+            CoreRequest::OldestQuestion(reply) => {
+                let open =
+                    self.driver.machine().jobs().find(|(_, job)| job.is_question() && !job.has_result());
+                let _ = reply.send(open.map(|(_, job)| self.now_ms().saturating_sub(job.submitted_ms())));
+            }
+            CoreRequest::Workers(reply) => {
+                let workers = self.workers();
+                self.reply(reply, workers);
+            }
+            CoreRequest::Running { job, reply } => {
+                let work = self.jobs.get(&job).and_then(|record| record.work.clone());
+                let running = work.and_then(|work| {
+                    Some(Box::new(JobResult { work, context: self.report_context(job)?, entries: None }))
+                });
+                // The client uses this only after the job is decided, and that is reported only after the
+                // commit.
+                drop(reply.send(running));
+            }
+            CoreRequest::Result { job, reply } => {
+                let result = self.result(job);
+                if self.is_end_published(job) {
+                    // The job's end is committed. Later entries, such as late ballots, need not delay the
+                    // reply.
+                    drop(reply.send(result));
+                } else {
+                    self.reply(reply, result);
+                }
+            }
+            CoreRequest::Certificate { job, index, reply } => {
+                let certificate = self.driver.machine().certificate(job, index);
+                self.reply(reply, certificate);
+            }
+            CoreRequest::Connection { worker, reply } => {
+                let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
+                // The requester may have disconnected.
+                let _ = reply.send(connection);
+            }
+            CoreRequest::Clients(reply) => {
+                let clients = self.client_statuses();
+                self.reply(reply, clients);
+            }
+            CoreRequest::Remove { workers, reply } => {
+                let removed = self.remove(workers);
+                self.reply(reply, removed);
+            }
+            CoreRequest::Readmit { worker, reply } => {
+                let readmitted =
+                    self.apply_input(Input::Readmitted { worker }).map_err(|rejected| rejected.to_string());
+                self.reply(reply, readmitted);
+            }
+            CoreRequest::Propose { proposed, if_version, by, reply } => {
+                let agreed = self.propose(proposed, if_version, by);
+                self.reply(reply, agreed);
+            }
+            CoreRequest::Agreed { key, reply } => {
+                let value = self.state().agreed().get(&key).cloned();
+                self.reply(reply, value);
+            }
+            CoreRequest::AgreedFrom { prefix, position, reply } => {
+                let values = self.state().agreed().page(&prefix, position);
+                self.reply(reply, values);
+            }
+            CoreRequest::Revoke { node, reply } => self.revoke(node, reply),
+        }
+    }
+
+    /// Sends `answer` once all entries recorded so far are committed.
+    fn reply<T: Send + 'static>(&mut self, reply: oneshot::Sender<T>, answer: T) {
+        // The requester may have disconnected.
+        self.driver.when_durable(DeferredAction::Reply(Box::new(move || drop(reply.send(answer)))));
+    }
+
+    /// Returns whether the job's end has been published to its watchers, which implies that it is committed.
+    fn is_end_published(&self, job: JobId) -> bool {
+        self.jobs.get(&job).is_none_or(|record| record.progress.borrow().state.is_over())
+    }
+
+    /// Stops a job at the request of its submitter, or of the operator if `by` is `None`.
+    fn abandon(&mut self, job: JobId, by: Option<NodeId>) -> Result<(), String> {
+        self.check_permission(job, by, "stop it")?;
+        if self.state().end_of(job).is_some() {
+            return Ok(());
+        }
+        self.apply_input(Input::JobAbandoned { job }).map_err(|_| unknown(job))
+    }
+
+    /// Checks that `by` is the job's submitter or the operator (`None`). `what` names the action in the error
+    /// message.
+    pub(super) fn check_permission(&self, job: JobId, by: Option<NodeId>, what: &str) -> Result<(), String> {
+        let submitter = self.state().job(job).ok_or_else(|| unknown(job))?.submitter;
+        if by.is_some_and(|by| by != submitter) {
+            return Err(format!("job {job} is another client's: only that one and the operator may {what}"));
+        }
+        Ok(())
+    }
+
+    fn status(&self) -> Vec<JobStatus> {
+        queries::jobs(self.state(), self.now_ms(), |id, _| {
+            let now = self.progress(id)?;
+            let Some(record) = self.jobs.get(&id) else { return Some(now) };
+            // Report only committed counts, and omit a job whose submission is not committed.
+            let committed = record.progress.borrow().clone();
+            let JobProgress { waiting, permille, paused, .. } = now;
+            (committed != JobProgress::starting()).then_some(JobProgress {
+                waiting,
+                permille,
+                paused,
+                ..committed
+            })
+        })
+    }
+
+    fn workers(&self) -> Vec<WorkerStatus> {
+        let status = |(worker, record): (NodeId, vote::WorkerRecord)| {
+            let peer = self.connected.get(&worker);
+            let traffic = peer.map(|peer| peer.connection.traffic()).unwrap_or_default();
+            Some(WorkerStatus {
+                memory_bytes: peer.and_then(|peer| peer.memory_bytes),
+                connected: record.connected,
+                liveness: record.liveness,
+                draining: record.draining,
+                leases: record.leases,
+                ballots: record.ballots,
+                bundles: peer.map_or(0, |peer| peer.bundles),
+                sent_bytes: traffic.sent_bytes,
+                received_bytes: traffic.received_bytes,
+                ..queries::worker(self.state(), worker)?
+            })
+        };
+        self.driver.machine().workers().filter_map(status).collect()
+    }
+
+    /// Returns the current context for a job's report.
+    pub(super) fn report_context(&self, id: JobId) -> Option<ReportContext> {
+        let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
+        queries::result(self.state(), id, status, self.retention.missing.contains(&id))
+    }
+
+    /// Returns the context for a job's report, or an error if the job is unknown or still running.
+    fn result(&self, id: JobId) -> Result<Box<ReportContext>, String> {
+        let context =
+            self.report_context(id).filter(|context| context.state != wire::status::JobState::Running);
+        context.map(Box::new).ok_or_else(|| queries::no_result(self.state(), id))
+    }
+}

@@ -1,0 +1,54 @@
+//! Defines the interface through which the server reaches the other coordinators of its group.
+
+use std::{pin::Pin, sync::Arc};
+
+use transport::{Connection, Stream};
+use wire::{
+    cosigned::Cosigned,
+    health::Health,
+    merkle::TreeRoot,
+    message::{BlobName, Hello},
+    status::MemberStatus,
+};
+
+pub type PeerFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+/// The server's view of its group. A standalone coordinator uses it to accept the first peer that joins.
+pub trait PeerGroup: Send + Sync {
+    /// Serves a peer that has sent its hello, until the connection ends.
+    fn serve_peer(
+        self: Arc<Self>,
+        connection: Connection,
+        conversation: Stream,
+        hello: Hello,
+    ) -> PeerFuture<()>;
+
+    /// Confirms that this coordinator is still the leader. After a pause or a partition it may have been
+    /// deposed without knowing.
+    fn confirm_leadership(&self) -> PeerFuture<bool>;
+
+    /// Makes peers fetch a local long outcome or expression file. Resolves when a majority of the group has
+    /// the file.
+    fn replicate_file(&self, file: BlobName) -> PeerFuture<()>;
+
+    /// Collects the signatures of all available members on a tree root of the ledger. Returns `None` on a
+    /// standalone coordinator.
+    fn cosign(&self, tree: TreeRoot) -> PeerFuture<Option<Cosigned>>;
+
+    /// Lists the members of the group. The list is empty on a standalone coordinator.
+    fn members(&self) -> Vec<MemberStatus>;
+
+    fn health(&self) -> Health;
+
+    /// Starts transferring the leadership to the member at `address`.
+    ///
+    /// # Errors
+    /// Returns the reason why that member cannot become leader.
+    fn hand_over(&self, address: &str) -> Result<(), String>;
+
+    /// Removes the member at `address` from the group.
+    fn dismiss(&self, address: String) -> PeerFuture<Result<(), String>>;
+
+    /// Makes the member at `address` a voter.
+    fn promote(&self, address: String) -> PeerFuture<Result<(), String>>;
+}

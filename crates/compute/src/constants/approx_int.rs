@@ -1,0 +1,192 @@
+//! Implements the numbers used in binary splitting: integers with a binary exponent and an error bound.
+//!
+//! Near the root of the tree, exact numbers would be many times longer than the requested precision. They are
+//! truncated to the working precision, and the loss is recorded as an error bound: a number represents every
+//! `x` with `|x - mantissa 2^exponent| < 2^error`. Below the top few levels all numbers are exact.
+
+use rug::Integer;
+
+use super::{
+    checked_int::shift,
+    checked_int::{CheckedInt, ResidueChecks},
+};
+use crate::control::{Interrupted, Site};
+
+/// A value `x` with `|x - mantissa 2^exponent| < 2^error`.
+#[derive(Debug, Clone)]
+pub(super) struct ApproxInt {
+    pub(super) mantissa: CheckedInt,
+    pub(super) exponent: u64,
+    /// `None` if the number is exact.
+    pub(super) error: Option<u64>,
+}
+
+impl ApproxInt {
+    pub(super) fn exact(mantissa: CheckedInt, exponent: u64) -> Self {
+        Self { mantissa, exponent, error: None }
+    }
+
+    pub(super) fn mantissa(&mut self) -> &mut CheckedInt {
+        &mut self.mantissa
+    }
+
+    pub(super) fn is_exact(&self) -> bool {
+        self.error.is_none()
+    }
+
+    /// The binary exponent, or 0 if the number is zero.
+    pub(super) fn twos(&self) -> u64 {
+        if self.mantissa.value().is_zero() { 0 } else { self.exponent }
+    }
+
+    /// The `count` lowest bits of the mantissa's magnitude, with the sign of the number.
+    pub(super) fn into_low_bits(self, count: u64) -> Integer {
+        let mut low = self.mantissa.into_value();
+        let is_negative = low < 0;
+        low.abs_mut();
+        match u32::try_from(count) {
+            Ok(count) => low.keep_bits_mut(count),
+            Err(_) => low -= Integer::from(&low >> shift(count)) << shift(count),
+        }
+        // Free the unused capacity immediately.
+        low.shrink_to_fit();
+        if is_negative { -low } else { low }
+    }
+
+    /// Returns a `k` with `|x| < 2^k`, allowing for the error.
+    pub(super) fn bits_at_most(&self) -> u64 {
+        let bits = self.mantissa.bits() + self.exponent;
+        match self.error {
+            None => bits,
+            Some(error) => bits.max(error) + 1,
+        }
+    }
+
+    /// Returns a `k` with `|x| >= 2^k`, or `None` if `x` may be zero.
+    pub(super) fn bits_at_least(&self) -> Option<u64> {
+        let least = (self.mantissa.bits() + self.exponent).checked_sub(1)?;
+        match self.error {
+            None => (self.mantissa.bits() > 0).then_some(least),
+            // If the error is at most half the value, at least half remains.
+            Some(error) => (error < least && least > 0).then(|| least - 1),
+        }
+    }
+
+    /// Truncates the mantissa to `precision` bits if it has more than `keep + 64`.
+    pub(super) fn truncate(
+        self,
+        checks: &ResidueChecks<'_>,
+        site: Site,
+        precision: u64,
+    ) -> Result<Self, Interrupted> {
+        if self.mantissa.bits() <= precision + 64 {
+            Ok(self)
+        } else {
+            self.truncated(checks, site, precision)
+        }
+    }
+
+    /// Like [`ApproxInt::truncate`], but leaves `self` intact.
+    pub(super) fn truncated(
+        &self,
+        checks: &ResidueChecks<'_>,
+        site: Site,
+        precision: u64,
+    ) -> Result<Self, Interrupted> {
+        let bits = self.mantissa.bits();
+        if bits <= precision + 64 {
+            return Ok(self.clone());
+        }
+        let cut = bits - precision;
+        let mantissa = checks.truncate(site, &self.mantissa, cut)?;
+        let exponent = self.exponent + cut;
+        // Truncation loses less than one ulp of the result.
+        let error = self.error.map_or(exponent, |error| error.max(exponent) + 1);
+        Ok(Self { mantissa, exponent, error: Some(error) })
+    }
+
+    pub(super) fn negated(&self, checks: &ResidueChecks<'_>) -> Self {
+        Self { mantissa: checks.negated(&self.mantissa), ..*self }
+    }
+
+    /// The product, truncated to about `precision` bits.
+    ///
+    /// The error is `|x y - m n| <= |x| E(y) + |y| E(x)`, where m and n are the approximations, and `|x|` and
+    /// `|y|` include their errors. The sum is at most twice its larger term.
+    pub(super) fn times(
+        &self,
+        other: &Self,
+        checks: &ResidueChecks<'_>,
+        site: Site,
+        precision: u64,
+    ) -> Result<Self, Interrupted> {
+        let mantissa = checks.product(site, &self.mantissa, &other.mantissa)?;
+        self.product_with(other, mantissa).truncate(checks, site, precision)
+    }
+
+    /// The products with two other numbers, each truncated to about `precision` bits.
+    pub(super) fn times_both(
+        &self,
+        others: [&Self; 2],
+        checks: &ResidueChecks<'_>,
+        site: Site,
+        precision: u64,
+    ) -> Result<[Self; 2], Interrupted> {
+        let [first, second] = others;
+        let made = checks.products(site, &self.mantissa, [&first.mantissa, &second.mantissa])?;
+        let Some([one, other]) = made else {
+            // Truncate the first product before computing the second.
+            return Ok([
+                self.times(first, checks, site, precision)?,
+                self.times(second, checks, site, precision)?,
+            ]);
+        };
+        Ok([
+            self.product_with(first, one).truncate(checks, site, precision)?,
+            self.product_with(second, other).truncate(checks, site, precision)?,
+        ])
+    }
+
+    /// Builds the product with `other` from the already multiplied mantissas.
+    fn product_with(&self, other: &Self, mantissa: CheckedInt) -> Self {
+        let mine = self.error.map(|error| error + other.bits_at_most());
+        let theirs = other.error.map(|error| error + self.bits_at_most());
+        Self { mantissa, exponent: self.exponent + other.exponent, error: add_errors(mine, theirs) }
+    }
+
+    /// The sum, truncated to about `precision` bits.
+    pub(super) fn plus(
+        &self,
+        other: &Self,
+        checks: &ResidueChecks<'_>,
+        site: Site,
+        precision: u64,
+    ) -> Result<Self, Interrupted> {
+        let (high, low) = if self.exponent >= other.exponent { (self, other) } else { (other, self) };
+        let up = high.exponent - low.exponent;
+        let mantissa = checks.sum(site, (&high.mantissa, up), &low.mantissa, false)?;
+        let sum = Self { mantissa, exponent: low.exponent, error: add_errors(self.error, other.error) };
+        sum.truncate(checks, site, precision)
+    }
+
+    /// Multiplies by a small integer.
+    pub(super) fn times_word(
+        &self,
+        word: &Integer,
+        checks: &ResidueChecks<'_>,
+        site: Site,
+    ) -> Result<Self, Interrupted> {
+        let mantissa = checks.product(site, &self.mantissa, &checks.wrap(word.clone()))?;
+        let length = u64::from(word.significant_bits());
+        let error = self.error.map(|error| error + length);
+        Ok(Self { mantissa, exponent: self.exponent, error })
+    }
+}
+
+/// Bounds the sum of two errors, each given as a base-2 logarithm.
+fn add_errors(mine: Option<u64>, theirs: Option<u64>) -> Option<u64> {
+    match (mine, theirs) {
+        (Some(mine), Some(theirs)) => Some(mine.max(theirs) + 1),
+        (one, None) | (None, one) => one,
+    }
+}

@@ -1,0 +1,136 @@
+//! Saves the numbers of a tree node or an iteration to a checkpoint, and loads and validates them.
+//!
+//! Each number is saved with the residue that it had when it was computed, so loading detects memory
+//! corruption before the write. The caller also checks the loaded numbers against their definition modulo a
+//! second prime, derived from the checkpoint's digest. That prime was unknown when the numbers were computed,
+//! so it catches faults that the computation's own prime missed.
+
+use std::time::Duration;
+
+use super::{
+    approx_int::ApproxInt,
+    checked_int::{CheckedInt, ResidueChecks},
+};
+use crate::{
+    checkpoint::{CheckpointFault, CheckpointStage, RawCheckpoint, StoredNumber},
+    residues::{Modulus, WordReducer, random_primes},
+};
+
+/// Ranges with fewer terms are recomputed, which is cheaper than a name, a digest and a file.
+pub(super) const CHECKPOINT_TERMS_MIN: u64 = 128;
+
+/// Saves and loads the checkpoints of one tree or iteration. Holds `None` if checkpoints are disabled.
+pub(super) struct Checkpointer<'c>(Option<(CheckpointStage<'c>, WordReducer)>);
+
+pub(super) struct LoadedCheckpoint {
+    pub(super) words: Vec<u64>,
+    pub(super) numbers: Vec<ApproxInt>,
+    /// Reduces modulo the prime derived from the checkpoint's digest.
+    pub(super) reducer: WordReducer,
+}
+
+/// The contents of a checkpoint to be saved.
+pub(super) struct CheckpointContents<'n> {
+    pub(super) words: Vec<u64>,
+    pub(super) numbers: Vec<&'n ApproxInt>,
+}
+
+impl<'c> Checkpointer<'c> {
+    /// `parameters` must describe everything that the stage's numbers depend on.
+    pub(super) fn new(
+        checks: &ResidueChecks<'c>,
+        kind: &'static str,
+        parameters: std::fmt::Arguments<'_>,
+    ) -> Self {
+        let stage = checks.control().checkpoints().map(|checkpoints| {
+            let stage =
+                checkpoints.stage(kind, format_args!("modulo {}, {parameters}", checks.prime().value()));
+            (stage, checks.reducer().clone())
+        });
+        Self(stage)
+    }
+
+    /// Loads an earlier run's checkpoint for `range`, and returns the result of `check` if it accepts the
+    /// checkpoint. `bits_max` bounds the length of each number, and `words_max` the number of auxiliary
+    /// words.
+    pub(super) fn load<T>(
+        &self,
+        range: (u64, u64),
+        (bits_max, words_max): (u64, u64),
+        checks: &ResidueChecks<'_>,
+        check: impl FnOnce(LoadedCheckpoint) -> Result<T, CheckpointFault>,
+    ) -> Option<T> {
+        const NUMBERS_MAX: u64 = 8;
+        let (stage, _) = self.0.as_ref()?;
+        let bytes_max =
+            (bits_max / 8 + 8).saturating_mul(NUMBERS_MAX).saturating_add(words_max.saturating_mul(8));
+        stage.load(range, bytes_max, |RawCheckpoint { words, numbers }, seed| {
+            let number = |StoredNumber { value, form, twos, error }: StoredNumber| {
+                let mantissa = checks.wrap(value);
+                // Include the power of two, which no other check covers for a truncated number.
+                if checks.form_of_shifted(&mantissa, twos) != form {
+                    return Err(CheckpointFault::Residue);
+                }
+                if mantissa.bits() > bits_max
+                    || twos > bits_max
+                    || error.is_some_and(|error| error > bits_max)
+                {
+                    return Err(CheckpointFault::Malformed);
+                }
+                Ok(ApproxInt { mantissa, exponent: twos, error })
+            };
+            let numbers = numbers.into_iter().map(number).collect::<Result<Vec<_>, _>>()?;
+            check(LoadedCheckpoint { words, numbers, reducer: WordReducer::new(random_primes(seed, 1)[0]) })
+        })
+    }
+
+    /// Returns the highest iteration count that an earlier run saved.
+    pub(super) fn latest_iteration(&self) -> Option<u64> {
+        self.0.as_ref()?.0.latest_iteration()
+    }
+
+    /// Saves a checkpoint for `range` if the unsaved time `unsaved` has reached the interval, or if this is the
+    /// final result of a stage that already has checkpoints. Resets `unsaved` after saving.
+    pub(super) fn save<'n>(
+        &self,
+        (range, is_final): ((u64, u64), bool),
+        unsaved: &mut Duration,
+        contents: impl FnOnce() -> CheckpointContents<'n>,
+    ) {
+        let is_due =
+            |stage: &CheckpointStage<'_>| stage.is_due(*unsaved) || is_final && stage.has_checkpoints();
+        let Some((stage, reducer)) = self.0.as_ref().filter(|(stage, _)| is_due(stage)) else { return };
+        let CheckpointContents { words, numbers } = contents();
+        let numbers = numbers.into_iter().map(|ApproxInt { mantissa, exponent, error }| StoredNumber {
+            value: mantissa.value(),
+            form: reducer.modulus().product(mantissa.form(), reducer.power_of_two(*exponent)),
+            twos: *exponent,
+            error: *error,
+        });
+        stage.save(range, &RawCheckpoint { words, numbers: numbers.collect() });
+        *unsaved = Duration::ZERO;
+    }
+}
+
+impl LoadedCheckpoint {
+    pub(super) fn prime(&self) -> &Modulus {
+        self.reducer.modulus()
+    }
+
+    /// The residue of a loaded number modulo [`LoadedCheckpoint::prime`], in Montgomery form.
+    pub(super) fn form(&self, number: &ApproxInt) -> u64 {
+        let form = self.reducer.form(number.mantissa.value().as_limbs());
+        let form = self.prime().product(form, self.reducer.power_of_two(number.exponent));
+        if *number.mantissa.value() < 0 { self.prime().subtract(0, form) } else { form }
+    }
+
+    /// Returns the numbers, or fails unless there are exactly `N`.
+    pub(super) fn numbers<const N: usize>(self) -> Result<[ApproxInt; N], CheckpointFault> {
+        self.numbers.try_into().map_err(|_| CheckpointFault::Malformed)
+    }
+}
+
+/// Copies integers into exact numbers for a checkpoint.
+pub(super) fn exact<const N: usize>(longs: [&CheckedInt; N]) -> [ApproxInt; N] {
+    longs.map(|long| ApproxInt::exact(long.clone(), 0))
+}

@@ -1,0 +1,133 @@
+//! Suggests corrections for symbols from other programming languages, word processors, web pages and books.
+
+use super::{CALCULUS, Hint, PRODUCT, SUM, is_after_operand};
+
+/// The position in which an entry of `SYMBOLS` applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum SymbolPosition {
+    /// At the start of the input.
+    Start,
+    /// Where an operand is expected, including the start.
+    Operand,
+    /// Where an operator is expected.
+    Operator,
+    Anywhere,
+}
+
+/// Each entry holds a position, space-separated symbols and their remedy.
+const SYMBOLS: &[(SymbolPosition, &str, &str)] = &[
+    (SymbolPosition::Start, "=", "remove it: no formula begins with it here"),
+    (SymbolPosition::Start, "* • ‣ ◦ ▪ ● ·", "remove the sign of the list"),
+    (SymbolPosition::Start, "// /* (* %", "begin a comment with `#`"),
+    (SymbolPosition::Operator, "= := === ＝ ≡ ≈ ≃ ≅", "write `==`"),
+    (SymbolPosition::Operator, "/= <> ~= =/= =! >< ≠", "write `!=`"),
+    (SymbolPosition::Operator, "=< <== ≤ ⩽ ≦", "write `<=`"),
+    (SymbolPosition::Operator, "=> >== ≥ ⩾ ≧", "write `>=`"),
+    (SymbolPosition::Operator, "＜", "write `<`"),
+    (SymbolPosition::Operator, "＞", "write `>`"),
+    (SymbolPosition::Operator, "× · ⋅ ∙ • ∗ ＊ ✕ ✖", "write `*`"),
+    (SymbolPosition::Operator, "÷ ∕ ⁄ ／ :", "write `/`"),
+    (SymbolPosition::Operator, "** ↑ ＾", "write `^`"),
+    (SymbolPosition::Operator, "＋", "write `+`"),
+    (SymbolPosition::Anywhere, "− – — ‐ ‑ ‒ ― ﹣ －", "write `-`"),
+    (SymbolPosition::Operand, "+", "remove it: a number without a sign is positive"),
+    (SymbolPosition::Operator, "&& & ∧", "write `and`"),
+    (SymbolPosition::Operator, "|| ∨", "write `or`"),
+    (SymbolPosition::Operator, "|", "write `or` between claims, and `b % a == 0` where a divides b"),
+    (SymbolPosition::Operand, "| ∣", "write `abs(x)` for the absolute value of x"),
+    (SymbolPosition::Operand, "! ¬ ~", "write `not`"),
+    (SymbolPosition::Operand, "√", "write `sqrt(x)`"),
+    (SymbolPosition::Operand, "∛", "write `root(x, 3)`"),
+    (SymbolPosition::Operand, "∜", "write `root(x, 4)`"),
+    (SymbolPosition::Operand, "⌊", "write `floor(x)`"),
+    (SymbolPosition::Operand, "⌈", "write `ceil(x)`"),
+    (SymbolPosition::Operand, ".", "write a digit before the decimal point, as in `0.5`"),
+    (
+        SymbolPosition::Operator,
+        ".",
+        "write a digit after the decimal point, and no numbers before the lines of a list",
+    ),
+    (SymbolPosition::Operator, ")", "remove it, or write the `(` that belongs to it"),
+    (SymbolPosition::Anywhere, "π 𝜋 𝝅 ᴨ", "write `pi`"),
+    (SymbolPosition::Anywhere, "φ ϕ 𝜑 𝜙", "write `phi`"),
+    (SymbolPosition::Anywhere, "γ 𝛾", "write `euler_gamma`"),
+    (SymbolPosition::Anywhere, "ℯ 𝑒 ⅇ", "write `e`"),
+    (SymbolPosition::Operator, "⁰", "write `^0`"),
+    (SymbolPosition::Operator, "¹", "write `^1`"),
+    (SymbolPosition::Operator, "²", "write `^2`"),
+    (SymbolPosition::Operator, "³", "write `^3`"),
+    (SymbolPosition::Operator, "⁴", "write `^4`"),
+    (SymbolPosition::Operator, "⁵", "write `^5`"),
+    (SymbolPosition::Operator, "⁶", "write `^6`"),
+    (SymbolPosition::Operator, "⁷", "write `^7`"),
+    (SymbolPosition::Operator, "⁸", "write `^8`"),
+    (SymbolPosition::Operator, "⁹", "write `^9`"),
+    (SymbolPosition::Operator, "⁻", "write `^-`"),
+    (SymbolPosition::Operator, "ⁿ", "write `^n`"),
+    (SymbolPosition::Operator, "°", "write `* pi / 180`: angles are in radians"),
+    (SymbolPosition::Anywhere, "０ １ ２ ３ ４ ５ ６ ７ ８ ９", "write ordinary digits, as in `1`"),
+    (SymbolPosition::Anywhere, "½", "write `(1/2)`"),
+    (SymbolPosition::Anywhere, "⅓", "write `(1/3)`"),
+    (SymbolPosition::Anywhere, "⅔", "write `(2/3)`"),
+    (SymbolPosition::Anywhere, "¼", "write `(1/4)`"),
+    (SymbolPosition::Anywhere, "¾", "write `(3/4)`"),
+    (SymbolPosition::Anywhere, "[ { （ ［", "write `(`"),
+    (SymbolPosition::Anywhere, "] } ） ］", "write `)`"),
+    (SymbolPosition::Anywhere, "\" ' ` “ ” „ ‟ ‘ ’ ‚ « » ″ ′ ＂", "remove the quotation marks"),
+    (SymbolPosition::Anywhere, "; ；", "remove it: each line holds one expression"),
+    (
+        SymbolPosition::Operator,
+        ",",
+        "a comma only parts the arguments of a function; of a table keep the column with the expressions",
+    ),
+    (SymbolPosition::Operand, "\\sum Σ ∑", SUM),
+    (SymbolPosition::Operand, "\\prod Π ∏", PRODUCT),
+    (SymbolPosition::Operand, "\\lim \\int ∫ ∞", CALCULUS),
+    (SymbolPosition::Anywhere, "#", "a comment needs a line of its own"),
+    (SymbolPosition::Anywhere, "\\", "write `sqrt(2)` for `\\sqrt{2}`, and `(a)/(b)` for `\\frac{a}{b}`"),
+    (SymbolPosition::Anywhere, "$ € £ ?", "remove it"),
+];
+
+const PERCENT: &str = "it is the remainder; write `50/100` for 50 percent";
+
+/// Returns a hint for the symbol at `place`. The symbol may start earlier: in `1 /= 2` the parser fails at
+/// the `=`.
+pub(super) fn hint(text: &str, place: usize) -> Option<Hint> {
+    let start_of = |symbol: &str| {
+        let starts =
+            (place.saturating_sub(symbol.len() - 1)..=place).filter(|start| text.is_char_boundary(*start));
+        starts.into_iter().find(|start| text[*start..].starts_with(symbol))
+    };
+    // Any matching symbol contains the character at the error.
+    let here = text[place..].chars().next().filter(|here| *here != ' ');
+    let candidates = SYMBOLS.iter().filter(|(_, symbols, _)| here.is_some_and(|here| symbols.contains(here)));
+    let entries = candidates.flat_map(|(position, symbols, remedy)| {
+        symbols.split(' ').filter_map(move |symbol| Some((start_of(symbol)?, symbol, *position, *remedy)))
+    });
+    let fitting = entries.filter(|(start, _, position, _)| match position {
+        SymbolPosition::Start => text[..*start].trim().is_empty(),
+        SymbolPosition::Operand => !is_after_operand(text, *start),
+        SymbolPosition::Operator => is_after_operand(text, *start),
+        SymbolPosition::Anywhere => true,
+    });
+    // Among equally long matches, the first entry is the most specific.
+    let longest = fitting.reduce(|best, next| if next.1.len() > best.1.len() { next } else { best });
+    if let Some((start, symbol, _, remedy)) = longest {
+        return Some(Hint { span: start..start + symbol.len(), remedy: remedy.to_owned() });
+    }
+    let start = text[..place].trim_end().strip_suffix('%')?.len();
+    Some(Hint { span: start..start + 1, remedy: PERCENT.to_owned() })
+}
+
+pub(super) fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
+    let each = SYMBOLS.iter().flat_map(|(place, symbols, remedy)| {
+        symbols.split(' ').map(move |symbol| {
+            let text = match place {
+                SymbolPosition::Start | SymbolPosition::Operand => format!("{symbol}5 == 5"),
+                SymbolPosition::Operator | SymbolPosition::Anywhere => format!("5 {symbol} 5"),
+            };
+            (text, *remedy)
+        })
+    });
+    each.chain([("50% == 0.5".to_owned(), PERCENT)])
+}

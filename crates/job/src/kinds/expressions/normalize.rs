@@ -1,0 +1,126 @@
+//! Normalizes expressions as users type them. Rejects ambiguous expressions and warns about ones that may not
+//! mean what the user intended.
+
+use std::collections::BTreeMap;
+
+use expression::{
+    spelling::Respeller,
+    typed::{self, Note},
+};
+use toml::de::DeTable;
+use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX};
+
+use super::{ExpressionSource, NormalizedInput, classify::excerpt, fault::ExpressionsFault};
+use crate::file::{JobFaults, JobFileErrors, string};
+
+/// Returns the byte offset and the error if `text` is ambiguous.
+pub(super) fn find_ambiguity(text: &str) -> Option<(usize, ExpressionsFault)> {
+    let question = typed::find_ambiguity(text)?;
+    let excerpt = excerpt(&question, text);
+    Some((question.span.start, ExpressionsFault::Ambiguous { message: question.message, excerpt }))
+}
+
+/// Collects warnings for the inline expressions, or normalizes and checks the expression file.
+pub(super) fn normalize(
+    source: &ExpressionSource,
+    file: Option<String>,
+) -> Result<NormalizedInput, JobFileErrors> {
+    let mut notes = NoteCounts::default();
+    let (ExpressionSource::File(name), Some(text)) = (source, file) else {
+        if let ExpressionSource::Inline(checks) = source {
+            for (number, text) in (1..).zip(checks.texts()) {
+                notes.collect_from(number, text.trim());
+            }
+        }
+        return Ok(NormalizedInput { file: None, notes: notes.into_messages("expression ") });
+    };
+    let mut respeller = Respeller::default();
+    let text = respeller.respell(&typed::normalize(&text)).into_owned();
+    let (mut faults, mut start) = (JobFaults::default(), 0);
+    for (number, line) in (1..).zip(text.split_inclusive('\n')) {
+        let expression = line.trim();
+        notes.collect_from(number, expression);
+        if !expression.starts_with('#')
+            && let Some((at, fault)) = find_ambiguity(expression)
+        {
+            faults.push(start + line.len() - line.trim_start().len() + at, fault);
+        }
+        start += line.len();
+    }
+    if !faults.is_empty() {
+        return Err(faults.into_errors(&text, Some(name)));
+    }
+    let mut notes = notes.into_messages(&format!("{name}:"));
+    notes.extend(respeller.note().map(|note| format!("{name}: {note}")));
+    Ok(NormalizedInput { file: Some(text.into()), notes })
+}
+
+/// Normalizes the symbols in a job file's `check` list. Returns the new job file and a note about the change,
+/// or `None` if nothing changes.
+#[must_use]
+pub fn respelled_job(text: &str) -> Option<(String, String)> {
+    let table = (text.len() <= JOB_FILE_BYTES_MAX).then(|| DeTable::parse(text))?.ok()?;
+    let checks = table.get_ref().get("expressions")?.get_ref().get("check")?.get_ref().as_array()?;
+    let (mut respeller, mut job, mut copied) = (Respeller::default(), String::new(), 0);
+    for check in checks {
+        let written = check.get_ref().as_str()?;
+        let plain = respeller.respell(written);
+        if plain != written {
+            job.extend([text.get(copied..check.span().start)?, &string(&plain)]);
+            copied = check.span().end;
+        }
+    }
+    Some((job + &text[copied..], respeller.note()?))
+}
+
+/// Returns whether `text` is a bare list of expressions: its first lines include an expression and nothing
+/// that looks like a job file.
+#[must_use]
+pub fn is_list(text: &str) -> bool {
+    const LINES: usize = 20;
+    let mut lines =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).take(LINES);
+    let is_of_job = |line: &str| {
+        line.starts_with('[')
+            || line.split_once('=').is_some_and(|(_, value)| value.trim_start().starts_with(['"', '\'']))
+    };
+    !lines.clone().any(is_of_job)
+        && lines.any(|line| expression::is_expression(&Respeller::default().respell(&typed::normalize(line))))
+}
+
+/// Generates a job file that checks the expressions in `file_name`.
+#[must_use]
+pub fn job_for_list(file_name: &str) -> String {
+    let stem = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem).to_ascii_lowercase();
+    let words: Vec<&str> = stem
+        .split(|character: char| !character.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect();
+    let mut name = if words.is_empty() { "expressions".to_owned() } else { words.join("-") };
+    name.truncate(NAME_BYTES_MAX);
+    let file = string(
+        &file_name.replace(|character: char| character.is_control() || "\\:".contains(character), "-"),
+    );
+    format!("name = \"{name}\"\nkind = \"expressions\"\n[expressions]\nfile = {file}\n")
+}
+
+/// Each distinct warning, with the number of its first line or expression and its count.
+#[derive(Debug, Default)]
+struct NoteCounts(BTreeMap<Note, (usize, usize)>);
+
+impl NoteCounts {
+    fn collect_from(&mut self, number: usize, expression: &str) {
+        for note in typed::notes(expression) {
+            self.0.entry(note).or_insert((number, 0)).1 += 1;
+        }
+    }
+
+    /// Returns one sentence per warning. `prefix` precedes the line or expression number.
+    fn into_messages(self, prefix: &str) -> Vec<String> {
+        let messages = self.0.into_iter().map(|(note, (number, count))| match count {
+            1 => format!("{prefix}{number}: {note}"),
+            _ => format!("{prefix}{number}, and {} more: {note}", count - 1),
+        });
+        messages.collect()
+    }
+}

@@ -1,0 +1,54 @@
+//! Describes what a policy needs to know about a task: how many formulas and engines can compute it, and how
+//! its outcome can be audited.
+
+use wire::{domain::Engine, formula::Formula};
+
+/// The number of formulas and engines available for a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TaskCapabilities {
+    pub formulas: usize,
+    pub engines: usize,
+    /// The number of formulas whose outcomes can be audited.
+    pub audited: usize,
+}
+
+impl TaskCapabilities {
+    /// The capabilities assumed for an unknown task: one formula, one engine, and auditable.
+    pub const ONE: Self = Self { formulas: 1, engines: 1, audited: 1 };
+
+    #[must_use]
+    pub fn of(formulas: &[Formula], engines: &[Engine], audits: AuditMethod) -> Self {
+        let audited = formulas.iter().filter(|formula| audits.covers(**formula)).count();
+        Self { formulas: formulas.len(), engines: engines.len(), audited }
+    }
+}
+
+/// The method by which outcomes are audited.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AuditMethod {
+    /// No audit is possible, as for a sum of many terms, which reveals nothing about its parts.
+    Nothing,
+    /// The auditor recomputes a sample of the task's items.
+    Members,
+    /// The auditor checks the series sums, and the values derived from them, modulo primes. The prover
+    /// retains the large intermediate numbers as its *witness*.
+    Residues,
+}
+
+impl AuditMethod {
+    /// Returns whether outcomes of `formula` can be audited.
+    #[must_use]
+    pub fn covers(self, formula: Formula) -> bool {
+        match self {
+            Self::Nothing => false,
+            Self::Members => true,
+            Self::Residues => formula.sums_series(),
+        }
+    }
+
+    /// Returns whether an audit needs a witness in addition to the outcome.
+    #[must_use]
+    pub fn needs_witness(self) -> bool {
+        self == Self::Residues
+    }
+}

@@ -1,0 +1,24 @@
+//! Defines the segments in which the ledger is streamed to a standby backup.
+
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use wire::{digest::Digest, ids::JobId};
+
+/// The maximum size of a segment. A segment exceeds 1 MiB only through its last item or an older version's
+/// snapshot.
+pub const SEGMENT_BYTES_MAX: u64 = 256 * 1024 * 1024;
+
+/// Consecutive ledger entries, with the outcomes that are stored outside the ledger.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedgerSegment {
+    /// The canonical encoding of each [`Entry`](crate::ledger::Entry).
+    pub entries: Vec<ByteBuf>,
+    /// Accepted outcomes of these entries and of earlier ones.
+    pub outcomes: Vec<(JobId, Digest, ByteBuf)>,
+    /// The digests of long outcomes.
+    pub long: Vec<Digest>,
+    /// The snapshot that older versions send. It is ignored.
+    pub memory: Option<ByteBuf>,
+    /// Whether the segment reached the end of the ledger when it was read.
+    pub is_last: bool,
+}

@@ -1,0 +1,115 @@
+//! Builds fixtures for the unit tests: a roster of connected workers and a job that computes digits.
+
+use std::sync::Arc;
+
+use job::{
+    digits::{Constant, Digits},
+    policy::Policy,
+    task::Task,
+};
+use record::state::standings::QuarantinedEngines;
+use wire::{
+    ballot::{Ballot, ReplicaId},
+    digest::{Digest, Domain},
+    domain::{Engine, FailureDomain},
+    identity::{NodeId, SecretKey},
+    ids::JobId,
+    message::EngineIntroduction,
+};
+
+use crate::{
+    dispatch,
+    input::{Abilities, Output, OutputQueue, TaskTerms, Tasks},
+    jobs::{Jobs, Search},
+    roster::Roster,
+};
+
+pub(crate) const JOB: JobId = JobId([7; 16]);
+
+struct DigitTasks(u64);
+
+impl Tasks for DigitTasks {
+    fn count(&self) -> u64 {
+        self.0
+    }
+    fn terms(&self, index: u64) -> TaskTerms {
+        TaskTerms::of(&Task::Digits(Digits { constant: Constant::E, decimals: 100 + index }))
+    }
+}
+
+fn key(number: u8) -> SecretKey {
+    SecretKey::from_seed(&[number + 1; 32])
+}
+
+pub(crate) fn worker(number: u8) -> NodeId {
+    key(number).node_id()
+}
+
+/// A roster in which every worker has a different operator.
+pub(crate) fn roster(workers: u8) -> Roster {
+    let mut roster = Roster::new(None);
+    for number in 0..workers {
+        let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: format!("processor {number}") }];
+        roster.join(
+            worker(number),
+            format!("operator {number}"),
+            engines,
+            (2, Abilities::default(), QuarantinedEngines::default()),
+            0,
+        );
+    }
+    roster
+}
+
+/// One job with the default policy.
+pub(crate) fn jobs(tasks: u64) -> Jobs {
+    let mut jobs = Jobs::new(4);
+    jobs.add(JOB, Policy::default(), Box::new(DigitTasks(tasks)), false, 0);
+    jobs
+}
+
+pub(crate) fn digest(text: &str) -> Digest {
+    Digest::of(Domain::Outcome, text.as_bytes())
+}
+
+/// Leases the job's first task to a worker.
+pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> ReplicaId {
+    let (id, mut outputs) = (worker(number), OutputQueue::new());
+    let known = roster.get(&id).expect("the worker has joined");
+    if jobs.tally((JOB, 0)).is_none() {
+        let rng = &mut crate::rng::ScheduleRng::new([0; 32]);
+        let job = jobs.get_mut(&JOB).expect("the job exists");
+        job.find(
+            (&id, known),
+            Search { electors: roster.electors(), ahead_max: 1, may_open: true, now_ms: 0 },
+            rng,
+            &mut Vec::new(),
+        )
+        .expect("the first task is open to all");
+    }
+    let tally = jobs.tally((JOB, 0)).expect("it was opened");
+    let placement = dispatch::place(tally, &id, known).expect("a seat is vacant");
+    let seat = (id, Arc::clone(&known.operator));
+    let (replica, weight) =
+        jobs.lease((JOB, 0), seat, placement, 0, &mut outputs).expect("the task is known");
+    roster.add_lease(&id, replica, weight);
+    assert!(matches!(outputs.pop_front(), Some(Output::Lease { worker, .. }) if worker == id));
+    replica
+}
+
+/// Casts a worker's ballot without delivering the outcome.
+pub(crate) fn cast(jobs: &mut Jobs, roster: &mut Roster, number: u8, replica: ReplicaId, digest: Digest) {
+    let weight = jobs.end_lease(&replica).expect("the task is known");
+    roster.end_lease(&worker(number), &replica, weight);
+    let tally = jobs.tally_mut((JOB, 0)).expect("it was leased");
+    let issued = tally.replica(replica.number).expect("it was leased");
+    let domain = FailureDomain {
+        operator: issued.operator.to_string().into(),
+        engine: issued.engine,
+        formula: issued.formula,
+        device: issued.device.to_string().into(),
+        build: "".into(),
+    };
+    let ballot = Ballot { replica, worker: worker(number), digest, domain, audit: None, trace: None };
+    tally.cast(ballot.sign(&key(number)).authenticate().expect("its own key signed it"), false, 1);
+}

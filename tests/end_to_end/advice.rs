@@ -1,0 +1,140 @@
+//! Tests the advice and explanations that new users get for what they commonly type.
+
+use std::{fs, path::Path};
+
+use quorate_tests::{
+    cluster::{Cluster, last_json},
+    process::{command, printed, run},
+};
+
+fn coordinator(folder: &Path, words: &[&str]) -> (Option<i32>, String) {
+    let output = run(command("coordinator").args(words).current_dir(folder));
+    (output.status.code(), printed(&output))
+}
+
+#[test]
+fn advice_never_leads_to_a_wrong_answer() {
+    for (expression, advice) in [
+        ("phi(10)", "golden ratio"),
+        ("pi(100)", "prime-counting"),
+        ("2x+1=5", "`x` has no value"),
+        ("1/2x", "`x` has no value"),
+        ("min(3,5)", "there is no `min`"),
+        ("max(3,5)", "(a + b + abs(a - b)) / 2"),
+        ("factor(91)", "not factored"),
+        ("lim(1/n)", "no limits"),
+        ("sum(k, k=1..100)", "100 * 101 / 2"),
+        ("Sum[k, {k, 1, 100}]", "100 * 101 / 2"),
+        ("\\sum_{k=1}^{100} k", "100 * 101 / 2"),
+        ("prod(k, k=1..10)", "`10!`"),
+        ("is 91 prime?", "`is_prime(91)`"),
+        ("math.sqrt(2)", "`sqrt(2)`"),
+        ("nextprime(100)", "`is_prime(n)`"),
+        ("average(1,2,3)", "`(1 + 2 + 3) / 3`"),
+        ("5 km in miles", "no units"),
+        ("sin(30 deg)", "`30 * pi / 180`"),
+        ("10 : 4", "write `/`"),
+    ] {
+        let (code, messages) = coordinator(Path::new("."), &["ask", expression]);
+        assert!(code == Some(2) && messages.contains(advice), "{expression}: {messages}");
+        assert!(
+            !messages.contains("write `*`") && !messages.contains("did you mean"),
+            "{expression}: {messages}"
+        );
+    }
+}
+
+#[test]
+fn a_value_is_explained_below_its_first_line() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea"]);
+    for (expression, first, explanation) in [
+        ("355/113", "355/113\n", "355/113 = 3.14159292035…"),
+        ("-100/7", "-100/7\n", "= -14.2857142857…"),
+        ("1200*2.5^3/(48*210e9*8.49e-6)", "125/570528\n", "= 0.00021909529"),
+        ("√2 * π * 3²", "39.98", "`π` as `pi`"),
+        ("1000!", "4.0238", "it has 2568 digits"),
+        ("sin(pi)", "0…\n", "cannot prove"),
+        ("1 -1", "0\n", "read as the difference"),
+    ] {
+        let messages = printed(&cluster.run_client(&["ask", expression]));
+        assert!(messages.starts_with(first) && messages.contains(explanation), "{expression}: {messages}");
+    }
+}
+
+#[test]
+fn commands_of_other_programs_lead_to_ours() {
+    for (typed, meant) in [
+        ("stop", "abandon"),
+        ("cancel", "abandon"),
+        ("list", "status"),
+        ("jobs", "status"),
+        ("history", "status"),
+    ] {
+        let (code, messages) = coordinator(Path::new("."), &[typed, "my-job"]);
+        assert!(
+            code == Some(2) && messages.contains(&format!("'{meant}'")) && !messages.contains("'top'"),
+            "{messages}"
+        );
+    }
+}
+
+#[test]
+fn a_plain_list_runs_and_the_summary_names_what_is_false_or_refused() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    fs::write(
+        folder.path().join("My Homework.txt"),
+        "\u{feff}# week 1\r\n3² == 9\r\n\r\n7 × 8 == 54\r\n1/0 == 1\r\n",
+    )
+    .expect("a file");
+    let inline = "name = \"inline\"\nkind = \"expressions\"\n[expressions]\ncheck = ['3² == 9', \"7 × 8 == 54\", '1/0 == 1']\n";
+    fs::write(folder.path().join("inline.toml"), inline).expect("a file");
+    for (file, name) in [("My Homework.txt", "my-homework"), ("inline.toml", "inline")] {
+        let (code, messages) = coordinator(folder.path(), &["submit", "--embedded", file]);
+        assert_eq!(code, Some(0), "{messages}");
+        for expected in [
+            "`²` as `^2`",
+            "1 true, 1 false, 1 refused",
+            "expression 2, `7 * 8 == 54`: false",
+            "expression 3, `1/0 == 1`: refused",
+        ] {
+            assert!(messages.contains(expected), "{messages}");
+        }
+        assert_eq!(
+            coordinator(folder.path(), &["verify", &format!("results/{name}/certificate.quorate")]).0,
+            Some(0)
+        );
+    }
+}
+
+#[test]
+fn check_finds_what_is_known_before_the_start_and_estimates_the_cost() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let check = |job: &str| {
+        fs::write(folder.path().join("job.toml"), format!("name = \"job\"\n{job}")).expect("a file");
+        coordinator(folder.path(), &["check", "--json", "job.toml"])
+    };
+    let series = |p: &str| {
+        format!(
+            "kind = \"series\"\n[series]\ndecimals = 100\n[[series.first.sum]]\nplus = 1\np = \"{p}\"\nq = \"k^3\"\n\
+             [[series.second.sum]]\np = \"1\"\nq = \"k\"\n[policy]\ndistinct = [\"formula\"]\n"
+        )
+    };
+    for (job, reason) in [
+        (series("k - k^2"), "every term of the first series is 0, because p(1) is"),
+        (series("k"), "the two formulas give different numbers"),
+        ("kind = \"sum\"\n[sum]\nto = infinity\n".to_owned(), "`hex-digits`"),
+    ] {
+        let (code, messages) = check(&job);
+        assert!(
+            code == Some(2) && messages.contains(reason) && !messages.contains("\"infinity\""),
+            "{messages}"
+        );
+    }
+    let cost =
+        last_json(&check("kind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100_000_000\n").1);
+    assert!(
+        cost["memory_bytes"].as_u64() > Some(100_000_000) && cost["estimated_s"].as_f64() > Some(0.0),
+        "{cost}"
+    );
+}

@@ -1,0 +1,138 @@
+//! Tests several users on one cluster: questions alongside long jobs, shares, pauses and drains.
+
+use std::process::Output;
+
+use quorate_tests::{
+    cluster::{Cluster, WorkerSpec},
+    process::{Process, command, printed, run, succeeds, until},
+};
+use serde_json::Value;
+
+/// A check that would take years, in tasks of several minutes each.
+const ENDLESS: &str = "for n in 1..=10^12: powmod(3, 10^300 + n, 10^300 + 1) >= 0";
+
+fn write_jobs(cluster: &Cluster) {
+    let _ = cluster.job_file(
+        "big",
+        &format!("name = \"big\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"{ENDLESS}\"]\n"),
+    );
+    for (name, decimals) in [("light", 1000), ("heavy", 50_000)] {
+        let _ = cluster.job_file(
+            name,
+            &format!(
+                "name = \"{name}\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = {decimals}\n"
+            ),
+        );
+    }
+}
+
+/// Runs a command as a client of `operator`.
+fn run_as(operator: &str, cluster: &Cluster, words: &[&str]) -> Output {
+    let token = cluster.token(operator, &["--client"]);
+    run(command("coordinator")
+        .args(words)
+        .args(["--coordinator", &token])
+        .env("XDG_STATE_HOME", cluster.folder().join(operator))
+        .current_dir(cluster.folder()))
+}
+
+fn status(cluster: &Cluster) -> String {
+    succeeds(&cluster.run_client(&["status"]))
+}
+
+#[test]
+fn light_work_passes_a_long_job_and_heavy_work_says_what_it_waits_for() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea"]);
+    write_jobs(&cluster);
+    succeeds(&run_as("bob", &cluster, &["submit", "--detach", "--priority", "high", "big.toml"]));
+    succeeds(&run_as("carol", &cluster, &["ask", "for n in 1..=100: n > 0"]));
+    succeeds(&run_as("carol", &cluster, &["submit", "light.toml"]));
+    let mut heavy = Process::start(&mut cluster.client(&["submit", "heavy.toml"]));
+    heavy.wait_for("waiting: 2 workers are busy with `big`");
+    assert!(status(&cluster).contains("2 workers are busy with `big`"));
+
+    assert_eq!(run_as("carol", &cluster, &["pause", "big"]).status.code(), Some(5));
+    succeeds(&run_as("bob", &cluster, &["pause", "big"]));
+    assert_eq!(heavy.wait().0, Some(0));
+}
+
+#[test]
+fn shares_pauses_and_drains_outlive_a_restart() {
+    let mut cluster = Cluster::start();
+    write_jobs(&cluster);
+    succeeds(&run_as("bob b", &cluster, &["submit", "--detach", "light.toml"]));
+    succeeds(&cluster.run_client(&["pause", "light"]));
+    let mut workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    for words in [&["share", "bob b", "3"][..], &["drain", "ada"]] {
+        assert_eq!(run_as("bob b", &cluster, words).status.code(), Some(5), "only the operator may");
+        succeeds(&cluster.run_client(words));
+    }
+    workers[2].end();
+    cluster.crash_coordinator();
+    cluster.wait_for_worker("ada", |ada| ada["state"] == "drained");
+    cluster.wait_for_worker("bea", |bea| bea["state"] == "alive");
+    assert_eq!(cluster.worker_status("cai")["liveness"], "standby", "a worker that left is not alive");
+    let clients: Value =
+        serde_json::from_str(&succeeds(&cluster.run_client(&["clients", "--json"]))).expect("JSON");
+    assert_eq!(clients[0]["share"], 3);
+    assert!(status(&cluster).contains(" paused "));
+
+    succeeds(&cluster.run_client(&["resume", "light"]));
+    until(|| status(&cluster), |status| status.contains("is drained"));
+    succeeds(&cluster.run_client(&["readmit", "ada"]));
+    succeeds(&cluster.run_client(&["watch", "light"]));
+    succeeds(&run(command("coordinator").args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())));
+}
+
+#[test]
+fn a_long_question_is_listed_and_ends_with_its_asker() {
+    let cluster = Cluster::start();
+    let mut asker = Process::start(&mut cluster.client(&["ask", ENDLESS]));
+    asker.wait_for("waiting: no worker is connected");
+    until(|| status(&cluster), |status| status.contains(" running "));
+    asker.interrupt();
+    assert_eq!(asker.wait().0, Some(2));
+    until(|| printed(&cluster.run_client(&["status", "--all"])), |status| status.contains(" abandoned "));
+}
+
+#[test]
+fn at_sigterm_workers_finish_their_task_and_hand_out_its_outcome() {
+    let mut cluster = Cluster::start();
+    write_jobs(&cluster);
+    let mut workers = ["ada", "bea"].map(|name| {
+        cluster.worker(&WorkerSpec {
+            name,
+            operator: name,
+            misbehave: Some("slow=2s"),
+            ..WorkerSpec::default()
+        })
+    });
+    let submitted = Process::start(&mut cluster.client(&["submit", "heavy.toml"]));
+    for worker in &mut workers {
+        worker.wait_for("leased");
+        worker.terminate();
+    }
+    assert_eq!(submitted.wait().0, Some(0));
+    assert_eq!(workers.map(|worker| worker.wait().0), [Some(0); 2]);
+}
+
+#[test]
+fn the_outvoted_worker_and_the_position_of_its_mistake_survive_a_restart() {
+    let mut cluster = Cluster::start();
+    write_jobs(&cluster);
+    let _liar = cluster.worker(&WorkerSpec {
+        name: "liar",
+        operator: "liar",
+        misbehave: Some("wrong-always"),
+        ..WorkerSpec::default()
+    });
+    let submitted = Process::start(&mut cluster.client(&["submit", "light.toml"]));
+    cluster.wait_for_worker("liar", |liar| liar["ballots"] == 1);
+    let _workers = cluster.honest_workers(&["ada", "bea"]);
+    let (_, summary) = submitted.wait();
+    let dissent = summary.lines().find(|line| line.contains("first at decimal")).expect("a place");
+    cluster.crash_coordinator();
+    assert!(succeeds(&cluster.run_client(&["result", "light"])).contains(dissent));
+    assert!(status(&cluster).contains("outvoted: liar"));
+}

@@ -1,0 +1,141 @@
+//! Caches ballots that the coordinator never recorded, for reuse after it restarts.
+//!
+//! A coordinator that crashed leases its open tasks again. If the worker's ballot for such a task was lost in
+//! the crash, the worker signs the cached result for the new lease instead of recomputing it.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use wire::{
+    ballot::Ballot, bundle::BundleItem, domain::Engine, formula::Formula, ids::JobId, message::Lease,
+};
+
+/// The maximum number of cached ballots. The oldest are evicted first.
+const ANSWERS_MAX: usize = 4096;
+
+/// Identifies a computation: job, task index, engine and formula.
+pub(crate) type ComputationKey = (JobId, u64, Engine, Formula);
+
+pub(crate) fn key_of_lease(lease: &Lease) -> ComputationKey {
+    (lease.replica.job, lease.replica.index, lease.engine, lease.formula)
+}
+
+pub(crate) fn key_of_ballot(ballot: &Ballot) -> ComputationKey {
+    (ballot.replica.job, ballot.replica.index, ballot.domain.engine, ballot.domain.formula)
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct BallotCache {
+    by_key: BTreeMap<ComputationKey, BundleItem<Ballot>>,
+    order: VecDeque<ComputationKey>,
+}
+
+impl BallotCache {
+    /// Caches a ballot that was cast for a replica that the coordinator does not know.
+    pub(crate) fn insert(&mut self, vote: BundleItem<Ballot>) {
+        let key = key_of_ballot(&vote.ballot);
+        if self.by_key.insert(key, vote).is_none() {
+            self.order.push_back(key);
+        }
+        if self.order.len() > ANSWERS_MAX
+            && let Some(oldest) = self.order.pop_front()
+        {
+            self.by_key.remove(&oldest);
+        }
+    }
+
+    /// Removes and returns the cached ballot for the lease's computation, readdressed to the new replica.
+    /// Each entry is used only once, because a coordinator leases a task again only after losing its ballot.
+    pub(crate) fn take(&mut self, lease: &Lease) -> Option<BundleItem<Ballot>> {
+        let key = key_of_lease(lease);
+        if self.by_key.get(&key)?.ballot.replica.task != lease.replica.task {
+            return None;
+        }
+        let mut vote = self.by_key.remove(&key)?;
+        self.order.retain(|other| *other != key);
+        vote.ballot.replica = lease.replica;
+        Some(vote)
+    }
+
+    pub(crate) fn retain(&mut self, is_valid: impl Fn(&BundleItem<Ballot>) -> bool) {
+        self.by_key.retain(|_, vote| is_valid(vote));
+        let by_key = &self.by_key;
+        self.order.retain(|key| by_key.contains_key(key));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::{
+        ballot::ReplicaId,
+        digest::{Digest, Domain},
+        domain::FailureDomain,
+        identity::SecretKey,
+        ids::TaskId,
+    };
+
+    use super::*;
+
+    fn replica(index: u64, number: u32) -> ReplicaId {
+        ReplicaId { job: JobId([1; 16]), index, task: TaskId::of_bytes(&index.to_le_bytes()), number }
+    }
+
+    fn cast(index: u64) -> BundleItem<Ballot> {
+        let key = SecretKey::from_seed(&[3; 32]);
+        let domain = FailureDomain {
+            operator: "alice".into(),
+            engine: Engine::Cpu,
+            formula: Formula::Direct,
+            device: "a processor".into(),
+            build: "1".into(),
+        };
+        let digest = Digest::of(Domain::Outcome, &index.to_le_bytes());
+        let ballot = Ballot {
+            replica: replica(index, 0),
+            worker: key.node_id(),
+            digest,
+            domain,
+            audit: None,
+            trace: None,
+        };
+        BundleItem { ballot, outcome: Some(vec![7]), compute_us: 5 }
+    }
+
+    fn lease(index: u64, number: u32, engine: Engine) -> Lease {
+        let replica = replica(index, number);
+        Lease {
+            question: false,
+            replica,
+            engine,
+            formula: Formula::Direct,
+            lease_ms: 1000,
+            quorum: 2,
+            audit: None,
+            witness: false,
+            task: None,
+        }
+    }
+
+    #[test]
+    fn a_ballot_is_reused_for_the_same_task_engine_and_formula() {
+        let mut answers = BallotCache::default();
+        answers.insert(cast(4));
+        assert!(answers.take(&lease(5, 1, Engine::Cpu)).is_none());
+        assert!(answers.take(&lease(4, 1, Engine::Gpu)).is_none());
+        let answer = answers.take(&lease(4, 1, Engine::Cpu)).expect("the ballot is cached");
+        assert_eq!(answer.ballot.replica, replica(4, 1));
+        assert_eq!((answer.outcome, answer.compute_us), (Some(vec![7]), 5));
+        assert!(answers.take(&lease(4, 2, Engine::Cpu)).is_none());
+    }
+
+    #[test]
+    fn the_cache_is_bounded_and_evicts_the_oldest_first() {
+        let mut answers = BallotCache::default();
+        for index in 0..=ANSWERS_MAX as u64 {
+            answers.insert(cast(index));
+        }
+        assert!(answers.take(&lease(0, 1, Engine::Cpu)).is_none());
+        assert!(answers.take(&lease(1, 1, Engine::Cpu)).is_some());
+        answers.retain(|_| false);
+        assert!(answers.take(&lease(2, 1, Engine::Cpu)).is_none());
+    }
+}

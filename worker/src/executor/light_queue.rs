@@ -1,0 +1,146 @@
+//! Queues light tasks and runs them on a dedicated thread pool, so that no heavy task delays them. Results
+//! are sent to the service in batches.
+//!
+//! Results are buffered only while they are followed by tasks of the same job that take microseconds. A
+//! thread that finds the queue empty flushes at once, so a single task is never delayed.
+
+use std::{
+    collections::VecDeque,
+    num::NonZeroUsize,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+use job::task::Weight;
+use rayon::{ThreadPool, ThreadPoolBuildError, ThreadPoolBuilder};
+use wire::limits::FRAME_ITEMS_MAX;
+
+use super::{Completed, Executor, ReplicaWork, panicked, read_task};
+
+/// After this long, a runner yields its thread to other work in the pool.
+const TIME_SLICE: Duration = Duration::from_millis(5);
+/// The maximum time that results stay buffered. It is checked between tasks.
+const BUFFER_TIME_MAX: Duration = Duration::from_micros(500);
+/// Results are flushed after a task that took longer than this, because the next one may be as slow.
+const QUICK_TASK_MAX: Duration = Duration::from_micros(100);
+
+#[derive(Debug)]
+pub(super) struct LightQueue {
+    pub(super) pool: ThreadPool,
+    /// The number of threads that serve this queue even if heavy tasks hold every slot.
+    reserved: usize,
+    state: Mutex<LightQueueState>,
+}
+
+#[derive(Debug, Default)]
+struct LightQueueState {
+    work: VecDeque<(ReplicaWork, Vec<u8>)>,
+    runners: usize,
+}
+
+impl LightQueue {
+    pub(super) fn new(
+        name: &'static str,
+        threads: NonZeroUsize,
+        reserved: usize,
+    ) -> Result<Arc<Self>, ThreadPoolBuildError> {
+        let pool = ThreadPoolBuilder::new()
+            .num_threads(threads.get().max(reserved))
+            .thread_name(move |number| format!("{name}-{number}"))
+            // The panic hook prints the panic, and the task fails.
+            .panic_handler(|_| {})
+            .build()?;
+        Ok(Arc::new(Self { pool, reserved, state: Mutex::default() }))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, LightQueueState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn runners_max(&self, executor: &Executor) -> usize {
+        let heavy = executor.slots_total - executor.slots.available_permits();
+        executor.threads.get().saturating_sub(heavy).max(self.reserved)
+    }
+
+    /// Enqueues replicas with their encoded tasks, and starts runners for them.
+    pub(super) fn enqueue(self: &Arc<Self>, more: Vec<(ReplicaWork, Vec<u8>)>, executor: &Executor) {
+        if more.is_empty() {
+            return;
+        }
+        let mut state = self.lock();
+        let count = more.len().min(self.runners_max(executor).saturating_sub(state.runners));
+        state.work.extend(more);
+        state.runners += count;
+        drop(state);
+        for _ in 0..count {
+            self.spawn(executor.clone());
+        }
+    }
+
+    fn spawn(self: &Arc<Self>, executor: Executor) {
+        let queue = Arc::clone(self);
+        self.pool.spawn_fifo(move || run(&queue, executor));
+    }
+
+    /// Dequeues the next replica. `None` ends the calling runner: the queue is empty, or a heavy task needs
+    /// the runner's core.
+    fn dequeue(&self, executor: &Executor) -> Option<(ReplicaWork, Vec<u8>)> {
+        let mut state = self.lock();
+        let work = if state.runners > self.runners_max(executor) { None } else { state.work.pop_front() };
+        if work.is_none() {
+            state.runners -= 1;
+        }
+        work
+    }
+}
+
+/// Runs tasks until the queue is empty. When its time slice ends, the runner respawns itself behind the
+/// pool's other work.
+fn run(queue: &Arc<LightQueue>, executor: Executor) {
+    let began = Instant::now();
+    let mut buffered: Vec<Completed> = Vec::new();
+    let (mut flushed_at, mut last_took) = (began, Duration::ZERO);
+    while let Some((work, bytes)) = queue.dequeue(&executor) {
+        let is_same_job = buffered.last().is_none_or(|last| last.replica.job == work.replica.job);
+        let may_hold = is_same_job && last_took < QUICK_TASK_MAX && flushed_at.elapsed() < BUFFER_TIME_MAX;
+        if buffered.len() >= FRAME_ITEMS_MAX || !may_hold {
+            flush(&executor, &mut buffered);
+            flushed_at = Instant::now();
+        }
+        let start = Instant::now();
+        buffered.extend(compute(&executor, work, &bytes));
+        last_took = start.elapsed();
+        if began.elapsed() > TIME_SLICE {
+            flush(&executor, &mut buffered);
+            return queue.spawn(executor);
+        }
+    }
+    flush(&executor, &mut buffered);
+}
+
+fn flush(executor: &Executor, buffered: &mut Vec<Completed>) {
+    if !buffered.is_empty() {
+        // The receiver is closed only when the worker stops.
+        let _ = executor.completed.blocking_send(std::mem::take(buffered));
+    }
+}
+
+/// Computes a light task on this thread. A heavy task is forwarded to wait for a slot, and yields `None`.
+fn compute(executor: &Executor, work: ReplicaWork, bytes: &[u8]) -> Option<Completed> {
+    let replica = work.replica;
+    let result = match read_task(replica.task, bytes) {
+        Ok(task) if task.weight() == Weight::Heavy => {
+            let executor = executor.clone();
+            executor.clone().spawn_work(work, |work| async move { executor.execute(task, work).await });
+            return None;
+        }
+        Ok(task) => {
+            let computed = || executor.compute(&task, &work);
+            // The panic hook has already printed any panic, and the thread continues with the next task.
+            catch_unwind(AssertUnwindSafe(computed)).unwrap_or_else(|_| Err(panicked()))
+        }
+        Err(error) => Err(error),
+    };
+    Some(Completed { replica, result })
+}

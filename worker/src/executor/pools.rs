@@ -1,0 +1,141 @@
+//! Manages the thread pool for heavy tasks, and replaces it when a cancelled computation blocks it.
+//!
+//! A cancelled computation normally stops at its next cancellation check. GMP has no such checks, and one
+//! product of numbers with a hundred million digits takes it minutes. So that the next task need not wait, a
+//! new pool takes over. Once no caller awaits a task of the old pool, its threads run at the lowest priority
+//! until the computation stops.
+
+use std::{
+    num::NonZeroUsize,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, AtomicUsize, Ordering},
+    },
+};
+
+use rayon::{ThreadPool, ThreadPoolBuildError, ThreadPoolBuilder};
+use tracing::{debug, warn};
+
+/// Holds the pool that receives new work.
+#[derive(Debug)]
+pub(super) struct ComputePools {
+    threads: NonZeroUsize,
+    current: Mutex<Arc<ComputePool>>,
+}
+
+/// A thread pool that can be retired.
+#[derive(Debug)]
+pub(super) struct ComputePool {
+    pub(super) threads: Arc<ThreadPool>,
+    thread_ids: Arc<Mutex<Vec<OsThreadId>>>,
+    /// The number of heavy tasks in this pool that a caller still awaits.
+    awaited: AtomicUsize,
+    is_retired: AtomicBool,
+}
+
+/// Marks one heavy task of a pool as awaited, until it is dropped.
+#[derive(Debug)]
+pub(super) struct PoolClaim(Arc<ComputePool>);
+
+impl ComputePools {
+    pub(super) fn new(threads: NonZeroUsize) -> Result<Self, ThreadPoolBuildError> {
+        Ok(Self { threads, current: Mutex::new(Arc::new(ComputePool::new(threads)?)) })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Arc<ComputePool>> {
+        self.current.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn current(&self) -> Arc<ComputePool> {
+        Arc::clone(&self.lock())
+    }
+
+    /// Replaces a blocked pool with a new one, unless it has been replaced already.
+    pub(super) fn retire(&self, pool: &Arc<ComputePool>) {
+        let mut current = self.lock();
+        if !Arc::ptr_eq(&current, pool) {
+            return;
+        }
+        match ComputePool::new(self.threads) {
+            Ok(fresh) => {
+                debug!("a cancelled computation blocks its thread pool: a new pool takes over");
+                *current = Arc::new(fresh);
+                pool.is_retired.store(true, Ordering::Release);
+                pool.deprioritize_if_unused();
+            }
+            Err(error) => {
+                warn!(%error, "a cancelled computation blocks its thread pool, and no new pool can be started");
+            }
+        }
+    }
+}
+
+impl ComputePool {
+    fn new(threads: NonZeroUsize) -> Result<Self, ThreadPoolBuildError> {
+        let thread_ids = Arc::<Mutex<Vec<OsThreadId>>>::default();
+        let known = Arc::clone(&thread_ids);
+        let pool = ThreadPoolBuilder::new()
+            .num_threads(threads.get())
+            .thread_name(|number| format!("compute-{number}"))
+            .start_handler(move |_| known.lock().unwrap_or_else(PoisonError::into_inner).push(this_thread()))
+            // The panic hook has already printed the panic, and the caller sees its result channel close.
+            .panic_handler(|_| {})
+            .build()?;
+        let (awaited, is_retired) = Default::default();
+        Ok(Self { threads: Arc::new(pool), thread_ids, awaited, is_retired })
+    }
+
+    /// Registers a heavy task that a caller awaits.
+    pub(super) fn claim(self: &Arc<Self>) -> PoolClaim {
+        self.awaited.fetch_add(1, Ordering::AcqRel);
+        PoolClaim(Arc::clone(self))
+    }
+
+    /// Returns whether another pool has replaced this one.
+    pub(super) fn is_retired(&self) -> bool {
+        self.is_retired.load(Ordering::Acquire)
+    }
+
+    /// Lowers the threads' priority if the pool is retired and none of its tasks is awaited.
+    fn deprioritize_if_unused(&self) {
+        if self.is_retired() && self.awaited.load(Ordering::Acquire) == 0 {
+            self.thread_ids
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .iter()
+                .copied()
+                .for_each(set_lowest_priority);
+        }
+    }
+}
+
+impl Drop for PoolClaim {
+    fn drop(&mut self) {
+        self.0.awaited.fetch_sub(1, Ordering::AcqRel);
+        self.0.deprioritize_if_unused();
+    }
+}
+
+/// An operating system thread id.
+#[cfg(target_os = "linux")]
+type OsThreadId = rustix::process::Pid;
+#[cfg(not(target_os = "linux"))]
+type OsThreadId = ();
+
+#[cfg(target_os = "linux")]
+fn this_thread() -> OsThreadId {
+    rustix::thread::gettid()
+}
+
+#[cfg(not(target_os = "linux"))]
+fn this_thread() -> OsThreadId {}
+
+/// Gives a thread the lowest priority. On Linux, priorities are per thread.
+#[cfg(target_os = "linux")]
+fn set_lowest_priority(thread_id: OsThreadId) {
+    // An error is harmless, because the thread may have exited.
+    let _ = rustix::process::setpriority_process(Some(thread_id), 19);
+}
+
+#[cfg(not(target_os = "linux"))]
+fn set_lowest_priority((): OsThreadId) {}
