@@ -1,6 +1,6 @@
 //! The `quorate-gateway` binary: a client of the cluster that serves HTTP.
 //!
-//! The gateway holds no cluster state, so it can be restarted at any time. [`gate`] checks the access key,
+//! The gateway holds no cluster state, so it can be restarted at any time. [`auth`] checks the access key,
 //! [`api`] defines the routes, [`cluster`] holds the connection to the coordinator, and [`results`] caches
 //! the files of finished jobs.
 #![forbid(unsafe_code)]

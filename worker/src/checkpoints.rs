@@ -268,7 +268,7 @@ impl CheckpointStorage for CheckpointDir {
                 info!(kind, from, to, "resumed from a checkpoint");
             }
             CheckpointEvent::Saved { kind, from, to, bytes } => {
-                debug!(kind, from, to, bytes, "kept a checkpoint")
+                debug!(kind, from, to, bytes, "kept a checkpoint");
             }
             CheckpointEvent::Rejected { name, fault } => {
                 warn!(name, %fault, "a checkpoint is not used, and that part is computed again");

@@ -1,7 +1,7 @@
 //! Executes leases: each waits for a slot, runs on one of the worker's thread pools, and yields an outcome to
 //! be signed.
 //!
-//! Light tasks and questions each have a queue with its own threads ([`light_queue`]), so they run alongside heavy
+//! Light tasks and questions each have a queue with its own threads (`light_queue`), so they run alongside heavy
 //! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
 //! a slot and for memory ([`crate::memory`]). A cancelled computation that does not stop is abandoned with
 //! its thread pool (`pools`).

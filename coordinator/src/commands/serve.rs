@@ -54,7 +54,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
                 // If another coordinator joins at the same time, the first coordinator founds the group and
                 // resets all connections.
                 Err(error) if error.is_broken() && backoff.failures() < JOIN_RETRIES_MAX => {
-                    backoff.wait().await
+                    backoff.wait().await;
                 }
                 joined => break joined?,
             }

@@ -86,7 +86,7 @@ pub(super) fn number_of_workers(count: usize) -> String {
     format!("{count} worker{}", if count == 1 { "" } else { "s" })
 }
 
-/// Like [`client`], for read-only commands: if there is no leader, any reachable member answers.
+/// Like [`client()`], for read-only commands: if there is no leader, any reachable member answers.
 pub(super) async fn read_only_client(reach: &Reach) -> Result<Client, CommandError> {
     Client::connect_read_only(&target(reach)?).await
 }

@@ -132,7 +132,7 @@ impl LedgerReader {
     }
 
     /// Opens the ledger of a stopped coordinator without modifying the state directory. Also returns the last
-    /// acknowledged head from the head file. Blocks like [`super::LedgerArgs::open`].
+    /// acknowledged head from the head file. Blocks like [`super::Ledger::open`].
     ///
     /// # Errors
     /// If the ledger is missing, unreadable or in use by a coordinator. Its integrity is not checked.

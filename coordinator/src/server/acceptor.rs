@@ -103,7 +103,7 @@ impl Acceptor {
                 let serving_peer = Arc::clone(peers).serve_peer(connection.clone(), stream, hello);
                 let (connection, stop) = (connection.clone(), self.stop.clone());
                 self.tasks.spawn(task::boxed(async move {
-                    unless_stopped(&connection, &stop, serving_peer).await
+                    unless_stopped(&connection, &stop, serving_peer).await;
                 }));
             }
             Introduction::Reader => {

@@ -73,7 +73,7 @@ impl WorkerLink {
             };
             match end {
                 DisconnectReason::Gone(reason) => {
-                    debug!(worker = %worker.short(), %reason, "a worker's connection ended")
+                    debug!(worker = %worker.short(), %reason, "a worker's connection ended");
                 }
                 DisconnectReason::BadInput(reason) => {
                     warn!(worker = %worker.short(), %reason, "a worker sent an invalid message; its connection is closed");

@@ -27,7 +27,7 @@ pub struct CommitBatch<Beside> {
 /// A durable log of entries.
 pub trait Log<Beside> {
     /// Queues a batch, which must become durable after all earlier ones. The caller reports the number of
-    /// durable batches with [`Driver::mark_durable`](crate::Driver::durable).
+    /// durable batches with [`Driver::mark_durable`](crate::Driver::mark_durable).
     ///
     /// # Errors
     /// Returns the batch if the log is full until another batch becomes durable.

@@ -1,7 +1,7 @@
 //! Cleans up and lints expressions that users type or paste.
 //!
 //! Recorded expressions must keep their meaning, so nothing here changes what [`parse`] accepts. Code that
-//! receives user input normalizes its white space with [`plain`], checks it for ambiguity with [`find_ambiguity`],
+//! receives user input normalizes its white space with [`normalize`], checks it for ambiguity with [`find_ambiguity`],
 //! and shows the user the [`notes`].
 
 use std::{borrow::Cow, fmt, ops::Range};

@@ -81,7 +81,7 @@ impl PeerConnections {
         }
     }
 
-    /// See [`SimGroup::observe_address`](crate::Group::heard_from).
+    /// See [`Group::observe_address`](crate::Group::observe_address).
     pub(crate) fn observe_address(&self, member: u64, seen: &str) -> Option<String> {
         let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
         let link = links.get_mut(&member)?;

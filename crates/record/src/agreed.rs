@@ -56,7 +56,7 @@ fn describe_version(version: u64) -> String {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgreedValues {
     values: BTreeMap<String, AgreedValue>,
-    /// The total size, including `BESIDE_BYTES` per value.
+    /// The total size, including `OVERHEAD_BYTES` per value.
     bytes: usize,
 }
 

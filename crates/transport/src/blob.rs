@@ -1,9 +1,9 @@
 //! Transfers blobs: values that are too long for a frame and are requested by name on their own stream.
 //!
 //! The requester opens a stream with a `BlobRequest` that includes an offset. The response is a `BlobReply`
-//! followed by the bytes from that offset. Tasks and outcomes are named by their digests, so [`fetch`] hashes
+//! followed by the bytes from that offset. Tasks and outcomes are named by their digests, so [`fetch()`] hashes
 //! them as they arrive, and an interrupted transfer can resume on a new connection ([`PartialBlob`]).
-//! [`serve`] sends a blob from memory or from a file.
+//! [`serve()`] sends a blob from memory or from a file.
 
 mod fetch;
 mod head;

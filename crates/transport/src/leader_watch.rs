@@ -119,7 +119,7 @@ impl LeaderWatch {
         }
     }
 
-    /// Like [`Lookout::leader`], with a timeout.
+    /// Like [`LeaderWatch::leader`], with a timeout.
     ///
     /// # Errors
     /// After the timeout, the most informative error from a server that responded, if there is one.

@@ -5,7 +5,7 @@
 //! RNG ([`rng`]) is seeded by the driver. The same seed and the same [`Input`]s therefore give the same
 //! [`Output`]s, byte for byte. The coordinator and the simulator drive the same code.
 //!
-//! Only the leader runs a machine. The machine holds a copy of the [`record::state::TallyState`] and applies each
+//! Only the leader runs a machine. The machine holds a copy of the [`record::state::State`] and applies each
 //! entry to that copy before the entry is written. A crash loses everything else in the machine.
 //!
 //! A [`tally`] holds the vote on one task and uses [`record::rule`] to find the winner. [`machine`] routes

@@ -45,7 +45,7 @@ pub enum Introduction {
     Worker(WorkerIntroduction),
     /// Submits jobs and sends other requests.
     Client,
-    /// Looks for the leader. It receives a [`LeaderStatus`](crate::group::Standing) at once and after every
+    /// Looks for the leader. It receives a [`LeaderStatus`](crate::group::LeaderStatus) at once and after every
     /// change.
     Lookout,
     /// A coordinator that belongs to the group or wants to join it.

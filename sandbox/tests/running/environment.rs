@@ -76,7 +76,7 @@ fn nans_are_canonical() {
     }
 }
 
-/// If a newer wasmtime counts fuel differently, `job::programs::RULES` must be incremented.
+/// If a newer wasmtime counts fuel differently, `job::programs::SANDBOX_RULES` must be incremented.
 #[test]
 fn instruction_costs_match_the_rules_version() {
     let hundred = "(local $left i32) (local.set $left (i32.const 100))

@@ -36,7 +36,6 @@ pub(crate) enum WorkerCommand {
 }
 
 /// The arguments for joining a cluster.
-#[expect(clippy::struct_field_names, reason = "it is the name of the flag")]
 #[derive(Debug, Args)]
 pub(crate) struct WorkerJoinArguments {
     /// The token that `coordinator token` printed. @FILE reads it from a file and - from standard input,

@@ -2,7 +2,7 @@
 //! itself, so their digest is compared. Any other value is reassembled from the outcomes in the certificate
 //! and compared as a stream.
 //!
-//! Programs, editors and web pages lay out the same value differently. [`layout`](super::layout) recognises
+//! Programs, editors and web pages lay out the same value differently. [`layout`] recognises
 //! other layouts of digits, and this module recognises other layouts of lines.
 
 use std::{

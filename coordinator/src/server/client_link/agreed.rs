@@ -43,7 +43,7 @@ pub(super) async fn follow(
         }
         stream.writer.flush().await?;
         tokio::select! {
-            changed = changes.changed() => changed.map_err(|_| ClientRequestError::Stopping)?,
+            update = changes.changed() => update.map_err(|_| ClientRequestError::Stopping)?,
             _ = connection.closed() => return Ok(()),
         }
     }

@@ -379,7 +379,7 @@ impl Core {
             Output::Announce { job, index, verdict } => self.announce(job, index, &verdict),
             Output::Fetch { worker, job, index, digest } => self.fetch(worker, job, index, digest),
             Output::FetchEvidence { job, index, order, witness } => {
-                self.fetch_evidence(job, index, order, witness)
+                self.fetch_evidence(job, index, order, witness);
             }
             Output::Correct { worker, replica, accepted } => self.compare(worker, replica, accepted),
             Output::LivenessChanged { worker, liveness } => self.log_liveness(worker, liveness),

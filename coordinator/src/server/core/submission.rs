@@ -89,7 +89,7 @@ impl Core {
         }
         // The submitter may have disconnected.
         self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(move || {
-            durable_sender.send(()).unwrap_or_default()
+            durable_sender.send(()).unwrap_or_default();
         })));
         Ok(SubmitResult::New(AdmittedJob { job, is_question, is_durable, progress, result }))
     }

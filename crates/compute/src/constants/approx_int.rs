@@ -72,7 +72,7 @@ impl ApproxInt {
         }
     }
 
-    /// Truncates the mantissa to `precision` bits if it has more than `keep + 64`.
+    /// Truncates the mantissa to `precision` bits if it has more than `precision + 64`.
     pub(super) fn truncate(
         self,
         checks: &ResidueChecks<'_>,

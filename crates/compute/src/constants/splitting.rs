@@ -14,7 +14,7 @@
 //!
 //! Each leaf is checked against the term-by-term recurrence modulo a prime, and each merge against the
 //! residues of its children. Near the root, numbers are truncated to the working precision ([`ApproxInt`]).
-//! Merged nodes may be saved as checkpoints (`kept.rs`).
+//! Merged nodes may be saved as checkpoints (`node_checkpoint.rs`).
 
 mod node_checkpoint;
 
@@ -98,7 +98,7 @@ pub(super) fn sum(
 }
 
 /// Returns 1 plus the first `count` terms of a possibly divergent series, as a numerator and a denominator of
-/// about `keep` bits.
+/// about `precision` bits.
 pub(super) fn first_terms(
     series: &Hypergeometric,
     count: u64,

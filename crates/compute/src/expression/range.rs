@@ -148,7 +148,7 @@ impl<'e> RangeScanner<'e> {
             match truth {
                 Truth::True => {}
                 Truth::Unknown(uncertainty) => {
-                    segment.first_unknown = segment.first_unknown.or(Some((value, uncertainty)))
+                    segment.first_unknown = segment.first_unknown.or(Some((value, uncertainty)));
                 }
                 Truth::False(_) => {
                     segment.end = Some((value, ScanEnd::False));

@@ -50,7 +50,7 @@ pub(super) fn evaluate(
                 folder.items.push(Item::Exact(value));
             }
             PostfixStep::Variable => {
-                folder.items.push(Item::Exact(Rational::from(variable.unwrap_or_default())))
+                folder.items.push(Item::Exact(Rational::from(variable.unwrap_or_default())));
             }
             PostfixStep::Constant(constant) => folder.push_deferred(EnclosedStep::Constant(*constant)),
             PostfixStep::Negate => folder.negate(),

@@ -43,7 +43,7 @@ impl RangeProgram {
                     program.instructions.push(RangeInstruction::SkipIfFalse { target });
                 }
                 Gate::SkipIfTrue { target } => {
-                    program.instructions.push(RangeInstruction::SkipIfTrue { target })
+                    program.instructions.push(RangeInstruction::SkipIfTrue { target });
                 }
             }
         }

@@ -52,10 +52,10 @@ fn a_gpu_audit_matches_a_cpu_audit() {
                 let outcome = Outcome::Digits(text.clone()).to_bytes();
                 let evidence = (outcome.as_slice(), Some(&pieces[..]));
                 let (seed, control) = ([9; 32], Control::default());
-                let on_gpu = audit_with(&GpuSeriesSums(engine), &task, formula, evidence, &seed, &control);
-                let on_cpu = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
-                assert_eq!(on_gpu, on_cpu, "{constant} by {formula}");
-                assert_eq!(matches!(on_gpu, Ok(AuditFinding::Passed { .. })), is_right);
+                let finding = audit_with(&GpuSeriesSums(engine), &task, formula, evidence, &seed, &control);
+                let reference = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
+                assert_eq!(finding, reference, "{constant} by {formula}");
+                assert_eq!(matches!(finding, Ok(AuditFinding::Passed { .. })), is_right);
             }
         }
     }

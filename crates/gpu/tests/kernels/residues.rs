@@ -77,7 +77,7 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
         prop_oneof![
             1 => Just(Vec::new()),
             2 => Just(vec![Integer::from(1)]),
-            4 => proptest::collection::vec(integers(2), 1..=9),
+            4 => proptest::collection::vec(integers(2), 1..=15),
         ]
         .prop_map(|coefficients| DensePolynomial::new(coefficients).expect("in bounds"))
     };

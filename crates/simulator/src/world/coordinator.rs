@@ -210,7 +210,7 @@ impl<D: Decider> World<D> {
             SimWorkerMessage::Corrected(replica, digest) => {
                 let input = Input::CorrectionAcknowledged { worker, replica, digest };
                 self.handle_input_then(input, |world| {
-                    world.invariants.acknowledged(SimTaskKey::of(&replica), number)
+                    world.invariants.acknowledged(SimTaskKey::of(&replica), number);
                 })
             }
             SimWorkerMessage::Evidence { job, index, evidence } => {

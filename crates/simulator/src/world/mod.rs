@@ -402,7 +402,7 @@ impl<D: Decider> World<D> {
             SimEvent::Fault { worker, fault } => self.inject_fault(worker, fault),
             SimEvent::Restart { worker, incarnation } => self.restart(worker, incarnation),
             SimEvent::PartitionEnd { worker, direction } => {
-                self.network.set_partition(worker, direction, false)
+                self.network.set_partition(worker, direction, false);
             }
             SimEvent::ClockJump { ahead_ms } => self.clock_ahead_ms = self.clock_base_ms + ahead_ms,
             SimEvent::FaultsEnd => self.end_faults(),

@@ -34,7 +34,7 @@ impl<D: Decider> World<D> {
                 worker.outbox.push(SimWorkerMessage::Outcome { job, index, given });
             }
             SimCoordinatorMessage::FetchEvidence { job, index, outcome } => {
-                self.prove(number, (job, index), outcome)
+                self.prove(number, (job, index), outcome);
             }
         }
     }

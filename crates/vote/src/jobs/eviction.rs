@@ -2,7 +2,7 @@
 //! ballots.
 //!
 //! A tally is needed while its vote is open, while its accepted outcome is being fetched, and while a
-//! correction is unacknowledged. It also waits until [`Tally::closes_at_ms`] for workers that have not
+//! correction is unacknowledged. It also waits until `Tally::closes_at_ms` for workers that have not
 //! answered, because their ballots are evidence and may require a correction. The ballot of a cancelled
 //! replica may still be in flight, and is awaited only on the last [`RECENT_TASKS_MAX`] decided tasks. The
 //! machine answers any later ballot with a cancellation.

@@ -316,7 +316,7 @@ impl Machine {
                         }
                     }
                     Some((_, roster::RosterTimer::Quarantine(worker, engine))) => {
-                        self.end_quarantine(worker, engine)
+                        self.end_quarantine(worker, engine);
                     }
                     None => break,
                 }

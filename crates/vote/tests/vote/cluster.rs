@@ -136,7 +136,7 @@ impl VoteCluster {
         Self::with_liveness(closed, seed, None)
     }
 
-    /// Enables failure detection if `rhythm` is given. Connected workers that are not silent then send
+    /// Enables failure detection if `detector_config` is given. Connected workers that are not silent then send
     /// heartbeats as time passes.
     pub(crate) fn with_liveness(closed: bool, seed: u64, detector_config: Option<LivenessConfig>) -> Self {
         let liveness = detector_config;
@@ -410,7 +410,7 @@ impl VoteCluster {
                 }
                 Output::Cancel { replica, .. } => self.cancelled.push(replica),
                 Output::LivenessChanged { worker, liveness } => {
-                    self.liveness_changes.push((self.now_ms, worker, liveness))
+                    self.liveness_changes.push((self.now_ms, worker, liveness));
                 }
                 Output::Counted { .. } | Output::Quarantine { .. } | Output::Readmit { .. } => {}
                 Output::Record(entry) => self.records.push(*entry),

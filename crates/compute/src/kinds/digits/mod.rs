@@ -1,5 +1,5 @@
 //! Computes and audits tasks for the decimals of a constant. [`crate::constants`] computes the decimals, and
-//! [`audit`] checks the sums of series behind them. For some constants the audit also compares a window of
+//! `audit` checks the sums of series behind them. For some constants the audit also compares a window of
 //! hexadecimal digits.
 
 mod audit;

@@ -200,7 +200,7 @@ impl Refusal {
         Self { kind: self.kind, message: Message::Text(message) }
     }
 
-    /// Builds the refusal for a parse error. With `in_words`, uses the parser's message, as the first answer
+    /// Builds the refusal for a parse error. With `as_text`, uses the parser's message, as the first answer
     /// version requires.
     #[must_use]
     pub fn from_parse_error(error: &ParseError, as_text: bool) -> Self {

@@ -21,7 +21,7 @@ use crate::policy::AuditMethod;
 pub struct ProgramTask {
     /// The version of the sandbox rules.
     pub rules: u32,
-    /// The digest of the job's [`ProgramFiles`](super::Files).
+    /// The digest of the job's [`ProgramFiles`](super::ProgramFiles).
     pub files: Digest,
     /// The arguments passed to every run.
     pub arguments: Vec<String>,

@@ -127,13 +127,13 @@ impl Planted {
             return false;
         }
         let agreeing = || ballots.iter().map(|signed| &signed.ballot).filter(|said| said.digest == digest);
-        let votes = agreeing().count();
+        let ballot_count = agreeing().count();
         let voters = agreeing().map(|said| said.worker).collect::<BTreeSet<_>>().len();
         let quorum = policy.quorum as usize;
         match self.bug {
             Bug::QuorumOffByOne => voters + 1 >= quorum,
             Bug::CountsTwice | Bug::CountsBundlesTwice => {
-                votes >= quorum && 2 * votes > policy.replicas as usize
+                ballot_count >= quorum && 2 * ballot_count > policy.replicas as usize
             }
             Bug::BarDoesNotGrow => voters >= quorum && 2 * voters > policy.replicas as usize,
             Bug::AcceptsWithoutAudits => {
@@ -144,7 +144,7 @@ impl Planted {
             }
             Bug::VouchesForItself => rule.is_some_and(|rule| {
                 let passes = agreeing().filter(|said| said.audit.is_some()).count();
-                rule.is_single_prover && votes + 1 >= quorum && passes + 1 >= rule.passes as usize
+                rule.is_single_prover && ballot_count + 1 >= quorum && passes + 1 >= rule.passes as usize
             }),
             _ => false,
         }

@@ -64,7 +64,7 @@ pub(super) struct ReciprocalClaim<'w> {
     pub(super) remainder: WitnessInt<'w>,
 }
 
-/// With y = `inverse`: `s0 = n y`, `s0^2 + defect = n 4^width` and `s = s0 2^k + (defect y - lost) 2^-c`.
+/// With y = `inverse`: `s0 = n y`, `s0^2 + residual = n 4^width` and `s = s0 2^k + (residual y - truncated) 2^-c`.
 /// `low` holds the bits truncated from the product `z s`.
 pub(super) struct RootClaim<'w> {
     pub(super) width: u64,

@@ -152,7 +152,7 @@ fn remainder_after(
     field.difference(scaled, field.shifted(digits, signed(point)))
 }
 
-/// Returns true only if `rest + width 5^digits < 2^point`, so that no carry reaches the digits. The test is
+/// Returns true only if `remainder + width 5^digits < 2^point`, so that no carry reaches the digits. The test is
 /// nearly sharp.
 fn cannot_carry(remainder: WitnessInt<'_>, point: u64, digits: u64, width: u64) -> bool {
     // width 5^digits <= 2^from.
