@@ -1,4 +1,4 @@
-# Everything that people type here. `make` alone lists it.
+# The commands for building and testing. `make` alone lists them.
 #
 # `make test` and `make demo` first run scripts/setup, which finds what the machine lacks (see there).
 

@@ -60,7 +60,7 @@ spec:
       containers:
         - name: coordinator
           image: registry.example.org/quorate:0.2.0
-          # Whoever has the ledger goes on with it. The very first one founds it, and all others join.
+          # A coordinator that has a ledger resumes. Otherwise the first one creates the group, and the others join.
           command:
             - sh
             - -c
