@@ -60,7 +60,7 @@ pub(crate) fn raise_file_limit() {
 }
 
 /// Listens on `address`. If the port is in use, retries for up to `retry_for`, because the gateway of a
-/// coordinator that was just killed holds it for a moment.
+/// coordinator that was just killed may still hold the port.
 pub(crate) async fn listen(address: SocketAddr, retry_for: Duration) -> io::Result<TcpListener> {
     let (began, mut backoff) = (std::time::Instant::now(), backoff());
     loop {

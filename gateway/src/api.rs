@@ -55,7 +55,7 @@ use crate::{
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a followed job is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// Twice the size of the files, to allow for JSON escapes, which take up to six bytes per character.
+/// The maximum size of a request body: twice the limits on the files, to leave space for JSON escapes.
 const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 
 /// The state that all handlers share.
@@ -98,7 +98,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(ready))
         .merge(with_key)
-        .fallback(async || ApiError::new(StatusCode::NOT_FOUND, "there is nothing here"))
+        .fallback(async || ApiError::new(StatusCode::NOT_FOUND, "there is no such route"))
         .layer(from_fn_with_state(gate, check_origin))
         .with_state(shared)
 }

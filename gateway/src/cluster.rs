@@ -39,7 +39,8 @@ pub(crate) struct ClusterHandle {
     refresh_lock: Mutex<()>,
 }
 
-/// The cached view, and when it was last invalidated. A refresh that began before that is not cached.
+/// The cached view, and the time of the last invalidation. A refresh that began before that time is not
+/// cached.
 #[derive(Default)]
 struct ViewCache {
     cached: Option<CachedView>,
@@ -79,14 +80,14 @@ impl ClusterHandle {
         Ok(client)
     }
 
-    /// Returns the connection for questions. Questions may wait a long time, and must not use up the streams
-    /// of other requests.
+    /// Returns the connection for questions. It is separate because questions may wait a long time, and must
+    /// not use up the streams that other requests need.
     pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, CommandError> {
         self.connected(&self.questions).await
     }
 
-    /// Returns the health of a coordinator that has lost its majority. The leader gets one second to respond
-    /// before any coordinator is asked.
+    /// Returns a coordinator's health if its group has lost the majority, and `None` otherwise. Waits one
+    /// second before asking any coordinator, to give the leader time to respond.
     pub(crate) async fn health_without_majority(&self) -> Option<Health> {
         tokio::time::sleep(Duration::from_secs(1)).await;
         let client = Client::connect_to_any(&self.target).await?;

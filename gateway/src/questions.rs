@@ -24,7 +24,7 @@ impl QuestionLimiter {
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= if waiting.contains(&user) { SHARED } else { SHARED + RESERVED } {
             let error =
-                format!("{} questions wait for their answers already; try again later", waiting.len());
+                format!("{} questions are already pending; try again later", waiting.len());
             return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error));
         }
         waiting.push(user);

@@ -111,8 +111,8 @@ fn table<'t>(title: String, names: &[&'static str], widths: &[u16], rows: Vec<Ro
     Table::new(rows, widths).header(names).block(Block::bordered().title(title))
 }
 
-/// Returns the columns of the job table that fit in the terminal. The id is dropped first, then age, accepted
-/// tasks and disputes.
+/// Returns the columns of the job table that fit in the terminal. Columns are dropped in this order: id, age,
+/// accepted, disputes, time left.
 fn fitting_columns(widths: &[u16], terminal_width: u16) -> Vec<usize> {
     let mut shown: Vec<usize> = (0..widths.len()).filter(|column| widths[*column] > 0).collect();
     for dropped in [0, 7, 5, 6, 4] {

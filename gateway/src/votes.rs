@@ -23,7 +23,7 @@ const VERDICTS_WANTED: usize = 24;
 const ENTRIES_MAX: u64 = 512;
 /// The maximum number of retained votes.
 const VOTES_MAX: usize = 60;
-/// Up to this many dissents are retained in preference to newer agreeing votes.
+/// Eviction skips dissenting votes as long as there are at most this many of them.
 const DISSENTS_RETAINED: usize = 20;
 /// The votes are cached for this long, so any number of viewers cause one read of the ledger.
 const FRESH_FOR: Duration = Duration::from_millis(900);

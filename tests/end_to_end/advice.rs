@@ -1,4 +1,4 @@
-//! Tests the advice and explanations that new users get for what they commonly type.
+//! Tests the hints and explanations that new users get for common inputs and mistakes.
 
 use std::{fs, path::Path};
 

@@ -1,4 +1,4 @@
-//! Tests agreed values: their versions and proofs, watching them change, and their survival of a crash.
+//! Tests agreed values: versions, proofs, watching for changes, and recovery after a crash.
 
 use std::process::Output;
 

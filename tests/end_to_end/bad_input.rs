@@ -100,7 +100,7 @@ fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_
     let deadline = Instant::now() + TIMEOUT;
     let mut names = (0..).map(|number| format!("late-{number}"));
     let (code, messages) = loop {
-        assert!(Instant::now() < deadline, "a token that has expired lets workers in");
+        assert!(Instant::now() < deadline, "an expired token still admits workers");
         let mut late = join(&expired, &names.next().expect("numbers do not end"));
         if late.wait_for_any(&["joined", "error:"]).contains("error:") {
             break late.wait();

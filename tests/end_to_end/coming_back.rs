@@ -1,4 +1,4 @@
-//! Tests that workers and questions that lose their coordinator reconnect on their own, as soon as possible.
+//! Tests that workers and clients with a pending question reconnect promptly after losing their coordinator.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -160,7 +160,7 @@ async fn next_hello(listener: &mut Listener) -> (Connection, Stream) {
         assert!(matches!(opening, Opening::Control(_)), "{opening:?}");
         (connection, stream)
     };
-    tokio::time::timeout(TIMEOUT, hello).await.expect("the worker comes")
+    tokio::time::timeout(TIMEOUT, hello).await.expect("the worker connects")
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -109,7 +109,7 @@ fn a_request_needs_the_key_and_an_allowed_host() {
             assert!(refused.status == 401 && refused.json()["error"].is_string(), "{request}");
             let known = gateway.with_key(&request, &[], "");
             assert!(
-                known.status != 405 && !known.body.contains("there is nothing here"),
+                known.status != 405 && !known.body.contains("there is no such route"),
                 "{request}: {}",
                 known.body
             );

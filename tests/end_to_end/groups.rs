@@ -84,7 +84,7 @@ fn a_leader_that_hung_through_an_election_serves_no_stale_value() {
     succeeds(&group.run_client(&["propose", "team/leader", "ada"]));
     let old = group.leader();
     group.process(old).suspend();
-    group.wait_for("another one leads", |members| {
+    group.wait_for("another member is the leader", |members| {
         members.iter().any(|member| member["leads"] == true && member["address"] != group.address(old))
     });
     succeeds(&group.run_client(&["propose", "team/leader", "bea"]));
@@ -274,7 +274,7 @@ fn a_member_with_a_corrupt_disk_does_not_start_and_rejoins_with_an_empty_one() {
     };
     let deadline = Instant::now() + TIMEOUT;
     while outcomes(lost) != outcomes((lost + 1) % 3) || outcomes(lost).len() != 1 {
-        assert!(std::time::Instant::now() < deadline, "the long value never came");
+        assert!(std::time::Instant::now() < deadline, "the long value never arrived");
         std::thread::yield_now();
     }
     assert_ledgers_converge(&group, &[0, 1, 2]);
@@ -317,8 +317,8 @@ fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
     let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(refused.status.code() == Some(2) && messages.contains("--alone"), "{messages}");
 
-    // Neither does a member that was interrupted while leaving its group, because the peers might commit
-    // different entries.
+    // A member that was interrupted while leaving its group also needs `--alone`, because its peers might
+    // commit different entries.
     let member = group.state_dir(survivor).join("group/member.json");
     let mut membership: Value =
         serde_json::from_slice(&fs::read(&member).expect("a membership")).expect("JSON");

@@ -244,7 +244,7 @@ fn every_run_of_the_demonstration_shows_the_liar_where_it_was_wrong_and_its_corr
         assert_eq!(results.report["status"], "reconciled");
         let liar = &results.report["dissenters"][0];
         assert_eq!((&liar["name"], &liar["corrected"]), (&"embedded-liar".into(), &1.into()), "{liar}");
-        let place = liar["where_first"][0]["place"].as_str().expect("the place is named");
+        let place = liar["where_first"][0]["place"].as_str().expect("the position is named");
         assert!(place.starts_with("decimal "), "{place}");
         check_certificate(&out);
     }

@@ -198,7 +198,7 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
     assert_eq!(names(&cluster), ["bea"]);
     workers[0] = restart_worker(&cluster.worker_dir("ada"), None);
     workers[0].wait_for("joined");
-    assert_eq!(names(&cluster).len(), 2, "one that comes back is listed again");
+    assert_eq!(names(&cluster).len(), 2, "a worker that rejoins is listed again");
 
     let key = clients[0]["client"].as_str().expect("a key");
     let revocation = cluster.run_client(&["revoke", "carol"]);

@@ -20,8 +20,8 @@ fn engines(verdict: &Value) -> BTreeSet<&str> {
     winning.filter_map(|ballot| ballot["domain"]["engine"].as_str()).collect()
 }
 
-/// `n^5 - n = (n - 1) n (n + 1) (n^2 + 1)` is divisible by 2, 3 and 5 for every n, so the only counterexample
-/// is `excluded`.
+/// Checks a claim for n up to `values` while one worker is killed. `n^5 - n = (n - 1) n (n + 1) (n^2 + 1)` is
+/// divisible by 2, 3 and 5 for every n, so the only counterexample is `excluded`.
 fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], timeout: Duration) {
     if no_adapter() {
         return;

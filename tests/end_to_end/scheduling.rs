@@ -131,7 +131,7 @@ fn the_outvoted_worker_and_the_position_of_its_mistake_survive_a_restart() {
     cluster.wait_for_worker("liar", |liar| liar["ballots"] == 1);
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     let (_, summary) = submitted.wait();
-    let dissent = summary.lines().find(|line| line.contains("first at decimal")).expect("a place");
+    let dissent = summary.lines().find(|line| line.contains("first at decimal")).expect("the position of the mistake");
     cluster.crash_coordinator();
     assert!(succeeds(&cluster.run_client(&["result", "light"])).contains(dissent));
     assert!(status(&cluster).contains("outvoted: liar"));

@@ -111,8 +111,8 @@ impl CheckpointStore {
     }
 
     /// Attaches the checkpoints of a task and formula to `control`, and returns a guard that removes them at
-    /// the end. If another computation of the same task and formula is running, it remains their owner unless
-    /// it has been cancelled.
+    /// the end. If another computation of the same task and formula is running and has not been cancelled,
+    /// that computation remains their owner.
     #[must_use]
     pub fn attach(self: &Arc<Self>, control: &Control, task: &TaskId, formula: Formula) -> CheckpointGuard {
         self.remove_expired();

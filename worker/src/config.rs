@@ -70,8 +70,8 @@ impl WorkerConfig {
         self.misbehaviour.as_ref().map_or(DrillBehaviour::HONEST, |drill| drill.behaviour)
     }
 
-    /// Returns the maximum number of concurrent heavy tasks. Each uses all threads where it can, so a few
-    /// keep the threads busy.
+    /// Returns the maximum number of concurrent heavy tasks. A heavy task uses all threads where possible, so
+    /// a few tasks keep the threads busy.
     pub fn slots(&self) -> u32 {
         u32::try_from(self.threads.get()).unwrap_or(SLOTS_MAX).clamp(1, SLOTS_MAX)
     }

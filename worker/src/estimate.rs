@@ -15,7 +15,8 @@ use crate::config::threads_available;
 
 /// A sample of decimals grows until computing it takes at least this long.
 const SAMPLE_MIN: Duration = Duration::from_millis(250);
-/// Any other sampled task is cancelled after this long, and its time is extrapolated from its progress.
+/// A sampled task that does not compute decimals is cancelled after this time, and its duration is
+/// extrapolated from its progress.
 const SAMPLE_MAX: Duration = Duration::from_secs(1);
 /// The maximum number of sampled tasks. They are spread evenly over the job.
 const SAMPLES: u8 = 64;

@@ -60,7 +60,8 @@ use pools::{ComputePool, ComputePools};
 
 /// The number of light tasks that count as one heavy task. Coordinators use the same ratio when leasing.
 pub const LIGHT_PER_HEAVY: u32 = 64;
-/// A larger task is usually a heavy batch. In the light queue it would wake a thread only to be forwarded.
+/// The maximum encoded size of a task in the light queue. A larger task is usually a heavy batch, which would
+/// wake a queue thread only to be forwarded.
 const QUEUED_BYTES_MAX: usize = 4096;
 
 /// The minimum number of threads for questions, so that one slow question does not block the next.
@@ -304,7 +305,7 @@ impl Executor {
         })
     }
 
-    /// Calls `run` as soon as a slot is free. Its memory is already reserved.
+    /// Calls `run` as soon as a slot is free. The caller has already reserved the task's `memory`.
     async fn in_slot(
         &self,
         (weight, memory): (Weight, Option<Reservation>),

@@ -100,8 +100,8 @@ pub async fn run(
                     // without the token.
                     continue;
                 }
-                // A key mismatch before the first join means that the user gave the wrong token. After a join
-                // it is temporary: it ends when the coordinator runs with its own key again.
+                // Before the first join, a key mismatch means that the user gave the wrong token. After a
+                // join, a mismatch is temporary: it ends when the coordinator runs with its own key again.
                 if kind == JoinFailure::Permanent || (kind == JoinFailure::WrongKey && !has_joined) {
                     // The receiver is closed only when the worker stops.
                     let _ = events.send(LinkEvent::Refused(reason)).await;
@@ -195,7 +195,7 @@ impl LeaderTracker {
             }
             Err(None) => {
                 let reason =
-                    "none of the coordinators leads: more than half of them must be there".to_owned();
+                    "the coordinators have no leader: more than half of them must be up".to_owned();
                 Err(SessionEnd::Failed { reason, kind: JoinFailure::Transient })
             }
         }
@@ -279,7 +279,7 @@ async fn run_session(
         }
     };
     let ended = connection.close_reason();
-    // Otherwise the coordinator would first probe this connection when the worker reconnects.
+    // Close the connection explicitly, or the coordinator would probe it before accepting the reconnect.
     connection.close(CloseCode::Finished, "the worker joins again");
     match ended {
         Some(ConnectionLost::ClosedByPeer { code: CloseCode::Refused, reason }) => {

@@ -265,7 +265,7 @@ fn address_space() -> Option<Bound> {
 }
 
 /// Returns the minimum free memory of the process's cgroups and their ancestors. `groups` holds the contents
-/// of `/proc/self/cgroup`, and `mounted` is the cgroup mount point.
+/// of `/proc/self/cgroup`.
 fn cgroups_free_bytes(groups: &str, mounted: &Path) -> Option<u64> {
     let of_line = |line: &str| {
         let mut parts = line.splitn(3, ':');

@@ -124,7 +124,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     stop.cancel();
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = linked.await;
-    // The same holds for the GPU recovery task.
+    // The GPU recovery task also exits once `stop` is cancelled.
     let _ = recovery.await;
     result
 }
@@ -144,7 +144,7 @@ struct Service {
     key: SecretKey,
     store: Arc<OutcomeStore>,
     executor: Executor,
-    /// The coordinator, while the link is up.
+    /// The session with the coordinator, while the link is up.
     session: Option<CoordinatorSession>,
     /// The failure domain common to all ballots. Engine, device and formula are set per ballot. The
     /// coordinator sends the operator before the first lease.
@@ -236,8 +236,8 @@ impl Service {
                     None => return Ok(()),
                 },
                 Some(completed) = completions.recv() => {
-                    // This comes first, so that a ballot is sent on a connection whose hello listed its
-                    // engine.
+                    // Check the GPUs first, so that a ballot is sent only on a connection whose hello listed
+                    // its engine.
                     self.rejoin_if_gpus_changed();
                     self.complete(completed).await;
                     while !self.batcher.is_full() && let Ok(more) = completions.try_recv() {
@@ -423,7 +423,7 @@ impl Service {
         if self.running.len() >= RUNNING_MAX {
             Some(format!("{RUNNING_MAX} replicas are in progress on this worker, which is the limit"))
         } else if !self.engines.iter().any(|known| known.engine == lease.engine) {
-            Some(format!("this worker introduced no engine of the kind {}", lease.engine))
+            Some(format!("this worker has no {} engine", lease.engine))
         } else {
             None
         }

@@ -45,7 +45,7 @@ pub struct OutcomeStore {
     index: Mutex<OutcomeIndex>,
 }
 
-/// Determines up to what size an outcome stays in memory.
+/// The class of an outcome, which determines the largest size that stays in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OutcomeClass {
     /// One of a job's many tasks, and cheap to recompute.
@@ -292,8 +292,8 @@ impl OutcomeIndex {
         }
     }
 
-    /// Removes the mapping from `digest` to `task`. If the digest maps to another task with the same outcome,
-    /// it stays.
+    /// Removes the mapping from `digest` to `task`. A mapping from `digest` to another task with the same
+    /// outcome is retained.
     fn unmap_digest(&mut self, digest: &Digest, task: &TaskId) {
         if self.by_digest.get(digest) == Some(task) {
             self.by_digest.remove(digest);

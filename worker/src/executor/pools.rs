@@ -1,9 +1,9 @@
 //! Manages the thread pool for heavy tasks, and replaces it when a cancelled computation blocks it.
 //!
-//! A cancelled computation normally stops at its next cancellation check. GMP has no such checks, and one
-//! product of numbers with a hundred million digits takes it minutes. So that the next task need not wait, a
-//! new pool takes over. Once no caller awaits a task of the old pool, its threads run at the lowest priority
-//! until the computation stops.
+//! A cancelled computation normally stops at its next cancellation check. GMP has no such checks, and can
+//! take minutes for one product of numbers with a hundred million digits. A new pool therefore takes over, so
+//! that the next task need not wait. Once no caller awaits a task of the old pool, that pool's threads run at
+//! the lowest priority until the computation stops.
 
 use std::{
     num::NonZeroUsize,

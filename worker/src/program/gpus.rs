@@ -368,8 +368,8 @@ impl Multiplier for GpuMultiplier {
     }
 }
 
-/// Opens a GPU. Also returns the minimum factor length, in words, at which it should multiply, or `None` if
-/// it should not.
+/// Opens a GPU. Also returns the minimum factor length, in words, for multiplying on this GPU, or `None` if
+/// the CPU should do all multiplications.
 fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<(GpuEngine, Option<usize>), GpuError> {
     let engine = GpuEngine::open(adapter)?;
     let factor_words_min = if options.always_multiplies {

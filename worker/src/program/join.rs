@@ -32,7 +32,7 @@ use crate::{
     survey::{self, SurveyError},
 };
 
-/// The program's settings table, with the defaults that are computed at run time.
+/// The program's settings table and log level, and the defaults that are computed at run time.
 pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
     table: "worker",
     log: "info",
@@ -49,7 +49,7 @@ pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
 pub(crate) enum WorkerExitError {
     /// There is no token, and no coordinator has admitted the worker before.
     #[error(
-        "no coordinator has let this worker in yet, and it needs a join token: write the line that `coordinator token \
+        "no coordinator has admitted this worker yet, so it needs a join token: write the line that `coordinator token \
          --operator NAME` prints into a file, and name it with --join @FILE"
     )]
     NoToken,

@@ -1,5 +1,5 @@
 //! Benchmarks range checks on each engine of this machine, in values per second. It measures both the normal
-//! task path and the kernel's CPU reference implementation, the "twin".
+//! task path and the kernel's CPU reference implementation, which the output labels `twin`.
 //!
 //! The benchmark's power is taken modulo a constant, so its values fit in 64 bits. This is the cheapest
 //! useful check for the kernel.
@@ -33,7 +33,7 @@ const BODY: &str = "n^5 % 30 == n % 30";
 const RUN_TIME_MIN: Duration = Duration::from_millis(400);
 /// The best of this many runs is reported, because other load can only slow a run down.
 const RUNS: u32 = 3;
-/// The number of values in one parallel chunk of the twin.
+/// The number of values in one parallel chunk of the CPU reference.
 const CHUNK_VALUES: i128 = 1 << 12;
 /// The number of values in the first and shortest run.
 const FIRST_VALUES: i128 = 1 << 14;
@@ -48,7 +48,7 @@ pub(crate) struct RangeRow {
     values_per_s: f64,
 }
 
-/// Measures the CPU's normal task path and the twin, each on one thread and on `threads`.
+/// Measures the CPU's normal task path and the CPU reference, each on one thread and on `threads`.
 pub(crate) fn on_cpu(threads: usize) -> Result<Vec<RangeRow>, SurveyError> {
     let mut rows = Vec::new();
     for threads in [1, threads] {
@@ -119,7 +119,7 @@ fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
     Ok(best)
 }
 
-/// Returns the row's rate relative to the twin on one thread and on all threads.
+/// Returns the row's rate relative to the CPU reference on one thread and on all threads.
 fn ratios(rows: &[RangeRow], row: &RangeRow) -> [f64; 2] {
     let mut twins = rows.iter().filter(|row| row.variant.starts_with("twin"));
     let one = twins.next().map_or(f64::NAN, |twin| twin.values_per_s);

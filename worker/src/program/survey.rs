@@ -77,7 +77,7 @@ fn print_adapter(adapter: &GpuAdapter, rate: &Result<f64, GpuError>) {
     }
     match rate {
         Ok(rate) => println!(
-            "   digit_extraction {} terms/s (pi after {LISTED_AFTER} digits); known answers right",
+            "   digit_extraction {} terms/s (pi after {LISTED_AFTER} digits); known-answer tests passed",
             format_si(*rate)
         ),
         Err(error) => println!("   out of service: {error}"),

@@ -1,7 +1,7 @@
 //! Runs user programs on a worker that allows them, and fetches their inputs.
 //!
-//! A job's files are fetched from the coordinator by digest. So are the outcomes that a task folds, each with
-//! its certificate, so that a coordinator cannot feed a wrong outcome into a fold.
+//! A job's files are fetched from the coordinator by digest. A fold task also fetches the outcomes of earlier
+//! tasks, each with its certificate, so that a coordinator cannot feed it a wrong outcome.
 
 mod local;
 mod sandboxes;
@@ -69,7 +69,7 @@ pub(crate) struct JobPrograms {
     pub(crate) library: Arc<ProgramCache>,
     pub(crate) job: JobId,
     pub(crate) quorum: u32,
-    /// The tail of the standard error of the task's first failed runs, by run index.
+    /// The tail of standard error for each of the task's first few failed runs, by run index.
     pub(crate) stderr: Mutex<Vec<(u32, String)>>,
 }
 

@@ -30,7 +30,7 @@ const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const PROGRAMS_MAX: usize = 16;
 /// The maximum number of programs whose machine code is cached.
 const COMPILED_MAX: usize = 8;
-/// A response holds a task's outputs plus a small overhead for each.
+/// The maximum size of a response, which holds a task's outputs plus a small overhead for each.
 const RESPONSE_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
 const _: () = assert!(RESPONSE_BYTES_MAX <= OUTCOME_BYTES_MAX);
 
