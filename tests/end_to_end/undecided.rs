@@ -42,7 +42,7 @@ fn two_series_that_differ_are_reported_with_the_first_differing_digit() {
         (two_series(1_000_000, ""), "the integer part: 1"),
     ] {
         let reason = reason(&cluster, &job);
-        let (what, where_first) = reason.split_once(", first at ").expect("a place");
+        let (what, where_first) = reason.split_once(", first at ").expect("a position");
         let expected = "the formulas first-series and second-series give different numbers";
         let other_way_round = "the formulas second-series and first-series give different numbers";
         assert!([expected, other_way_round].contains(&what), "{reason}");

@@ -48,12 +48,12 @@ fn a_lying_worker_among_four_is_outvoted_named_and_corrected() {
     let dissenter = &results.report["dissenters"][0];
     assert_eq!(dissenter["name"], "mallory");
     assert_eq!((&dissenter["dissents"], &dissenter["corrected"]), (&1.into(), &1.into()));
-    let place = dissenter["where_first"][0]["place"].as_str().expect("the place is named");
+    let place = dissenter["where_first"][0]["place"].as_str().expect("the position is named");
     assert!(place.starts_with("decimal "), "{place}");
     liar.wait_for("corrected");
     let task = results.report["verdicts"][0]["task"].as_str().expect("a task id");
     let stored =
-        |name: &str| std::fs::read(cluster.worker_dir(name).join("outcomes").join(task)).expect("it is kept");
+        |name: &str| std::fs::read(cluster.worker_dir(name).join("outcomes").join(task)).expect("the outcome is stored");
     assert_eq!(stored("mallory"), stored("ada"), "the liar now holds the accepted outcome");
     drop(honest);
 }
@@ -204,7 +204,7 @@ fn a_worker_that_lies_repeatedly_is_quarantined_and_reported() {
     assert!(status["standing"][0]["error_ppm"].as_u64() > Some(500_000), "{status}");
     let ada = cluster.worker_status("ada");
     assert!(ada["standing"][0]["quarantine"].is_null() && ada["standing"][0]["dissents"] == 0, "{ada}");
-    let text = String::from_utf8(cluster.run_client(&["workers"]).stdout).expect("words");
+    let text = String::from_utf8(cluster.run_client(&["workers"]).stdout).expect("UTF-8");
     assert!(text.contains("cpu in quarantine: its last "), "{text}");
     let report = cluster.results().report;
     let dissenter = &report["dissenters"][0];

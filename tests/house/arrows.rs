@@ -1,4 +1,5 @@
-//! Checks that packages depend on each other only along the arrows drawn in ARCHITECTURE.md.
+//! Checks that packages depend on each other only as the dependency graph in ARCHITECTURE.md allows. An arrow
+//! in that graph is an allowed dependency.
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand};
 

@@ -1,8 +1,8 @@
 //! Checks that there are no import cycles between sibling modules.
 //!
-//! A reader of a module then only needs to know the modules below it. Both files and directories count as
-//! modules, and a file's imports count for every directory that contains it. A module and its submodules may
-//! use each other.
+//! Without cycles, a reader of a module needs to know only the modules below it. Both files and directories
+//! count as modules, and a file's imports count for every directory that contains it. A module and its
+//! submodules may use each other.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -92,7 +92,7 @@ fn shortest_cycle<'i, 's>(
     None
 }
 
-/// Returns one complaint per cycle. A module that is part of a reported cycle starts no further search.
+/// Returns one violation per cycle. A module that is part of a reported cycle starts no further search.
 fn cycles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<Complaint> {
     let imports = imports(sources, root);
     let (mut complaints, mut reported) = (Vec::new(), BTreeSet::new());

@@ -37,10 +37,10 @@ pub(crate) struct Exception {
     pub(crate) reason: &'static str,
 }
 
-/// Keep this list short, because most complaints are justified.
+/// The granted exceptions. Keep this list short: most violations should be fixed instead.
 pub(crate) const EXCEPTIONS: &[Exception] = &[];
 
-/// Fails the test if a complaint has no exception for `rule`, or if an exception is unused.
+/// Fails the test if a violation has no exception for `rule`, or if an exception is unused.
 pub(crate) fn settle(rule: &'static str, complaints: impl IntoIterator<Item = Complaint>) {
     let complaints: Vec<Complaint> = complaints.into_iter().collect();
     if let Err(report) = judge(rule, &complaints, EXCEPTIONS) {

@@ -2,7 +2,7 @@
 //! code.
 //!
 //! Each rule is a pure function from text or metadata to [`complaint::Complaint`]s. One test runs the rule
-//! over this repository, and another feeds it a sample that it must catch. Each complaint says how to fix the
+//! over this repository, and another feeds it a sample that it must catch. Each violation says how to fix the
 //! problem. An exception is an entry in `complaint::EXCEPTIONS` with a reason, and fails the test once it is
 //! unused.
 

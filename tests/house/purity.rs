@@ -90,7 +90,8 @@ const UNSAFE_ALLOWED_IN: [&str; 3] = ["crates/compute/", "crates/gpu/", "sandbox
 /// network is in memory.
 const UNCHECKED_BALLOTS_ALLOWED_IN: [&str; 2] = ["crates/simulator/", "crates/vote/src/tally/entry.rs"];
 
-/// `tree` is the output of `cargo tree --prefix none`: one package per line, name first.
+/// Reports the denied crates in `tree`, which is the output of `cargo tree --prefix none`: one package per
+/// line, name first.
 fn impure_dependencies(package: &str, tree: &str) -> Vec<Complaint> {
     let mut reached: Vec<&str> = tree.lines().filter_map(|line| line.split_whitespace().next()).collect();
     reached.sort_unstable();
@@ -99,7 +100,7 @@ fn impure_dependencies(package: &str, tree: &str) -> Vec<Complaint> {
     let complaint = |name: &str| {
         let message = format!(
             "reaches {name}, and must stay pure; pass time, random bytes and data in as arguments, or trim the features \
-             that pull it in (`cargo tree -p {package} -e normal -i {name}` shows the way)"
+             that pull it in (`cargo tree -p {package} -e normal -i {name}` shows the path)"
         );
         Complaint::new(package, 0, message)
     };

@@ -60,8 +60,8 @@ impl StubMachine {
         fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
     }
 
-    /// A shell writes the file. If this process wrote it, a child forked by another thread could still hold
-    /// it open when it is executed.
+    /// Creates a stub program. A shell writes the file, because if this process wrote it, a child forked by
+    /// another thread could still hold it open when it is executed.
     fn stub(&self, name: &str, body: &str) {
         let script = "printf '#!/bin/sh\\n%s\\n' \"$2\" >\"$1\" && chmod +x \"$1\"";
         let mut shell = Command::new("/bin/sh");
@@ -110,8 +110,8 @@ impl StubMachine {
     }
 }
 
-/// The script's result: `remarks` is its standard error, and `to_type` is the command that it prints on
-/// standard output.
+/// The script's result. `to_type` is the command that the script prints on standard output for the user to
+/// run.
 #[derive(Debug)]
 struct SetupResult {
     succeeded: bool,

@@ -8,7 +8,8 @@ use crate::{
 
 const SHADERS: &str = "shaders/";
 
-/// `sources` holds the string literals of the Rust files and the contents of the other shaders.
+/// Reports `shader` unless one of `sources` names it. `sources` holds the string literals of the Rust files
+/// and the contents of the other shaders.
 fn unused(shader: &str, sources: &[String]) -> Vec<Complaint> {
     let name = shader.strip_prefix(SHADERS).unwrap_or(shader);
     if sources.iter().any(|source| source.contains(name)) {

@@ -305,7 +305,8 @@ impl CoordinatorGroup {
         output
     }
 
-    /// As [`CoordinatorGroup::verified`], for a ledger that may still be incomplete.
+    /// As [`CoordinatorGroup::verified`], but does not assert that the ledger is valid, because it may still
+    /// be incomplete.
     ///
     /// # Panics
     /// If the command prints no JSON.

@@ -160,7 +160,7 @@ impl Process {
     pub fn resident_kib(&self) -> u64 {
         let path = format!("/proc/{}/status", self.child.id());
         let status = std::fs::read_to_string(path).expect("a running process has a status");
-        let line = status.lines().find(|line| line.starts_with("VmRSS:")).expect("it tells its memory");
+        let line = status.lines().find(|line| line.starts_with("VmRSS:")).expect("a `VmRSS` line");
         line.split_whitespace().nth(1).and_then(|kib| kib.parse().ok()).expect("a number of KiB")
     }
 
