@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use job::drill::{DRILLS, Drill, DrillBehaviour};
 
-/// The conduct of each drill, in the order of `DRILLS`. Cached because every world looks it up frequently.
+/// The behaviour of each drill, in the order of `DRILLS`. Cached because every world looks it up frequently.
 static CONDUCTS: LazyLock<Vec<DrillBehaviour>> =
     LazyLock::new(|| DRILLS.iter().map(Drill::example_behaviour).collect());
 
@@ -55,7 +55,7 @@ impl Behaviour {
         (0..DRILLS.len()).filter(is_included).map(Self::Drill).chain(attacks).collect()
     }
 
-    /// The drill's conduct, or the honest conduct for any other behaviour.
+    /// Returns the drill's behaviour, or `DrillBehaviour::HONEST` if this is not a drill.
     #[must_use]
     pub fn conduct(self) -> DrillBehaviour {
         match self {

@@ -17,7 +17,7 @@ use crate::{
 
 /// The cost of an audit, as a share of one computation.
 const AUDIT_COST: f64 = 0.02;
-/// With `Lying::OnceTrusted`, a colluder gives this many answers before it lies.
+/// The number of answers that a colluder gives before it lies, with `Lying::OnceTrusted`.
 const TRUSTED_AFTER: u32 = 1000;
 
 /// How a policy replicates a task.

@@ -42,7 +42,8 @@ impl SimDisk {
         self.batches
     }
 
-    /// Simulates a crash that the first `kept` unsynced entries survive. Returns the number of lost entries.
+    /// Simulates a crash in which the first `kept` unsynced entries survive. Returns the number of lost
+    /// entries.
     pub fn crash(&mut self, kept: usize) -> usize {
         let survive = self.synced.saturating_add(kept).min(self.entries.len());
         let lost = self.entries.len() - survive;

@@ -86,7 +86,6 @@ pub struct SimNetwork<Event> {
 }
 
 impl<Event: Clone> SimNetwork<Event> {
-    /// Creates a network with `links` links.
     #[must_use]
     pub fn new(seed: u64, conditions: LinkConditions, links: usize) -> Self {
         Self {

@@ -42,8 +42,8 @@ pub struct Options {
     /// The number of faulty workers that the policy tolerates. If unset, it equals `faulty`, capped by what
     /// the number of nodes allows. If both are unset, it is chosen at random.
     pub tolerate: Option<u32>,
-    /// The probability that each worker colludes on a common lie. The policy is then one whose first replicas
-    /// decide. Replaces `faulty`.
+    /// The probability that each worker colludes on a common lie. Replaces `faulty`. With `replicas` also
+    /// set, a plain majority of that many workers decides each task.
     pub collude: Option<f64>,
     /// The number of replicas that decide a task. If unset, each world chooses between a sample of 2f + 1 and
     /// all workers.

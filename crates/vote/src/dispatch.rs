@@ -1,9 +1,10 @@
 //! Decides whether a worker may take a seat on a task, and chooses its engine and formula so that the winners
 //! can be as diverse as the policy requires.
 //!
-//! A worker gets a seat only if the remaining seats can still provide the required spread. If the policy
-//! names the operator or device axis, workers with the same operator or device never share a task. Engines
-//! and formulas are balanced over the seats.
+//! A seat is a place for one worker in the vote on a task. The spread is the number of different operators,
+//! engines, formulas or devices that the winners must have. A worker gets a seat only if the remaining seats
+//! can still provide that spread. If the policy names the operator or device axis, workers with the same
+//! operator or device never share a task. Engines and formulas are balanced over the seats.
 
 use std::sync::Arc;
 
@@ -104,8 +105,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     Ok(placement)
 }
 
-/// Checks that `worker` may audit the outcome on trial, and chooses its engine with the fewest auditors so
-/// far.
+/// Checks that `worker` may audit the outcome on trial. Of the worker's engines, chooses the one with the
+/// fewest auditors so far.
 pub(crate) fn place_auditor(
     tally: &Tally,
     trial: &AuditTrial,

@@ -56,7 +56,7 @@ pub trait Tasks: Send {
     }
 }
 
-/// Who submitted a job, as two opaque ids.
+/// The account and the user that submitted a job, as opaque ids.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Submitter {
     /// Accounts divide the workers' time by their shares.

@@ -65,8 +65,8 @@ impl Settlement {
         self.pending.contains_key(worker)
     }
 
-    /// Requests the accepted outcome from a present winner that has not been asked yet. Returns `false` if
-    /// there is no such winner, and marks the task to be recomputed.
+    /// Requests the accepted outcome from a present winner that has not been asked yet. If there is no such
+    /// winner, marks the task to be recomputed and returns `false`.
     pub(crate) fn fetch(
         &mut self,
         task: TaskKey,
@@ -271,7 +271,8 @@ impl Settlement {
         Ok(true)
     }
 
-    /// Stops waiting for an acknowledgement if its deadline has passed. Returns whether it had.
+    /// Stops waiting for an acknowledgement whose deadline has passed. Returns whether the correction
+    /// expired.
     pub(crate) fn expire_correction(
         task: TaskKey,
         worker: &NodeId,

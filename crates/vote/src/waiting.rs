@@ -20,10 +20,10 @@ use crate::{
 /// The maximum number of values that a message lists. The others are only counted.
 const VALUES_MAX: usize = 3;
 
-/// A job counts as waiting when no worker has computed for it for this long.
+/// A job counts as waiting once no worker has computed for it for at least this time.
 const UNSERVED_MS_MIN: u64 = 1000;
 
-/// The job that occupies most of the workers that another job waits for.
+/// The job that keeps the most workers busy while another job waits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Busy {
     pub job: JobId,

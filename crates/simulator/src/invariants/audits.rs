@@ -66,7 +66,7 @@ impl AuditRecount {
         let needed = self.passes_needed;
         if passes < needed || passes <= failures {
             return fail(format!(
-                "task {index} is accepted with {passes} audits for it and {failures} against; {needed} are asked for"
+                "task {index} is accepted with {passes} audits for it and {failures} against; {needed} are required"
             ));
         }
         let signed = self.signers.len();

@@ -62,7 +62,7 @@ pub(super) fn check(
         if operators.len() < quorum {
             let count = operators.len();
             return fail(format!(
-                "task {index} is accepted by {count} operators, and {quorum} are asked for"
+                "task {index} is accepted by {count} operators, and {quorum} are required"
             ));
         }
     }
@@ -83,7 +83,7 @@ pub(super) fn check(
     if decision.accepted != *accepted || winning != votes || winning + dissenting != all {
         return fail(format!(
             "the certificate of task {index} has {winning} ballots for and {dissenting} against; {votes} of {all} were \
-             cast for what is accepted"
+             cast for the accepted value"
         ));
     }
     Ok(())

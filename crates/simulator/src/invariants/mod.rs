@@ -81,7 +81,7 @@ impl SimTaskKey {
 pub struct Violation {
     /// The invariant's name.
     pub invariant: &'static str,
-    /// What happened instead.
+    /// A description of what happened.
     pub what: String,
 }
 

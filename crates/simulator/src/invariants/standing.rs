@@ -26,7 +26,7 @@ use crate::{
 const INVARIANT: &str = "standing follows from the ledger";
 const NO_LEASE: &str = "who is in quarantine gets no lease";
 
-/// This many consecutive wrong answers put an engine in quarantine.
+/// The number of consecutive wrong answers that put an engine in quarantine.
 const WRONG_IN_A_ROW: u32 = 3;
 /// The duration of the first quarantine. Each later one is twice as long as the one before.
 const FIRST_PAUSE_MS: u64 = 10 * 60 * 1000;

@@ -18,7 +18,7 @@ pub(super) fn check(task: SimTaskKey, verdict: &Verdict, scenario: &Scenario) ->
     }
     let (faulty, tolerate) = (scenario.faulty(), scenario.policy.tolerate);
     let what = format!(
-        "task {} is accepted with a wrong value; {faulty} workers are faulty, and the policy survives {tolerate}",
+        "task {} is accepted with a wrong value; {faulty} workers are faulty, and the policy tolerates {tolerate}",
         task.index
     );
     Err(Violation { invariant: "no wrong value within the fault bound", what })

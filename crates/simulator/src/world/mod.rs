@@ -132,7 +132,7 @@ impl From<Violation> for Stopped {
     }
 }
 
-/// The strongest use that any worker makes of other workers' messages.
+/// How the workers of a world use each other's messages. Each variant includes the earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Eavesdroppers {
     Nobody,

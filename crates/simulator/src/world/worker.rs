@@ -66,7 +66,7 @@ fn device_of(engine: Engine) -> String {
 pub(super) struct SimWorker {
     pub(super) number: u32,
     pub(super) member: PlannedWorker,
-    /// The drill's conduct, or the honest conduct if the worker runs no drill.
+    /// The drill's behaviour, or `DrillBehaviour::HONEST` if the worker runs no drill.
     pub(super) conduct: DrillBehaviour,
     /// Whether the worker offers a CPU engine in addition to its own. Audits need one.
     has_cpu: bool,

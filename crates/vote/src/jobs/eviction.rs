@@ -88,7 +88,7 @@ impl Jobs {
         self.timers.insert((closes_ms, JobTimer::Close(task)));
     }
 
-    /// Lets a newly decided task await late ballots. Closes the oldest such task if there are too many.
+    /// Keeps a newly decided task open for late ballots. Closes the oldest such task if there are too many.
     pub(crate) fn close_later(&mut self, task: TaskKey) {
         self.eviction.closing.push_back(task);
         if self.eviction.closing.len() > RECENT_TASKS_MAX

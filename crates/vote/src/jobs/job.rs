@@ -28,7 +28,7 @@ use crate::{
 /// The maximum number of open tasks from which a worker's next task is chosen at random. More would only
 /// delay the first verdicts.
 const CHOICE_MAX: u32 = 64;
-/// No more tasks of a job are opened while this many are waiting for workers.
+/// The maximum number of a job's tasks that wait for workers. No further task is opened at this limit.
 pub(crate) const VACANCIES_MAX: usize = 4096;
 
 /// The parameters of a worker's search for a task.
@@ -36,9 +36,9 @@ pub(crate) const VACANCIES_MAX: usize = 4096;
 pub(crate) struct Search {
     /// How many workers can vote.
     pub(crate) electors: u32,
-    /// No task is opened for the worker while this many wait for other workers.
+    /// How many tasks beyond `Job::choice` may wait for other workers before the search stops opening tasks.
     pub(crate) ahead_max: usize,
-    /// Whether any task may be opened for it.
+    /// Whether the search may open new tasks.
     pub(crate) may_open: bool,
     pub(crate) now_ms: u64,
 }
@@ -230,8 +230,8 @@ impl Job {
     }
 
     /// Finds a task and a placement for a worker with free capacity, and opens tasks as needed. The task is
-    /// chosen at random among the first that fit, so that workers cannot meet on the next task by answering
-    /// at the same moment. Newly opened tasks are appended to `opened`.
+    /// chosen at random among the first few that fit, so that colluding workers cannot get the same task by
+    /// answering at the same moment. Newly opened tasks are appended to `opened`.
     pub(crate) fn find(
         &mut self,
         (id, worker): (&NodeId, &Worker),
@@ -258,7 +258,7 @@ impl Job {
         }
     }
 
-    /// Returns whether the number of waiting tasks forbids this search to open another.
+    /// Returns whether too many tasks are waiting for this search to open another.
     pub(crate) fn is_ahead(&self, search: Search) -> bool {
         self.vacancies.len() >= (self.choice(search.electors) + search.ahead_max).min(VACANCIES_MAX)
     }

@@ -1,8 +1,8 @@
 //! Stores all jobs with their tallies, leases and timers, and retains recently finished jobs for late
 //! ballots.
 //!
-//! `leases` grants and ends leases, `stragglers` finds the stragglers that delay the end of a job, and `eviction`
-//! drops the tallies of settled tasks.
+//! `leases` grants and ends leases, `stragglers` finds the slow replicas that delay the end of a job, and
+//! `eviction` drops the tallies of settled tasks.
 
 mod eviction;
 mod job;

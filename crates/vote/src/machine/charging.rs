@@ -7,16 +7,16 @@ use super::Machine;
 
 /// The minimum cost of a task, which covers its messages and its signature.
 const CHARGE_US_MIN: u64 = 20;
-/// The advance on a heavy task before any task of its job has ended.
+/// The amount charged in advance for a heavy task, until the first replica of its job has finished.
 const HEAVY_ADVANCE_US: u64 = 100_000;
-/// The largest advance. Heartbeats charge for the rest of a longer task.
+/// The maximum amount charged in advance. Heartbeats charge for the rest of a longer task.
 const ADVANCE_US_MAX: u64 = 2_000_000;
 
 /// The event that triggers a charge.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Usage {
-    /// The lease was just granted. Without an advance, one job would take all the slots that become free
-    /// together.
+    /// The lease was just granted, and is charged in advance. Otherwise one job would take all the slots that
+    /// become free at the same time.
     Leased,
     /// A heartbeat listed the replica.
     Running,

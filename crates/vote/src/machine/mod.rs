@@ -51,7 +51,7 @@ pub struct Config {
     /// How many finished questions, and how many other finished jobs, are retained for late ballots. The
     /// oldest are evicted first.
     pub finished_jobs_max: usize,
-    /// With this many known workers, disconnected workers without pending corrections are evicted.
+    /// The number of known workers at which disconnected workers without pending corrections are evicted.
     pub workers_known_max: usize,
     /// The failure detector's settings. With `None`, a worker counts as absent only when the driver reports
     /// its disconnection.

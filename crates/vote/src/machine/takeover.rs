@@ -67,8 +67,9 @@ impl Tasks for EndedTasks {
 }
 
 impl Takeover {
-    /// `unheld` has the positions of the verdicts whose accepted outcome is missing. `plan` plans an open
-    /// job. `entry` reads the entry at a position, or returns `None` if it is not available.
+    /// `unheld` holds the ledger positions of the verdicts whose accepted outcome is missing. `plan` returns
+    /// the tasks of an open job. `entry` reads the entry at a position, or returns `None` if it is not
+    /// available.
     ///
     /// # Errors
     /// Fails if `plan` or `entry` fails, or if a plan does not match the recorded verdicts.

@@ -268,7 +268,7 @@ impl Roster {
         }
     }
 
-    /// Returns whether such a list was expected from the worker, and clears the flag.
+    /// Returns whether [`Roster::expect_inventory`] has flagged the worker, and clears the flag.
     pub(crate) fn take_inventory(&mut self, id: &NodeId) -> bool {
         self.workers.get_mut(id).is_some_and(|worker| mem::take(&mut worker.owes_inventory))
     }

@@ -22,13 +22,14 @@ const LIGHT_AHEAD_US: u64 = 2_000_000;
 /// The minimum number of light leases per slot, so that one task runs while the next is in transit. A worker
 /// whose slots are all taken by heavy tasks still has capacity for this many.
 const LIGHT_MIN: u32 = 2;
-/// Tasks this quick take less time than their messages. A worker gets extra leases of them, so that it
-/// computes one frame while the coordinator counts another.
+/// The compute time up to which a task is quick, that is, cheaper than its messages. A worker gets extra
+/// leases for quick tasks, so that it computes one frame while the coordinator counts another.
 const QUICK_US: u64 = 50;
 const EXTRA_LEASES_MAX: u32 = 64;
-/// Extra leases start only after this many quick ballots, because a short job gains nothing from them.
+/// The number of quick ballots after which extra leases start. A short job would gain nothing from them.
 const BALLOTS_BEFORE_EXTRA: u32 = 256;
-/// Extra leases are added one at a time. Workers that got many at once would share the same run of tasks.
+/// The number of quick ballots that earn one extra lease. Workers that got many extra leases at once would
+/// share the same run of tasks.
 const BALLOTS_PER_EXTRA: u32 = 16;
 /// The minimum capacity for light questions, in addition to the slots.
 const QUESTIONS_MIN: u32 = 8;
@@ -49,7 +50,6 @@ pub(crate) struct Worker {
     pub(crate) engines: Vec<(Engine, Arc<str>)>,
     pub(crate) connected: bool,
     pub(crate) liveness: Liveness,
-    /// The quarantined engines.
     pub(crate) quarantined: QuarantinedEngines,
     /// `None` while the worker is disconnected, or if failure detection is off.
     pub(crate) detector: Option<FailureDetector>,

@@ -1,8 +1,9 @@
 //! Orders jobs by hierarchical start-time fair queueing (Goyal, Vin and Cheng, 1996).
 //!
-//! The tree has three levels: accounts, their users, and the users' jobs. Each node has a virtual time: the workers' time that it
-//! used, divided by its share. Siblings are served by priority, then by lowest virtual time. A new node starts at its parent's
-//! clock, so idle time earns no credit.
+//! The tree has three levels: accounts, their users, and the users' jobs. Each node has a virtual time: the
+//! worker time that it has used, divided by its share. Siblings are served by priority, then by lowest
+//! virtual time. A new node starts at its parent's clock, so idle time earns no credit. A node that is behind
+//! that clock has *credit*, and a node that is ahead of it has *debt*.
 
 use std::cmp::Reverse;
 
@@ -12,7 +13,7 @@ use job::Priority;
 pub(super) type QueuePath = [Id; 3];
 type Id = [u8; 16];
 
-/// The most credit that a node keeps while no free worker can compute its tasks.
+/// The maximum credit of a node. Credit builds up while no free worker can compute the node's tasks.
 const CREDIT_NS_MAX: i128 = 5_000_000_000;
 /// A node with more children than this drops the debts of its idle children.
 const CHILDREN_MAX: usize = 2 * wire::limits::JOBS_OPEN_MAX;
@@ -100,7 +101,8 @@ impl FairQueue {
         }
     }
 
-    /// Charges every node along `path`; a negative amount is a refund. `share` is that of the first node.
+    /// Charges every node along `path`; a negative amount is a refund. `share` applies to the first node
+    /// only.
     pub(super) fn charge(&mut self, path: &[Id], used_us: i64, share: u32) {
         let Some((id, below)) = path.split_first() else { return };
         let Some(at) = self.position(id) else { return };

@@ -5,11 +5,11 @@
 //! effects, not on the number of workers or open tasks. The next worker is chosen at random, and takes a task
 //! from the first job in the [`fair_queue`].
 //!
-//! A worker whose lease expired is asked again only when no other worker is left. An expired lease shows that
-//! the worker was slow or cut off, or that the coordinator's clock jumped. It does not show that the worker
-//! is useless. Without such a pardon, one clock jump could leave a small cluster with tasks that no worker
-//! may compute. The number of pardons is bounded, so a task with only silent workers eventually waits instead
-//! of retrying.
+//! A worker whose lease expired is asked again (a *pardon*) only when no other worker is left. An expired
+//! lease shows that the worker was slow or cut off, or that the coordinator's clock jumped. It does not show
+//! that the worker is useless. Without pardons, one clock jump could leave a small cluster with tasks that no
+//! worker may compute. The number of pardons is bounded, so a task with only silent workers eventually waits
+//! instead of retrying.
 
 mod fair_queue;
 mod pools;
@@ -35,8 +35,8 @@ use fair_queue::{FairQueue, QueuePath};
 use pools::{PoolMask, WorkerPools};
 use scan::TaskScan;
 
-/// The weight for which a worker needs capacity to take from each queue. Workers reserve capacity for
-/// questions, so questions have their own queue.
+/// For each queue, the task weight for which a worker must have free capacity. Questions have their own queue
+/// because workers reserve capacity for them.
 const QUEUES: [Weight; 2] = [Weight::Question, Weight::Light];
 
 /// Returns the index of a job's queue and the job's path in it.
@@ -456,8 +456,8 @@ impl Schedule {
         self.lapsed_scan.begin();
     }
 
-    /// In a closed electorate, returns the tasks with a vacancy that no known worker can take. That depends
-    /// only on a task's own history, so only changed tasks are checked.
+    /// In a closed electorate, returns the tasks with a vacancy that no known worker can take. Whether a
+    /// worker fits depends only on the task's own history, so only changed tasks are checked.
     pub(crate) fn take_unfillable(&mut self, jobs: &Jobs, roster: &Roster) -> Vec<TaskKey> {
         let fits_nobody = |task: &TaskKey| {
             let tally = jobs.tally(*task).filter(|_| jobs.has_vacancy(*task));

@@ -2,7 +2,7 @@
 //! random.
 //!
 //! One pool holds the searching workers, which may still find a task that fits. The other pools hold idle
-//! workers. No open task fits an idle worker, so it is offered only tasks that change, each once. Idle
+//! workers. No open task fits an idle worker, so it is offered a task only when that task changes. Idle
 //! workers are pooled by their engines and free capacity, so that a task is not offered to workers that lack
 //! its engine. The cost of a change to a worker or task does not depend on how many others there are.
 

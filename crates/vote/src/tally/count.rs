@@ -13,7 +13,7 @@ pub enum CountResult {
     /// Outstanding ballots or vacant seats may still decide the task.
     Open,
     Won(Digest),
-    /// This many additional seats are needed before any digest can win.
+    /// The number of additional seats that are needed before any digest can win.
     NeedsSeats(u32),
     /// No digest can win within the seat limit.
     Hopeless,

@@ -15,7 +15,8 @@ use super::{ActiveLease, IssuedReplica, PARDONS_MAX, Placement, Tally};
 /// attempts.
 pub(super) const LEASES_PER_WORKER_MAX: u32 = 8;
 
-/// The attempt limit is computed for at least this many seats, so that one worker cannot exhaust it.
+/// The minimum number of seats from which the attempt limit is computed, so that one worker cannot use up all
+/// attempts.
 const SEATS_FOR_ATTEMPTS_MIN: u32 = 4;
 
 /// How many renewals without progress a worker gets while a task depends on that worker alone.

@@ -36,8 +36,8 @@ const GRACE_DIVISOR: u64 = 10;
 /// The minimum wait for late ballots.
 const GRACE_MS_MIN: u64 = 1000;
 
-/// The maximum number of expired leases on one task that a worker is pardoned when no other worker is
-/// eligible.
+/// The maximum number of expired leases that are pardoned per worker and task. A lease is pardoned only when
+/// no other worker is eligible.
 const PARDONS_MAX: u32 = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,10 +65,10 @@ pub struct IssuedReplica {
     pub audit: Option<AuditOrder>,
     lease: Option<ActiveLease>,
     leased_ms: u64,
-    /// The workers' time that its submitter was charged for this lease so far.
+    /// The worker time that the job's submitter has been charged for this lease so far.
     pub(crate) charged_us: u64,
-    /// Whether the worker may get this replica again. That is so if the lease ended through a disconnection
-    /// and no cancellation was sent, or if the worker lacked memory.
+    /// Whether the worker may get this replica again: its lease ended through a disconnection and no
+    /// cancellation was sent, or the job was paused, or the worker lacked memory.
     interrupted: bool,
     /// Whether the worker had too little memory. Such a replica does not count as an attempt.
     declined: bool,
@@ -177,7 +177,7 @@ pub struct Tally {
     excluded: BTreeSet<NodeId>,
     /// How many leases each worker has let expire.
     expired: BTreeMap<NodeId, u32>,
-    /// The number of expired leases that each worker is pardoned.
+    /// How many expired leases per worker are pardoned.
     pardoned: u32,
     failures: Vec<String>,
     /// The most recent reason that a worker gave for declining the task for lack of memory.
@@ -348,8 +348,9 @@ impl Tally {
         }
     }
 
-    /// Returns whether this worker is eligible for a seat. It must not have voted, hold a lease, have failed
-    /// this task, have more expired leases than are pardoned, or have used up its leases on this task.
+    /// Returns whether this worker is eligible for a seat. A worker is ineligible if it has voted, holds a
+    /// lease, has failed this task, has more expired leases than are pardoned, or has used up its leases on
+    /// this task.
     pub fn may_ask(&self, worker: &NodeId) -> bool {
         !self.ballots.contains_key(worker)
             && !self.excluded.contains(worker)

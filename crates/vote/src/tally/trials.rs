@@ -21,10 +21,10 @@ use wire::{
 
 use super::{CastBallot, CastEffect, CountResult, IssuedReplica, LEASES_PER_WORKER_MAX, Tally};
 
-/// How often a prover is asked for its evidence on one connection. The first request may have hit a dying
-/// connection.
+/// The maximum number of requests for a prover's evidence on one connection. The first request may have hit a
+/// dying connection.
 const REQUESTS_PER_CONNECTION: u32 = 2;
-/// How often a prover is asked for its evidence across all its connections.
+/// The maximum number of requests for a prover's evidence across all its connections.
 const REQUESTS_MAX: u32 = 8;
 
 /// The audit state of a task whose policy requires audits.
@@ -401,8 +401,8 @@ impl Tally {
         }
     }
 
-    /// Chooses the next prover: an eligible worker with an auditable outcome that has the most agreeing
-    /// ballots.
+    /// Chooses the next prover: of the eligible workers with an auditable outcome, the one whose outcome has
+    /// the most ballots.
     fn next_prover(
         &self,
         trials: &AuditState,

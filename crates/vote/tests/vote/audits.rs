@@ -120,7 +120,7 @@ fn three_workers_that_agree_on_a_wrong_value_are_overturned_by_audits_and_a_four
         assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)), "seed {seed}");
         assert_eq!(cluster.over, Some(JobState::Reconciled));
         let certificate = &cluster.certificates[&0];
-        certificate.verify(2).expect("the majority that fails counts for nothing");
+        certificate.verify(2).expect("the rejected majority does not count");
         assert!(certificate.winning.iter().any(|signed| signed.ballot.worker == right));
         for worker in broken {
             assert_eq!(

@@ -452,8 +452,8 @@ impl VoteCluster {
         }
         let at = self.random(self.queue.len());
         let input = self.queue.remove(at).expect("in bounds");
-        // A late message, or one about a finished job, may be rejected. `collect` and the final assertions
-        // check that it then changes nothing.
+        // A late message, or one about a finished job, may be rejected. `drain_outputs` and the final
+        // assertions check that it then changes nothing.
         let _ = self.handle(input);
         true
     }

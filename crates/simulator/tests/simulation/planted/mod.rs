@@ -186,7 +186,7 @@ fn a_prover_that_vouches_for_itself_is_found() {
         Bug::VouchesForItself,
         options,
         "what is accepted passed its audits",
-        "with 1 audits for it and 0 against; 2 are asked for",
+        "with 1 audits for it and 0 against; 2 are required",
     );
 }
 
