@@ -1,16 +1,17 @@
 // Sums the fractions 2^e / m modulo 1, in fixed point, over a segment of one component of a BBP-type series.
 //
-// Term i of a dispatch has the modulus m = (base + step * i)^power. Its exponent e is given by R *
-// 2^(exponent - bits_per_term * i) = 2^(e + F), where R is the Montgomery radix and F = 64 * LIMBS. The term
-// is negative if `alternates` is set and i + parity is odd. It adds floor(2^F * frac(2^e / m)) modulo 2^F, so
-// the sum does not depend on the order of invocations.
+// Term i of a dispatch has the modulus `m = (base + step * i)^power`. Its exponent e is given by
+// `R * 2^(exponent - bits_per_term * i) = 2^(e + F)`, where R is the Montgomery radix and `F = 64 * LIMBS`.
+// The term is negative if `alternates` is set and `i + parity` is odd. Each term adds
+// `floor(2^F * frac(2^e / m))` modulo 2^F, so the sum does not depend on the order of invocations.
 //
 // The module `digit_extraction` of crates/compute has the CPU reference and the derivation.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/montgomery32.wgsl
 
-// A pipeline constant, so that unused limbs cost no registers.
+// The number of 64-bit limbs in a fraction, 1 to 4. A pipeline constant, so that unused limbs cost no
+// registers.
 override LIMBS: u32 = 2u;
 // Whether every modulus is below 2^32. If so, R is 2^32, and otherwise 2^64.
 override NARROW: bool = false;
@@ -174,7 +175,7 @@ fn fraction_of(exponent: Word, bits: u32, m: Word) -> Fraction {
     return fraction;
 }
 
-// For an even modulus m = 2^z * m', computes 2^(e - z) / m' instead.
+// Returns the magnitude of term `index`. For an even modulus m = 2^z * m', computes 2^(e - z) / m' instead.
 fn term(index: u32) -> Fraction {
     let advanced = word_multiply_low(word(stretch.step, 0u), word(index, 0u));
     let root = word_add(word(stretch.base.x, stretch.base.y), advanced);
@@ -196,7 +197,7 @@ fn term(index: u32) -> Fraction {
 fn sum_of_invocation(invocation: u32) -> Fraction {
     let zero = word(0u, 0u);
     var sum = Fraction(zero, zero, zero, zero);
-    // Invocations past the end add nothing. The host guarantees that the product fits in 32 bits.
+    // Invocations past the end add nothing. The host guarantees that this multiplication fits in 32 bits.
     let first = min(invocation * stretch.terms_per_invocation, stretch.terms);
     let end = min(first + stretch.terms_per_invocation, stretch.terms);
     for (var index = first; index < end; index += 1u) {

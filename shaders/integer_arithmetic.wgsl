@@ -32,8 +32,8 @@ struct Results {
     remainder: vec2<u32>,
     power_residue: vec2<u32>,
     reciprocal: vec2<u32>,
-    // From bit 0: whether sum, difference, product, opposite, power and quotient fit, then a < b, a == b, a <
-    // 0, and whether the word is prime.
+    // From bit 0: whether sum, difference, product, opposite, power and quotient fit, then `a < b`, `a == b`,
+    // `a < 0`, and whether `word` is prime.
     flags: u32,
     unused: u32,
 }

@@ -72,7 +72,7 @@ fn put_coefficient(place: u32, at: u32) {
     let inner_high = limb_multiply_high(q.modulus, v) + select(0u, 1u, inner_low < u);
     let p = carry.primes[0].modulus;
     let word_0 = x + p * inner_low;
-    // The high half of a product cannot overflow when two carries are added.
+    // The high half of a 32-bit product is at most 2^32 - 2, so adding a carry cannot overflow.
     let over_0 = limb_multiply_high(p, inner_low) + select(0u, 1u, word_0 < x);
     let word_1 = over_0 + p * inner_high;
     low[place] = word_0;
@@ -111,7 +111,7 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
         has_over = select(0u, 1u, one < has_over) + select(0u, 1u, two < one) + select(0u, 1u, three < two);
         own[each] = three;
     }
-    // A carry in reaches the top only if all words above the first are all ones.
+    // A carry into the lowest word propagates out of the highest only if the three upper words are all ones.
     let is_full = own[1] == 0xffffffffu && own[2] == 0xffffffffu && own[3] == 0xffffffffu;
     var with_any = has_over;
     for (var comes_in = 1u; comes_in < 4u; comes_in += 1u) {

@@ -226,7 +226,8 @@ fn compared(left: Integer, right: Integer, accepted: u32) -> u32 {
     return (accepted >> order) & 1u;
 }
 
-// The host guarantees that no program overflows or underflows the stack, or jumps backwards.
+// Runs the program for the n at offset `place`. The host guarantees that no program overflows or underflows
+// the stack, or jumps backwards.
 fn answer_at(place: u32) -> Answer {
     let variable = variable_at(place);
     let zero = word(0u, 0u);

@@ -1,8 +1,8 @@
 // Computes P, Q, B and T for segments of a hypergeometric series, modulo many odd numbers. Each invocation
 // processes one segment for one modulus, term by term, in Montgomery form.
 //
-// The polynomials are evaluated by finite differences, which costs one addition per degree and index. The CPU
-// reference is `residues::series_residues` in crates/compute, whose module documents the recurrence.
+// The polynomials are evaluated by finite differences, which costs one addition per degree for each term. The
+// CPU reference is `residues::series_residues` in crates/compute, whose module documents the recurrence.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/modulus.wgsl
@@ -156,7 +156,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
         from_pair(stretch.pairs[place + 1u]),
         from_pair(stretch.pairs[place + 2u]),
     );
-    // The host guarantees that the product fits in 32 bits.
+    // The host guarantees that this multiplication fits in 32 bits.
     let begin = min(piece * stretch.terms_per_invocation, stretch.terms);
     let end = min(begin + stretch.terms_per_invocation, stretch.terms);
     let first = word_add(from_pair(stretch.first), word(begin, 0u));

@@ -1,10 +1,11 @@
 // Implements two's complement integers of 64, 128 or 256 bits with overflow detection, on the words of
 // `word64.wgsl`.
 //
-// Words at index WORDS and above are ignored. The CPU reference is `Wide` in the module `range_check` of
+// Words at index WORDS and above are ignored. The CPU reference is `Int256` in the module `range_check` of
 // crates/compute.
 
-// 1, 2 or 4. A pipeline constant, so that unused words cost no registers.
+// The number of 64-bit words in an integer: 1, 2 or 4. A pipeline constant, so that unused words cost no
+// registers.
 override WORDS: u32 = 4u;
 
 // Word 0 is the least significant.

@@ -93,8 +93,8 @@ fn integer_floor_divide(a: Integer, divisor: Divisor, divisor_is_negative: bool)
     return FloorQuotient(quotient, select(parts.remainder, complement, is_between));
 }
 
-// Returns a * b modulo the normalized divisor, which a must be below. For a = x * 2^shift, the result is (x *
-// b mod m) * 2^shift.
+// Returns `a * b` modulo the normalized divisor. `a` must be below the normalized divisor. For
+// `a = x * 2^shift` and the original divisor m, the result is `(x * b mod m) * 2^shift`.
 fn multiply_modulo(a: Word, b: Word, divisor: Divisor) -> Word {
     let product = word_multiply_wide(a, b);
     return divide_pair(product.high, product.low, divisor).remainder;

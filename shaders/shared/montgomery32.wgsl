@@ -1,5 +1,6 @@
 // Implements Montgomery arithmetic with R = 2^32, modulo an odd 32-bit m. It costs a fifth as much as
-// `montgomery.wgsl`, and serves the many digit positions whose moduli stay below 2^32.
+// `montgomery.wgsl`. It is used for digit extraction at positions whose moduli stay below 2^32, and for the
+// transforms of long products.
 
 // 1/m mod 2^32 for odd m.
 fn narrow_inverse_of_odd(m: u32) -> u32 {

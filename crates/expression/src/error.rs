@@ -20,14 +20,14 @@ pub enum ErrorKind {
     Type,
 }
 
-/// The reason that a string failed to parse.
+/// Describes why a string failed to parse, and where.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}, at byte {}", .span.start + 1)]
 pub struct ParseError {
     pub kind: ErrorKind,
     /// The byte range of the error, on character boundaries. Empty if the error is at the end of the input.
     pub span: Range<usize>,
-    /// What was expected, as a lowercase sentence without a full stop. Its length is bounded.
+    /// What is wrong, as a lowercase sentence without a full stop. Its length is bounded.
     pub message: String,
 }
 

@@ -16,10 +16,11 @@ use crate::limits::EXPRESSION_BYTES_MAX;
 /// The maximum nesting depth of the fast path. Far below the grammar's limit, to keep stack use small.
 const DEPTH_MAX: u32 = 32;
 
-/// Longer inputs are first scanned for unsupported bytes, because giving up near the end of one is expensive.
+/// Inputs longer than this are first scanned for unsupported bytes, because giving up near the end of a long
+/// input wastes the whole parse.
 const SHORT_BYTES_MAX: usize = 64;
 
-/// A boolean operator. Each further link in a chain of comparisons is an `And`.
+/// A boolean operator. The comparisons of a chain such as `a < b < c` are joined with `And`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Connective {
     And,
@@ -214,8 +215,8 @@ impl<A: IntegerAlgebra> IntegerParser<'_, '_, A> {
         Some(left)
     }
 
-    /// Reads the right side of a left-associative operator of this `power`. Most right sides are a single literal, which
-    /// needs no recursion.
+    /// Parses the right operand of a left-associative operator with binding power `power`. Most right
+    /// operands are a single literal, which needs no recursion.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "a call returns its 128-bit result through memory")]
     fn right_number(&mut self, power: u8) -> Option<A::Number> {

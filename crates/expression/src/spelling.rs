@@ -50,7 +50,7 @@ impl Respeller {
             let (bytes, spelled) = first_symbol(rest);
             let (symbol, after) = rest.split_at(bytes);
             if symbol == "≠" && !plain.ends_with(' ') {
-                // `5!=3` could be a factorial.
+                // Without a space, the `!` in `5!=3` could be read as a factorial.
                 plain.push(' ');
             }
             plain.push_str(spelled.as_deref().unwrap_or(symbol));

@@ -28,7 +28,6 @@ pub struct RangeStatement {
     pub body: Expression,
 }
 
-/// A parsed expression.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expression {
     pub(super) steps: Vec<PostfixStep>,
@@ -230,7 +229,6 @@ impl Function {
         Self::Zeta,
     ];
 
-    /// Returns the number of arguments.
     #[must_use]
     pub fn arity(self) -> usize {
         match self {
@@ -288,7 +286,6 @@ pub enum LogicFormula {
     Or(u32, u32),
 }
 
-/// A comparison operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Comparison {
     /// `==`

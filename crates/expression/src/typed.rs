@@ -1,4 +1,4 @@
-//! Cleans up and lints expressions that users type or paste.
+//! Normalizes and lints expressions that users type or paste.
 //!
 //! Recorded expressions must keep their meaning, so nothing here changes what [`parse`] accepts. Code that
 //! receives user input normalizes its white space with [`normalize`], checks it for ambiguity with [`find_ambiguity`],
@@ -10,7 +10,7 @@ use super::{
     ErrorKind, Function, NamedConstant, ParseError, PostfixStep, Statement, grammar::token::shortened, parse,
 };
 
-/// The maximum number of gaps that are tested as a column separator.
+/// The maximum number of gaps that are tested as column separators.
 const COLUMNS_MAX: usize = 4;
 
 /// Replaces Unicode spaces with ASCII spaces and unusual line breaks with `\n`, and removes invisible
@@ -36,8 +36,8 @@ pub fn normalize(text: &str) -> Cow<'_, str> {
     Cow::Owned(plain.collect())
 }
 
-/// A quick filter that returns `true` if `text` has none of the characters that trigger the slower checks.
-/// Files can have millions of lines, and almost all of them pass.
+/// A quick filter that returns `true` if `text` has none of the characters that trigger the slower checks
+/// (`g` stands for `log`). Files can have millions of lines, and almost all of them pass.
 fn is_harmless(text: &str) -> bool {
     let is_harmless = |byte: u8| !matches!(byte, b'!' | b'\t' | b',' | b'g');
     text.bytes().all(is_harmless) && !text.starts_with(['-', '#']) && !text.contains("  ")
@@ -112,7 +112,7 @@ fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
         let may_separate = is_wide && !left.is_empty() && (is_negative || (is_tab && begins));
         may_separate.then_some((at, left, right, is_tab))
     });
-    // Each gap costs another parse. If the first few gaps do not separate columns, no later gap does.
+    // Each gap costs up to three parses, so only the first few are tested.
     gaps.take(COLUMNS_MAX).find_map(|(at, left, right, is_tab)| {
         let are_two = match (is_expression(left), is_expression(right)) {
             (true, true) => true,
@@ -146,14 +146,14 @@ pub enum Note {
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::LeadingMinus => "the `- ` at its beginning is a minus; remove it where it is the sign of a list",
-            Self::NegativeColumn => "a row like `1 -1` is read as the difference `1 - 1`; of a table, keep only the column with the expressions",
+            Self::LeadingMinus => "the `- ` at its beginning is a minus sign; remove it if it is a list bullet",
+            Self::NegativeColumn => "a row like `1 -1` is read as the difference `1 - 1`; if this is a table, keep only the expression column",
             Self::CommonLogarithm => "`log(x)` is to base 10; the natural logarithm is `ln(x)`",
             Self::GroupedArguments => {
-                "a comma parts arguments; a number has none, or `_` between its digits, as in `12_345`"
+                "a comma separates arguments; to group the digits of a number, use `_`, as in `12_345`"
             }
             Self::SpreadsheetError => {
-                "this is what a spreadsheet writes where it cannot compute a cell; it is left out, like every line that \
+                "this is a spreadsheet error value; it is skipped, like every line that \
                  begins with `#`"
             }
         })

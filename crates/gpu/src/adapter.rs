@@ -1,6 +1,6 @@
 //! Lists the machine's GPU adapters and selects among them.
 //!
-//! A software adapter (Mesa's lavapipe) works like any other, but is selected only by name or number, or if
+//! A software adapter (Mesa's lavapipe) works like any other, but is selected only by name or index, or if
 //! there is no hardware adapter.
 
 use std::{collections::BTreeMap, convert::Infallible, fmt, str::FromStr};
@@ -140,7 +140,7 @@ impl GpuAdapter {
         }
     }
 
-    /// Returns the relevant limits under their WebGPU names.
+    /// Returns the adapter limits that matter to the kernels, under their WebGPU names.
     pub fn limits(&self) -> [(&'static str, u64); 5] {
         let limits = self.adapter.limits();
         [

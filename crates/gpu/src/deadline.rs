@@ -1,4 +1,4 @@
-//! Bounds the wait for a driver, whose shader compiler can run for many minutes and cannot be interrupted.
+//! Puts a timeout on a driver's shader compiler, which can run for many minutes and cannot be interrupted.
 
 use std::{sync::mpsc, thread, time::Duration};
 
@@ -10,7 +10,8 @@ pub(crate) const COMPILE_TIMEOUT: Duration = Duration::from_secs(45);
 pub(crate) const OPEN_TIMEOUT: Duration = Duration::from_mins(3);
 /// The delay before a warning tells the user that the driver is still compiling.
 const NOTICE_AFTER: Duration = Duration::from_secs(10);
-/// The usual stack size of a main thread, because shader compilers recurse deeply.
+/// The stack size of the compiler thread. Equal to that of a typical main thread, because shader compilers
+/// recurse deeply.
 const STACK_BYTES: usize = 8 * 1024 * 1024;
 
 /// Runs `compile` on a new thread, and abandons the thread after `limit`.

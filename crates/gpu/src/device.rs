@@ -25,8 +25,8 @@ pub const SENTINEL: u32 = 0xa5c3_5a3c;
 const DISPATCH_TIMEOUT: Duration = Duration::from_mins(2);
 /// The maximum number of buffer sets cached for reuse.
 const FREE_BUFFERS_MAX: usize = 16;
-/// The largest amount of workgroup memory that a kernel needs to open the device. The long product kernels
-/// check their own limit.
+/// The workgroup memory that an adapter must offer to be opened. The long product kernels need more and check
+/// that limit themselves.
 const WORKGROUP_STORAGE_BYTES: u32 = 64 * 32;
 
 /// A shader and its pipeline constants, which together identify a compiled kernel.
@@ -272,7 +272,7 @@ impl Device {
                 let waited_s = DISPATCH_TIMEOUT.as_secs();
                 return Err(self.fail(GpuError::Stalled { device: self.name.clone(), waited_s }));
             }
-            // A device that was lost in the meantime never accepted the submission.
+            // The device was lost in the meantime and never accepted the submission.
             Err(error) => return Err(lost(error.to_string())),
         }
         match mapped.recv_timeout(DISPATCH_TIMEOUT) {
@@ -291,7 +291,6 @@ impl Device {
         &self.queue
     }
 
-    /// Allocates a buffer.
     pub(super) fn buffer(&self, size: u64, usage: wgpu::BufferUsages) -> wgpu::Buffer {
         self.gpu.create_buffer(&wgpu::BufferDescriptor {
             label: None,
@@ -339,8 +338,8 @@ impl Device {
                 entry_point: Some("main"),
                 compilation_options: wgpu::PipelineCompilationOptions {
                     constants: &constants,
-                    // Every kernel writes workgroup memory before it reads it. Before Vulkan 1.3 the zeroing is compiled into the
-                    // kernel, which can take minutes.
+                    // Every kernel writes workgroup memory before reading it. Before Vulkan 1.3, the zeroing
+                    // code is compiled into the kernel, and compiling it can take minutes.
                     zero_initialize_workgroup_memory: false,
                 },
                 cache: None,

@@ -17,13 +17,14 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// One dispatch runs while the next one is queued and the previous one is read back.
+/// The maximum number of dispatches in flight: one runs while the next is queued and the previous one is read
+/// back.
 const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more than one term. Enough for the largest
 /// GPU.
 const WORKGROUPS_TARGET: u32 = 8192;
-/// The smallest exponent that the kernel accepts. The kernel subtracts the denominator's factors of two from
-/// it, and denominators are below 2^63.
+/// The smallest exponent of two that the kernel accepts. The kernel subtracts the denominator's number of
+/// trailing zero bits from the exponent, and denominators are below 2^63.
 const EXPONENT_MIN: i128 = 63;
 /// The number of 32-bit words in a partial sum.
 const SUM_WORDS: usize = 8;

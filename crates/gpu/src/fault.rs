@@ -91,8 +91,7 @@ impl GpuError {
         !matches!(self, Self::Cancelled(_) | Self::NoKernel)
     }
 
-    /// Returns whether reopening the device may help, which requires that no result was wrong and no kernel
-    /// was rejected.
+    /// Returns whether reopening the device may help. It does not after a wrong result or a rejected kernel.
     pub fn is_transient(&self) -> bool {
         matches!(
             self,

@@ -6,19 +6,19 @@
 //!
 //! # Why the results are the same everywhere
 //!
-//! Each kernel is a file in `shaders/` and has a CPU reference of the same name. No kernel uses floats, which
-//! a test verifies by inspecting every type in every shader. Sums wrap, so no result depends on the order in
-//! which invocations run.
+//! Each kernel is a file in `shaders/` and has a CPU reference. No kernel uses floats, which a test verifies
+//! by inspecting every type in every shader. Sums wrap, so no result depends on the order in which
+//! invocations run.
 //!
 //! Kernels are written against an unsigned 64-bit word type. `word64_base.wgsl` builds it from two 32-bit
 //! limbs and needs only baseline WGSL, while `word64_native.wgsl` uses the adapter's 64-bit integers. Both
 //! define the same names, so the kernels have a single source ([`Variant`]).
 //!
-//! Each dispatch is sized from the measured rate to take a tenth of a second, and three are in flight.
+//! Each dispatch is sized from the measured rate to take a tenth of a second, and up to three are in flight.
 //!
 //! # Known-answer tests before the first lease
 //!
-//! Every kernel must match its CPU reference or GMP, including at the ends of every range:
+//! Every kernel must match its CPU reference or GMP, including at the boundaries of its input ranges:
 //!
 //! | kernel | test input |
 //! |---|---|

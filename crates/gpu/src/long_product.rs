@@ -2,11 +2,11 @@
 //! `product_rows` and `product_carry`.
 //!
 //! The 32-bit words of a factor are the coefficients of a polynomial. A coefficient of the product is below
-//! `2^64` times half the number of points. Its residues modulo three primes below 2^31 therefore determine it
-//! for up to 2^26 points, which allows factors of 10^9 bits. Modulo each prime, the factors are transformed,
-//! multiplied pointwise and transformed back. The levels with large strides run first, several per dispatch.
-//! One dispatch then runs the last twelve levels of both factors, the pointwise products and the same twelve
-//! levels of the inverse. All intermediate data stays on the device.
+//! `2^64` times half the transform length. Its residues modulo three primes below 2^31 therefore determine it
+//! for transforms of up to 2^26 points, which allows factors of 10^9 bits. Modulo each prime, the factors are
+//! transformed, multiplied pointwise and transformed back. The butterfly levels with large strides run first,
+//! several per dispatch. One dispatch then runs the last twelve levels of both factors, the pointwise
+//! products and the same twelve levels of the inverse. All intermediate data stays on the device.
 
 use std::{
     iter::successors,
@@ -44,8 +44,8 @@ const WORKGROUP_BYTES: u32 = 4 << TILE_LOG2;
 /// The workgroup size of the kernels.
 const INVOCATIONS: u32 = 256;
 
-/// The factor sizes to benchmark, in 64-bit words. They range from the smallest at which a GPU may win to the
-/// largest that a slow GPU finishes in time.
+/// The factor sizes to benchmark, in 64-bit words. They range from the smallest at which a GPU may beat the
+/// CPU to the largest that a slow GPU finishes in time.
 const BENCHMARK_WORDS: [usize; 4] = [1 << 14, 1 << 16, 1 << 18, 1 << 20];
 /// The time after which the benchmark tries no larger size.
 const BENCHMARK_TIME_MAX: Duration = Duration::from_millis(500);

@@ -1,8 +1,8 @@
 //! Sizes each dispatch from the measured rate of the previous ones.
 //!
 //! A long dispatch makes the driver reset the device and delays cancellation, while a short one is mostly
-//! overhead. The size therefore aims at a fixed duration, and its growth is bounded so that one outlier
-//! cannot inflate it.
+//! overhead. The size is therefore chosen for a fixed target duration, and its growth is bounded so that one
+//! outlier cannot inflate it.
 
 use std::time::Duration;
 

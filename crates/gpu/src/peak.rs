@@ -9,7 +9,7 @@ use super::{
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
 
-/// Odd, so that no chain decays to zero.
+/// The multiplier of the chains. It is odd, so that no chain decays to zero.
 pub(super) const MULTIPLIER: u32 = 0x9e37_79b1;
 /// The additions and multiplications that one invocation performs per round.
 const OPERATIONS_PER_ROUND: u64 = 32;
@@ -35,8 +35,8 @@ impl GpuEngine {
 }
 
 /// Returns the number of 32-bit multiplications in the source of `digit_extraction` for one term, given its
-/// modulus, the bit length of its exponent and the limbs of a fraction. A rate is converted to a share of the
-/// peak with this count. Additions, comparisons and shifts are not counted.
+/// modulus, the bit length of its exponent and the limbs of a fraction. This count converts a rate in terms
+/// per second to a share of the peak. Additions, comparisons and shifts are not counted.
 pub fn multiplications_per_term(variant: Variant, modulus: u64, exponent_bits: u32, limbs: u32) -> u32 {
     // The high half of a 32-bit product takes four more multiplications in the base variant. With 64-bit
     // integers, the full product takes one.

@@ -1,11 +1,11 @@
 //! Drives the `range_check` kernel over a range. The CPU evaluates the values that the kernel defers, so the
 //! answer is exact for every body.
 //!
-//! Results are processed in range order, one workgroup at a time. If all of a workgroup's values are true,
-//! its sum is added. The CPU evaluates the few deferred values that a workgroup lists, or the workgroup's
-//! whole segment if there are too many to list. A false value ends the scan, and its workgroup is dispatched
-//! again up to the smallest false value to get the partial sum. If much of a dispatch was deferred, the
-//! engine gives up on the task, because the kernel would only add overhead.
+//! Results are processed in range order, one workgroup at a time. If the body is true for all of a
+//! workgroup's values, the workgroup's sum is added. The CPU evaluates the few deferred values that a
+//! workgroup lists, or the workgroup's whole segment if there are too many to list. A false value ends the
+//! scan, and its workgroup is dispatched again up to the smallest false value to get the partial sum. If much
+//! of a dispatch was deferred, the engine gives up on the task, because the kernel would only add overhead.
 
 use std::{collections::VecDeque, time::Instant};
 
@@ -24,13 +24,15 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// One dispatch runs while the next one is queued and the previous one is read back.
+/// The maximum number of dispatches in flight: one runs while the next is queued and the previous one is read
+/// back.
 const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more values. Enough for the largest GPU.
 const WORKGROUPS_TARGET: u32 = 8192;
-/// Large enough that the reduction within a workgroup is negligible.
+/// The minimum number of values per invocation. Large enough that the reduction within a workgroup is
+/// negligible.
 const VALUES_PER_INVOCATION_MIN: u32 = 16;
-/// The engine gives up on a task if the CPU evaluates more than `1 / LEFT_SHARE_MAX` of a dispatch.
+/// The engine gives up on a task if the CPU evaluates more than `1 / DEFERRED_RATIO_MAX` of a dispatch.
 const DEFERRED_RATIO_MAX: u64 = 4;
 /// The size of the input header that precedes the program, in 32-bit words.
 pub(super) const HEAD_WORDS: usize = 8;
@@ -70,7 +72,8 @@ impl Dispatch {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct WorkgroupOutput {
     sum: u128,
-    /// An offset into the dispatch, as are the entries of `listed`.
+    /// The offset of the smallest false value within the dispatch. The entries of `listed` are such offsets
+    /// too.
     first_false: Option<u32>,
     left: u32,
     listed: Vec<u32>,
@@ -157,8 +160,8 @@ impl GpuRangeScan<'_> {
                 break;
             }
             self.report_progress(first, dispatch.value(dispatch.values - 1), last);
-            // The following values would be deferred too, and a ballot must not name an engine that did only
-            // part of the work.
+            // The following values would probably be deferred too, and a ballot must not name an engine that
+            // did only part of the work.
             if self.deferred * DEFERRED_RATIO_MAX > u64::from(dispatch.values) {
                 return Err(GpuError::NoKernel);
             }

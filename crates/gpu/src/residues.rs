@@ -29,7 +29,7 @@ use super::{
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
-/// The maximum number of dispatches submitted at a time.
+/// The maximum number of dispatches in flight.
 const IN_FLIGHT_MAX: usize = 3;
 /// The number of workgroups to fill before an invocation takes more terms. Enough for the largest GPU.
 const WORKGROUPS_TARGET: u32 = 4096;
@@ -43,8 +43,8 @@ const RESIDUES_AT_ONCE_MAX: usize = 1 << 20;
 const PAIRS_MAX: usize = 1 << 20;
 /// The capacity of the kernel's stack. Must match the shader.
 const DEPTH_MAX: usize = 32;
-/// The maximum number of multiplications in a program, because one invocation cannot be split across
-/// dispatches.
+/// The maximum number of multiplications in a program. One invocation runs a whole program, so a longer one
+/// could not be split across dispatches.
 const PRODUCTS_MAX: u64 = 1 << 15;
 /// The size of a [`RangeResidues`] in 32-bit words.
 const SUM_WORDS: usize = 8;
@@ -366,7 +366,8 @@ fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
     bytes
 }
 
-/// Never saturates: [`PAIRS_MAX`] and the other limits keep every index far below 2^32.
+/// Converts an index to `u32`. Never saturates: [`PAIRS_MAX`] and the other limits keep every index far below
+/// 2^32.
 fn index(position: usize) -> u32 {
     u32::try_from(position).unwrap_or(u32::MAX)
 }

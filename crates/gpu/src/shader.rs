@@ -1,8 +1,8 @@
 //! Assembles the WGSL source of each kernel from its own file and the shared files that it includes.
 //!
-//! A line `//!include NAME` in a shader is replaced by the file `shaders/NAME`, which a module may include
-//! only once. `shared/word64.wgsl` is not a file. It selects the implementation of 64-bit words, on either
-//! 32-bit limbs or the adapter's 64-bit integers. All other code is shared by both variants.
+//! A line `//!include NAME` in a shader is replaced by the file `shaders/NAME`. A kernel may include each
+//! file only once. `shared/word64.wgsl` is not a file: it selects the implementation of 64-bit words, on
+//! either 32-bit limbs or the adapter's 64-bit integers. All other code is shared by both variants.
 
 use std::fmt;
 
@@ -40,7 +40,7 @@ impl fmt::Display for Variant {
 /// vendor.
 pub const WORKGROUP_INVOCATIONS: u32 = 64;
 
-/// A kernel.
+/// Identifies a kernel's source file in `shaders/`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Shader {
     /// Partial sums of digit extraction.
@@ -134,8 +134,8 @@ fn shared(name: &str, variant: Variant) -> Option<&'static str> {
     })
 }
 
-/// Expands the includes. An unknown include stays a comment, so the tests and the compiler report its
-/// definitions as missing.
+/// Expands the includes. An unknown include is left as a comment, so the tests and the shader compiler report
+/// the missing definitions.
 fn expand_includes(text: &str, variant: Variant) -> String {
     let mut module = String::with_capacity(2 * text.len());
     for line in text.lines() {

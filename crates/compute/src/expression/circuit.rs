@@ -185,7 +185,8 @@ impl Circuit {
     }
 }
 
-/// The compiler never emits an instruction that pops an empty stack.
+/// Pops a result. The fallback is unreachable, because the compiler never emits an instruction that pops an
+/// empty stack.
 fn pop(stack: &mut Vec<Truth>) -> Truth {
     stack.pop().unwrap_or(Truth::Unknown(Uncertainty::SidesAgree))
 }

@@ -53,8 +53,8 @@ impl Decimal {
         self.exponent == below.exponent + carried && next[..self.digits.len().min(next.len())] == self.digits
     }
 
-    /// Formats the number, in scientific notation if the point is far from the digits. `end` is appended to
-    /// the last digit.
+    /// Formats the number, in scientific notation if the decimal point is far from the digits. `end` follows
+    /// the last digit, before any exponent.
     pub(super) fn text(&self, end: &str) -> String {
         let sign = if self.is_negative { "-" } else { "" };
         let count = i64::try_from(self.digits.len()).unwrap_or(i64::MAX);
@@ -97,8 +97,8 @@ pub(super) fn leading_digits(
     Err(unsettled(reason, last_bits))
 }
 
-/// Returns the digits that both ends share. At the last precision, also accepts the boundary between the
-/// ends.
+/// Returns the leading digits if both ends of the interval share them. At the last precision, also accepts a
+/// truncation boundary that lies between the ends.
 fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<LeadingDigits> {
     let (inner, outer) = match interval.sign() {
         IntervalSign::Positive => (&interval.low, &interval.high),
@@ -168,7 +168,8 @@ fn truncate_near_boundary(
 /// Formats an exact value as an integer, a terminating decimal or a fraction. Returns `None` if it has more
 /// than [`VALUE_DIGITS_MAX`] digits.
 fn exact_text(work: &mut WorkBudget<'_>, value: &Rational) -> Result<Option<String>, EvalStop> {
-    // A terminating decimal with more places is shown as a fraction. A digit takes under four bits.
+    // A terminating decimal with more places than this is shown as a fraction. The size checks below assume
+    // at most four bits per digit.
     const DECIMALS_SHOWN: u32 = 60;
     let limit = u64::from(VALUE_DIGITS_MAX);
     if bits(value) > 4 * limit {

@@ -222,7 +222,7 @@ pub(super) fn integer_bytes(value: i128, bytes: &mut Vec<u8>) {
     const ONE: [u8; 10] = [0, 1, 0, 0, 0, 0, 0, 0, 0, 1];
     let magnitude = value.unsigned_abs();
     let length = (u128::BITS - magnitude.leading_zeros()).div_ceil(8);
-    // Copies of a fixed length compile to a few stores; the magnitude's leading zeros are cut off afterwards.
+    // A fixed-length copy compiles to a few stores. The magnitude's high zero bytes are truncated afterwards.
     let mut numerator = [0; 26];
     numerator[..2].copy_from_slice(&[b'X', u8::from(value < 0)]);
     numerator[2..10].copy_from_slice(&u64::from(length).to_le_bytes());

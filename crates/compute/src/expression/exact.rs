@@ -2,8 +2,8 @@
 //! Equations can be proven only with exact values.
 //!
 //! Each function computes an upper bound on the size of its result, refuses if the bound exceeds the limit,
-//! charges the work, and only then computes. `None` means that the result is irrational or is not tested for
-//! being rational. The caller then uses an enclosure.
+//! charges the work budget, and only then computes. `None` means that the result is irrational or not known
+//! to be rational. The caller then uses an enclosure.
 
 use expression::BinaryOperator;
 use job::expressions::{Message, RefusalKind, Words};
@@ -164,8 +164,8 @@ fn power(
     Ok(Some(if *exponent < 0 { power.recip() } else { power }))
 }
 
-/// Returns an upper bound on the bits of `base^times`. Uses a rough bound if that is within the limit, and
-/// otherwise a tighter one from the logarithm.
+/// Returns an upper bound on the bit length of `base^times`. Uses a rough bound if that is within the limit,
+/// and otherwise a tighter one from the logarithm.
 fn power_bits(base: &Integer, times: u128) -> u128 {
     const PRECISION_BITS: u32 = 128;
     if base.is_one_or_minus_one() {

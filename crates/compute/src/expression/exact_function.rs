@@ -138,8 +138,8 @@ fn logarithm(
     Ok(Some(if is_negative { -exponent } else { exponent }))
 }
 
-/// Returns the k with base^k = x, if there is one. Both must be above 1. The only candidate is the integer
-/// nearest to the quotient of the logarithms, and it is tested exactly.
+/// Returns the k with base^k = x, if there is one. `x` and `base` must be above 1. The only candidate is the
+/// integer nearest to the quotient of the numerators' logarithms, and it is tested exactly.
 fn integer_logarithm(
     work: &mut WorkBudget<'_>,
     x: &Rational,

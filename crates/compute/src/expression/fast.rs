@@ -13,7 +13,7 @@ use super::{
     prime::is_prime_u64,
 };
 
-/// Terms that need a deeper stack are left to the general evaluator.
+/// The maximum stack depth. Terms that need a deeper stack are left to the general evaluator.
 const STACK_DEPTH: usize = 32;
 
 #[derive(Debug, Clone, Copy)]
@@ -306,7 +306,7 @@ fn power_modulo(base: i128, exponent: i128, modulus: i128) -> Option<i128> {
     i128::try_from(power).ok()
 }
 
-/// Uses 64-bit division when possible, which is several times faster.
+/// Returns `value % modulus`. Uses 64-bit division when possible, which is several times faster.
 fn reduce(value: u128, modulus: u64) -> u128 {
     match u64::try_from(value) {
         Ok(value) => u128::from(value % modulus),

@@ -34,7 +34,8 @@ const _: () = assert!(
 #[derive(Debug, Default)]
 pub(crate) struct IntegerAnswers {
     evidence: Vec<u8>,
-    /// The number of enclosing right operands that `and` or `or` short-circuits.
+    /// The number of currently open right operands of `and` or `or` that are short-circuited. While it is
+    /// nonzero, comparisons do not enter the checksum.
     skipped: u32,
 }
 

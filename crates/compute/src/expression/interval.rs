@@ -118,7 +118,7 @@ impl Interval {
     }
 
     /// Returns a lower bound on the binary exponent of every number in the interval: the smaller exponent of
-    /// the two ends, or 0 if the interval contains a magnitude below 1.
+    /// the two ends, or 0 if the interval contains a number of magnitude below 1.
     pub(super) fn least_exponent(&self) -> u32 {
         let exponent = |end: &Float| end.get_exp().unwrap_or(0).max(0).unsigned_abs();
         if self.sign() == IntervalSign::AroundZero {

@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn the_known_strong_pseudoprimes_are_composite() {
-        // Strong pseudoprimes to the first 1, 2, ..., 12 prime bases (OEIS A014233), those below 2^64.
+        // The smallest strong pseudoprimes to the first k prime bases (OEIS A014233), up to 2^64.
         for n in [
             2047,
             1_373_653,

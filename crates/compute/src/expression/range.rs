@@ -187,7 +187,7 @@ impl SegmentResult {
         }
     }
 
-    /// Merges in the segment that follows this one, unless this one has ended the scan.
+    /// Merges in the following segment. Does nothing if the scan has already ended in `self`.
     pub fn append(&mut self, next: Self) {
         if self.end.is_none() {
             self.sum = self.sum.wrapping_add(next.sum);

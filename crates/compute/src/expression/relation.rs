@@ -1,9 +1,10 @@
-//! Compares two values. They are either ordered, or agree to the requested number of digits.
+//! Compares two values. The result is either their proven order, or that they agree to the requested number
+//! of digits.
 //!
 //! Two sides *agree to k digits*, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0.
 //! If one side is exactly zero, k is the floor of `-log10(|a - b|)`. Exact sides are always proven equal or
-//! unequal. Enclosed sides differ after k digits if k is proven to be below the requested digits, and
-//! otherwise agree to the requested digits.
+//! unequal. Enclosed sides are reported to differ after k digits if k is proven to be less than the requested
+//! number of digits. Otherwise they are reported to agree.
 
 use std::cmp::Ordering;
 

@@ -8,7 +8,7 @@
 //!
 //! The check supports a single `==` or `!=` whose sides consist of integers, `+ - *`, unary minus and `^`.
 //! Exponents must be non-negative integers of at most [`EXPONENT_BITS_MAX`] bits. The primes are derived from
-//! the source ([`random_primes`] seeded with `expression:` and the source). All workers therefore use the
+//! the source text ([`random_primes`] seeded with `expression:` and the text). All workers therefore use the
 //! same primes, and a false equation that passes can be found only by brute force.
 
 use expression::{BinaryOperator, Comparison, Expression, LogicFormula, Number, PostfixStep};
@@ -34,8 +34,8 @@ const PRODUCT_UNITS: u64 = 4 * PRIMES as u64;
 /// The cost of generating the primes.
 const PRIMES_UNITS: u64 = 400_000;
 
-/// Retries an expression whose refusal `first` is for size or work. Returns the refusal if the residues prove
-/// nothing.
+/// Retries an expression modulo primes if its refusal, `first`, is for size or work. Returns the refusal if
+/// the residues prove nothing.
 pub(super) fn retry_modulo_primes(
     text: &str,
     expression: &Expression,
@@ -228,7 +228,8 @@ impl ResidueCompiler {
 
 /// Returns the power if it has at most [`EXPONENT_BITS_MAX`] bits.
 fn small_power(base: &Integer, exponent: &Integer) -> Option<Integer> {
-    // |base| >= 2^(bits - 1), so a larger exponent gives a result that is too long. Any result that passes has at most twice the limit of bits.
+    // Since |base| >= 2^(bits - 1), any exponent that the filter rejects gives a result over the limit. An
+    // exponent that passes gives at most twice the limit.
     let least = u64::from(base.significant_bits().saturating_sub(1));
     let times =
         exponent.to_u32().filter(|times| least * u64::from(*times) <= u64::from(EXPONENT_BITS_MAX))?;

@@ -24,7 +24,8 @@ pub(super) enum TermValue {
     Enclosed(Vec<EnclosedStep>),
 }
 
-/// An operand: an exact number, or the program steps from `start` up to the next operand's.
+/// An operand on the stack. A deferred operand consists of the program steps from `start` up to the start of
+/// the next deferred operand.
 enum Item {
     Exact(Rational),
     Deferred { start: usize },
@@ -287,8 +288,8 @@ enum RoundingResult {
     Undecided { reason: Words, last_bits: u32 },
 }
 
-/// Tries to determine the floor (or ceiling) of a value. The precision starts above `bits` and grows to at
-/// most `bits_max` fractional bits.
+/// Tries to determine the floor (or ceiling) of a value. Starts at the first precision above `bits` and stops
+/// at `bits_max` fractional bits.
 fn round_within(
     work: &mut WorkBudget<'_>,
     program: &[EnclosedStep],

@@ -84,7 +84,7 @@ pub(super) fn check_bits(bits: u128, what: impl FnOnce() -> Message) -> Result<(
     Err(refuse(RefusalKind::Size, message))
 }
 
-/// Formats a bit count for a message. Size estimates saturate at 64 bits.
+/// Formats a bit count for a message. Size estimates saturate at `u64::MAX`.
 fn rounded(bits: u128) -> Message {
     if bits < 1_000_000_000_000 {
         Message::shown(bits)

@@ -1,8 +1,9 @@
 //! Defines the kernel's programs, which use one accumulator and a stack, and their encoding for the GPU.
 //!
-//! The left operand is in the accumulator, and the right one is a constant or the variable. Alternatively,
-//! the right operand is in the accumulator and the left one is popped from the stack. A body such as
-//! `n^5 % 30 == n % 30` therefore uses the stack only to hold the left side of its comparison.
+//! A binary instruction has one of two forms. In the first, the left operand is in the accumulator and the
+//! right one is a constant or the variable. In the second, the right operand is in the accumulator and the
+//! left one is popped from the stack. A body such as `n^5 % 30 == n % 30` therefore uses the stack only to
+//! hold the left side of its comparison.
 
 use super::wide::{Int256, Width};
 
@@ -101,8 +102,8 @@ pub struct RangeProgram {
 const UNBOUNDED_BITS: u64 = 1 << 32;
 
 impl RangeProgram {
-    /// Returns whether the program needs more than sums, products, powers and division by constants. The
-    /// kernel is smaller without the other operations.
+    /// Returns whether the program needs more than sums, products, powers and division by constants. If not,
+    /// a smaller kernel without the other operations is used.
     pub fn uses_number_theory(&self) -> bool {
         self.instructions.iter().any(|instruction| {
             matches!(
@@ -218,7 +219,7 @@ impl RangeProgram {
         words
     }
 
-    /// The opcodes must match the constants in `range_check.wgsl`.
+    /// Encodes one instruction as two words. The opcodes must match the constants in `range_check.wgsl`.
     fn encoded(&self, instruction: &RangeInstruction) -> [u32; 2] {
         let to_u32 = |index: usize| u32::try_from(index).unwrap_or(u32::MAX);
         let divisor = |index: usize| to_u32(self.constants.len() + index);
@@ -266,7 +267,7 @@ impl RangeOp {
     }
 }
 
-/// Returns floor((2^128 - 1) / normal) - 2^64. The top bit of `normal` must be set.
+/// Returns floor((2^128 - 1) / d) - 2^64 for a normalized divisor d, which is one whose top bit is set.
 pub fn reciprocal(normal: u64) -> u64 {
     let quotient = u128::MAX.checked_div(u128::from(normal)).unwrap_or(0);
     u64::try_from(quotient & u128::from(u64::MAX)).unwrap_or(0)

@@ -1,5 +1,5 @@
-//! Runs a range program at one value of the variable on the CPU. This is the reference implementation
-//! ("twin") of the `range_check` kernel.
+//! Runs a range program at one value of the variable on the CPU. This is the CPU reference of the
+//! `range_check` kernel.
 
 use super::{
     program::{OperandSource, RangeInstruction, RangeOp, RangeProgram, STACK_MAX},

@@ -50,7 +50,7 @@ impl Width {
     }
 }
 
-/// The number of 64-bit words in a [`Int256`].
+/// The number of 64-bit words in an [`Int256`].
 const WORDS: usize = 4;
 
 /// A 256-bit signed integer in two's complement, least significant word first.

@@ -59,8 +59,8 @@ impl<'t> ExpressionBuilder<'t> {
     }
 }
 
-/// Never saturates: each list entry takes at least one byte of input, and the input is far shorter than 2^32
-/// bytes.
+/// Converts a list length to `u32`. Never saturates: each list entry takes at least one byte of input, and
+/// the input is far shorter than 2^32 bytes.
 fn index(length: usize) -> u32 {
     u32::try_from(length).unwrap_or(u32::MAX)
 }

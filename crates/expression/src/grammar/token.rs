@@ -97,7 +97,7 @@ pub(crate) fn take_token(input: &mut ParserInput<'_>, bytes: usize) {
     skip_space(input);
 }
 
-/// Consumes `sign`, or fails with a message that `what` was expected.
+/// Consumes the token `sign`, or fails with a message that `what` was expected.
 pub(crate) fn require(input: &mut ParserInput<'_>, sign: &str, what: &str) -> Parsed<()> {
     if rest(input).starts_with(sign) {
         take_token(input, sign.len());

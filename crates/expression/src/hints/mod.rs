@@ -16,7 +16,7 @@ pub use values::toml_line;
 
 use super::{ErrorKind, ParseError, grammar::token::shortened};
 
-/// Every fixed remedy in the catalogue is at most this long.
+/// The maximum length of a remedy. Every fixed remedy in the catalogue fits, and a longer one is truncated.
 const REMEDY_BYTES_MAX: usize = 200;
 /// Words that are not operands.
 const KEYWORDS: [&str; 5] = ["and", "or", "not", "in", "for"];
@@ -34,15 +34,15 @@ struct Hint {
     remedy: String,
 }
 
-/// Returns every expression hint as a sample input that triggers it and its remedy.
+/// Returns every expression hint as a pair: a sample input that triggers the hint, and its remedy.
 pub fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
     symbols::catalogue().chain(names::catalogue())
 }
 
 /// Adds a remedy to `error` if the catalogue has one. `variable` is the range variable in scope.
 pub(super) fn add_hint(text: &str, variable: Option<&str>, error: ParseError) -> ParseError {
-    // Workers vote on refusals of other kinds, so those messages must be identical everywhere. A message that
-    // expects one specific token needs no hint.
+    // Only syntax errors get hints. Workers vote on the other kinds of refusal, so those messages must be
+    // identical everywhere. A message that expects one specific token needs no hint.
     if error.kind != ErrorKind::Syntax || error.message.starts_with("expected `") {
         return error;
     }

@@ -106,8 +106,8 @@ const OPERATORS: &[(&str, &str)] = &[
     ("or", "write `or`"),
 ];
 
-/// A longer word is not close to any known word, and computing the edit distance costs the product of the
-/// lengths.
+/// The maximum length of a word that is checked for typos. No known word is close to a longer one, and the
+/// cost of the edit distance is the product of the two lengths.
 const WORD_BYTES_MAX: usize = 64;
 
 /// Returns "did you mean `x`?" if a known word is close to `word`, and otherwise lists the known words.
@@ -209,8 +209,8 @@ pub(super) fn hint(text: &str, variable: Option<&str>, offset: usize) -> Option<
         if known_names(None).contains(&operand) && text[end..].trim_start().starts_with(')') {
             return Some(Hint { span: start..end, remedy: format!("write `{operand}` without parentheses") });
         }
-        // A constant before a parenthesis is meant as a function call. Suggesting a product would lead to a
-        // wrong answer.
+        // A constant before a parenthesis is probably meant as a function call. Suggesting a product would
+        // lead to a wrong answer.
         let function = match operand {
             "phi" => Some(TOTIENT),
             "pi" => Some("`pi` is 3.14…, and the prime-counting function is not available"),

@@ -10,7 +10,7 @@ const SEPARATORS: [char; 7] = [',', '.', '\'', '’', '´', ' ', '_'];
 /// Returns a hint if the error lies in a number with unsupported separators.
 pub(super) fn hint(text: &str, error: &ParseError) -> Option<Hint> {
     let Range { start, end } = error.span;
-    // In a call that takes one argument, a comma was meant as a decimal point.
+    // In a call that takes one argument, a comma is probably meant as a decimal point.
     let has_too_many = error.message.contains("takes one argument");
     let comma =
         if has_too_many { text[start..end].find(',').map_or(start, |comma| start + comma) } else { start };

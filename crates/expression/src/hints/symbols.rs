@@ -90,8 +90,8 @@ const SYMBOLS: &[(SymbolPosition, &str, &str)] = &[
 
 const PERCENT: &str = "it is the remainder; write `50/100` for 50 percent";
 
-/// Returns a hint for the symbol at `place`. The symbol may start earlier: in `1 /= 2` the parser fails at
-/// the `=`.
+/// Returns a hint for the symbol at byte offset `place`. The symbol may start earlier: in `1 /= 2` the parser
+/// fails at the `=`.
 pub(super) fn hint(text: &str, place: usize) -> Option<Hint> {
     let start_of = |symbol: &str| {
         let starts =

@@ -1,4 +1,4 @@
-//! Tests of the expression parser and its checks of newly typed text.
+//! Tests the expression parser and the lints for typed or pasted input.
 
 mod parsing;
 mod typed;

@@ -144,7 +144,7 @@ fn random_series_match_long_division() {
         .map(|_| tasks().new_tree(&mut runner).expect("no filter").current())
         .filter(|task| task.check().is_ok())
         .collect();
-    assert!(drawn.len() > 150, "only {} of the drawn tasks are in bounds", drawn.len());
+    assert!(drawn.len() > 150, "only {} of the generated tasks are in bounds", drawn.len());
     for engine in engines() {
         for task in &drawn {
             let known = reference_sum(task).expect("in bounds");

@@ -13,7 +13,7 @@ use super::super::work::{EvalStop, WorkBudget, gcd_units, integer_bits, product_
 
 /// The ratio of the stage 2 bound to the stage 1 bound.
 const STAGE_2_FACTOR: usize = 100;
-/// The giant step of stage 2, which writes each prime as an offset from a multiple of this.
+/// The giant step of stage 2, which writes each prime as a multiple of `STRIDE` plus or minus an offset.
 const STRIDE: usize = 210;
 
 /// A point in projective form, with x = X / Z.
@@ -141,9 +141,10 @@ impl<'n> Curve<'n> {
         low
     }
 
-    /// Runs stage 2. Returns a number that shares a factor with n if one of `primes` (ascending) maps the
-    /// point to infinity modulo that factor. Each prime is a multiple of [`STRIDE`] plus or minus an offset,
-    /// and in that case the two corresponding multiples of the point have the same x.
+    /// Runs stage 2. Returns a number that is divisible by a prime factor p of n if q * `point` is the point
+    /// at infinity modulo p for some q in `primes` (ascending). Write q = k * [`STRIDE`] ± d. Then k *
+    /// `STRIDE` * `point` and d * `point` have the same x modulo p, and the result is the product of all such
+    /// differences.
     fn stage_2(&self, point: &CurvePoint, primes: impl Iterator<Item = usize>) -> Integer {
         let mut baby_steps = vec![point.clone(), self.doubled(point)];
         while let [.., before, last] = baby_steps.as_slice()

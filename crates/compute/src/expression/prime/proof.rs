@@ -178,7 +178,7 @@ fn check(work: &mut WorkBudget<'_>, n: &Integer, factors: &[PrimePower<'_>]) -> 
                 let (Ok(whole), Ok(part)) = (power(&neighbour.number), power(&part)) else { continue };
                 (whole, part)
             };
-            // If n is prime, this is zero for every base.
+            // If n is prime, `whole` is zero for every base.
             if !whole.is_zero() {
                 return Ok(Primality::Composite);
             }
@@ -222,8 +222,8 @@ fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> In
 }
 
 /// Searches for a nontrivial divisor of n with Lenstra's algorithm for divisors in a residue class. Requires
-/// s^3 > n and s coprime to n. Returns `true` if a divisor is t modulo s, and may also do so for a divisor in
-/// another class.
+/// s^3 > n and s coprime to n. Returns `true` if a nontrivial divisor is congruent to t modulo s, and may
+/// also do so for a divisor in another class.
 ///
 /// If t is not coprime to s, there is no such divisor. Otherwise let n = (x * s + t) * (y * s + r) with 0 <
 /// t, r < s and x, y >= 0. Then x * y <= n / s^2 < s, and x * r + y * t = (n - t * r) / s modulo s. Divide
@@ -251,7 +251,7 @@ fn has_divisor(
     let Ok(inverse) = t.clone().invert(s) else { return Ok(false) };
     let r = Integer::from(n * &inverse) % s;
     let products_max = n / s.square_ref().complete();
-    // Between 1 and s.
+    // `first` is r / t modulo s, which lies between 1 and s.
     let first = Integer::from(&r * &inverse) % s;
     let (mut a, mut b) = ((s.clone(), first), (Integer::new(), Integer::from(1)));
     let rest = (n - Integer::from(t * &r)) / s;
@@ -276,8 +276,8 @@ fn has_divisor(
         if a.0.is_zero() {
             return Ok(false);
         }
-        // The new term's index has the same parity as the current one, and a may be 0 only at an even index.
-        // The sequence ends at a 0.
+        // The new term's index has the same parity as the current index, and a may be 0 only at an even
+        // index. The sequence ends when a reaches 0.
         let quotient = match (is_even, a.1.is_zero()) {
             (_, true) => Integer::new(),
             (true, false) => Integer::from(&a.0 / &a.1),
