@@ -47,7 +47,7 @@ pub enum CoordinatorCommand {
     Clients(Query),
     /// List or manage the coordinators that share the ledger
     Members(MembersArgs),
-    /// Remove workers that are gone from the list; a worker that returns is listed again
+    /// Remove disconnected workers from the list; a worker that reconnects is listed again
     Remove(Remove),
     /// Let a worker finish its tasks, and give it no new ones until `readmit`
     Drain(OneWorker),
@@ -105,8 +105,8 @@ pub struct Serve {
     /// How often each worker sends a heartbeat, from 100ms to 1m
     #[arg(long, env = "QUORATE_HEARTBEAT", default_value = "1s", value_name = "DURATION", value_parser = parse_heartbeat)]
     pub heartbeat: Duration,
-    /// The confidence required to suspect a silent worker, from 1 (one false alarm in ten) to 16 (one in
-    /// 10^16)
+    /// The confidence required to suspect that a silent worker has failed, from 1 (one false alarm in ten) to
+    /// 16 (one in 10^16)
     #[arg(long, env = "QUORATE_SUSPICION", default_value = "8", value_name = "PHI", value_parser = parse_suspicion)]
     pub suspicion: u8,
     /// The disk space for results, such as `500MB` or `2TB`; the oldest results are removed to stay below it
@@ -403,7 +403,7 @@ pub struct Remove {
     /// The worker's name, or a prefix of its key
     #[arg(value_name = "NAME|KEY", required_unless_present = "gone")]
     pub worker: Option<String>,
-    /// Remove all workers that are gone
+    /// Remove all disconnected workers
     #[arg(long, conflicts_with = "worker")]
     pub gone: bool,
     #[command(flatten)]
@@ -549,7 +549,7 @@ pub struct BenchAgreement {
     pub workers: NonZeroU32,
     #[command(flatten)]
     pub load: agreement::Load,
-    /// Retired: the benchmark measures an ordinary vote
+    /// Retired and ignored: the benchmark measures an ordinary vote
     #[arg(long)]
     pub sealed: bool,
     /// Store the ledger on disk, in the system's temporary directory, instead of in memory
@@ -653,12 +653,12 @@ fn parse_heartbeat(text: &str) -> Result<Duration, String> {
         return Ok(heartbeat);
     }
     let [shortest, longest] = [bounds.start(), bounds.end()].map(|bound| humantime::format_duration(*bound));
-    Err(format!("a heartbeat is from {shortest} to {longest}"))
+    Err(format!("the heartbeat interval must be from {shortest} to {longest}"))
 }
 
 fn parse_suspicion(text: &str) -> Result<u8, String> {
     let suspicion = text.parse().ok().filter(|phi| (1..=SUSPICION_THRESHOLD_MAX).contains(phi));
-    suspicion.ok_or_else(|| format!("a suspicion is a whole number from 1 to {SUSPICION_THRESHOLD_MAX}"))
+    suspicion.ok_or_else(|| format!("the threshold must be an integer from 1 to {SUSPICION_THRESHOLD_MAX}"))
 }
 
 fn parse_node(text: &str) -> Result<wire::identity::NodeId, String> {

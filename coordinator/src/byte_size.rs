@@ -24,7 +24,7 @@ impl FromStr for ByteSize {
             .ok()
             .zip(unit_bytes)
             .and_then(|(number, unit_bytes)| number.checked_mul(unit_bytes));
-        bytes.map(Self).ok_or_else(|| "write a whole number and kB, MB, GB or TB, as 100GB".to_owned())
+        bytes.map(Self).ok_or_else(|| "expected an integer and kB, MB, GB or TB, such as 100GB".to_owned())
     }
 }
 

@@ -26,7 +26,7 @@ use crate::{
     exit::{CommandError, DONE, FALSE, NEITHER},
 };
 
-/// A question shows its progress once it has taken this long.
+/// Progress is shown only after a question has run this long.
 const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs `ask`. Any error exits with the code for neither true nor false.

@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
 /// The result of running the first task twice.
 struct TrialRun {
     runs: Vec<RunReport>,
-    /// Excludes compilation.
+    /// The time of one execution, excluding compilation.
     elapsed: Duration,
     /// Whether both executions gave the same result.
     is_deterministic: bool,
@@ -85,7 +85,7 @@ fn print_report(arguments: &Check, job: &CheckedJob, trial: Option<&TrialRun>) {
         print!("{}", to_text(trial));
     }
     println!("memory: up to {} for a task", ByteSize(memory_bytes));
-    let on = if trial.is_some() { "one thread" } else { "the processor" };
+    let on = if trial.is_some() { "one thread" } else { "the CPU" };
     match time.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
         None => println!("time: unknown, as a short measurement showed no progress"),
         Some(..1000) => println!("time: under a second for each replica, on {on} of this machine"),
@@ -131,7 +131,7 @@ fn to_text(trial: &TrialRun) -> String {
         Run::Ended { code, output } => {
             let _ = writeln!(
                 text,
-                "run {} ended with the code {code}, so that its output does not count",
+                "run {} ended with the code {code}, so its output does not count",
                 bad.unwrap_or(0) + 1
             );
             show(&mut text, "output", output);

@@ -26,7 +26,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
     })?;
     let folder =
         std::path::absolute(&arguments.folder).ok().and_then(|path| path.into_os_string().into_string().ok());
-    let folder = folder.ok_or_else(|| CommandError::Input("the folder's path must be UTF-8".to_owned()))?;
+    let folder = folder.ok_or_else(|| CommandError::Input("the directory's path must be UTF-8".to_owned()))?;
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let path = state_dir.join(DATABASE_FILE);
     if !path.exists() {

@@ -72,7 +72,7 @@ fn print_workers(workers: &[WorkerStatus]) {
         for standing in &worker.standing {
             if let Some(quarantine) = &standing.quarantine {
                 println!(
-                    "{:<10}{} in quarantine: {}; it comes back after a pause, or by `coordinator readmit`",
+                    "{:<10}{} in quarantine: {}; it is readmitted after a delay, or by `coordinator readmit`",
                     "", standing.engine, quarantine.reason
                 );
             }
@@ -240,7 +240,7 @@ fn find(text: &str, members: impl Iterator<Item = NamedNode>) -> Result<NodeId, 
                 |member: &NamedNode| format!("{} ({})", &member.key.to_string()[..16], member.description);
             let several: Vec<String> = several.iter().map(one).collect();
             Err(CommandError::Input(format!(
-                "`{text}` may mean {}; give the beginning of the key",
+                "`{text}` is ambiguous: {}; give a key prefix",
                 several.join(" or ")
             )))
         }
@@ -254,7 +254,7 @@ mod tests {
     fn member(first: u8, name: &str) -> NamedNode {
         let mut key = [7; 32];
         key[0] = first;
-        NamedNode { key: NodeId(key), name: name.to_owned(), description: "somebody".to_owned() }
+        NamedNode { key: NodeId(key), name: name.to_owned(), description: "a node".to_owned() }
     }
 
     fn lookup(text: &str) -> Result<u8, String> {

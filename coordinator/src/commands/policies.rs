@@ -33,7 +33,7 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
     if !NODES.contains(&workers) {
         let (least, most) = NODES.into_inner();
         return Err(CommandError::Input(format!(
-            "policies are compared with {least} to {most} nodes, and --nodes says {workers}"
+            "policies are compared with {least} to {most} nodes, but --nodes is {workers}"
         )));
     }
     if let Some(path) = &arguments.plot {
@@ -53,7 +53,7 @@ pub(super) fn run(arguments: &Simulate) -> Result<ExitCode, CommandError> {
         println!("{}", rows.iter().flatten().map(PolicyRow::to_json).collect::<serde_json::Value>());
     } else {
         println!(
-            "{:<20}{:>10}{:>22}{:>14}{:>12}  worst where they lie",
+            "{:<20}{:>10}{:>22}{:>14}{:>12}  worst strategy",
             "policy", "colluding", "overhead", "wrong", "undecided"
         );
         rows.iter().flatten().for_each(PolicyRow::print);

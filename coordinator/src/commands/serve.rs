@@ -71,7 +71,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     config.connection.certificates.clone_from(&certificates);
     // Each node that watches for the leader uses a second connection.
     config.connections_max *= 2;
-    // The founder of a group began to listen while it was alone, so it has no salt.
+    // The founder of a group started listening as a standalone coordinator, so it keeps the empty reset salt.
     let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
     config.reset_salt = membership
         .filter(|member| !member.founds)
@@ -158,16 +158,18 @@ async fn check_alone(
     }
     match membership {
         Some(membership) if membership.joins.is_some() && !state_dir.join(DATABASE_FILE).exists() => {
-            let reason = "this coordinator was interrupted before it had the ledger of the others; start it again with --join TOKEN";
+            let reason = "this coordinator was interrupted before it had copied the group's ledger; \
+                start it again with --join TOKEN";
             Err(CommandError::Input(reason.to_owned()))
         }
         Some(membership) if membership.leaves => {
-            let reason = "this coordinator has begun to go on without its group, and was interrupted: start it again with --alone";
+            let reason = "this coordinator was interrupted while leaving its group; \
+                start it again with --alone";
             Err(CommandError::Input(reason.to_owned()))
         }
         None if addresses.contains(',') => Err(CommandError::Input(format!(
             "{} is a copy of the state of a coordinator that shares its ledger with others, at {addresses}; join them with --join \
-             TOKEN, or start it with --alone if they are lost for good",
+             TOKEN, or start it with --alone if they are permanently lost",
             state_dir.display()
         ))),
         _ => Ok(()),

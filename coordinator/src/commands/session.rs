@@ -18,7 +18,7 @@ use crate::{
 /// instead.
 const LOCAL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The same timeout for a group. It must be longer than a client's search for the leader.
+/// Replaces `LOCAL_TIMEOUT` for a group. It must be longer than a client's search for the leader.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Where a job or a question is submitted.
@@ -68,7 +68,7 @@ impl Destination {
             Ok(Err(error)) if is_group => Err(error),
             Err(_) if is_group => Err(CommandError::Leaderless(address.clone())),
             Ok(Err(error)) => {
-                Ok(Self::Embedded(Some(format!("the coordinator at {address} cannot be asked ({error})"))))
+                Ok(Self::Embedded(Some(format!("the coordinator at {address} is unavailable ({error})"))))
             }
             Err(_) => Ok(Self::Embedded(Some(format!("the coordinator at {address} does not answer")))),
         }
@@ -96,7 +96,7 @@ pub(super) async fn note_if_stale(client: &Client) {
     if let Some(address) = client.follower_address() {
         let age =
             client.newest_entry_ms().await.map(|at_ms| format!("; its newest entry is from {}", time(at_ms)));
-        eprintln!("no leader was found: this is what the one at {address} has{}", age.unwrap_or_default());
+        eprintln!("no leader was found: showing the state of the follower at {address}{}", age.unwrap_or_default());
     }
 }
 

@@ -100,8 +100,8 @@ fn bounds(scenario: &Scenario) -> String {
     let (with, without) = (tolerated_with_coordinator(nodes), tolerated_without_coordinator(nodes));
     let kept = |most: u32| if faulty <= most { "kept" } else { "broken" };
     format!(
-        "bounds: {nodes} nodes survive {with} faulty ones where a coordinator counts signed ballots (2f + 1 nodes): \
-         {}\n        and {without} where they agree with no one to order their ballots (3f + 1 nodes): {}",
+        "bounds: {nodes} nodes survive {with} faulty ones if a coordinator counts signed ballots (2f + 1 nodes): \
+         {}\n        and {without} if no coordinator orders their ballots (3f + 1 nodes): {}",
         kept(with),
         kept(without)
     )

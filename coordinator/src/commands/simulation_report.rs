@@ -50,7 +50,7 @@ pub(super) fn describe_scenario(scenario: &Scenario) -> String {
         }
     };
     format!(
-        "{} nodes, {faulty}; {who}, {} must agree, and more than half of those who are asked",
+        "{} nodes, {faulty}; {who}, {} must agree, and more than half of the nodes asked",
         scenario.nodes(),
         quorum(scenario)
     )

@@ -77,7 +77,8 @@ impl Standby {
             };
             if self.is_current.replace(false) != Some(false) {
                 eprintln!(
-                    "{failure}\nif it is lost for good, stop this standing backup, and start it again without --standby-of and with \
+                    "{failure}\nif it is lost permanently, stop this standby and start it again \
+                     without --standby-of and with \
                      the settings of that coordinator"
                 );
             }

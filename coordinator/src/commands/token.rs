@@ -30,7 +30,7 @@ pub(super) fn issue(arguments: TokenArgs) -> Result<ExitCode, CommandError> {
     };
     let Some(address) = arguments.address.or_else(|| state::read_address(&state_dir)) else {
         return Err(CommandError::Input(format!(
-            "it is not known where the coordinator listens: none has run with the state directory {}; start it with \
+            "the coordinator's address is unknown: none has run with the state directory {}; start it with \
              `coordinator serve`, or give --address HOST:PORT",
             state_dir.display()
         )));

@@ -71,7 +71,7 @@ impl Applied {
         let position = self.state.size();
         if let Some(rule) = self.state.apply(entry).into_iter().find(RuleViolation::is_fatal) {
             self.stuck = Some(format!(
-                "the ledger does not make sense at entry {position}: {rule}; run `coordinator ledger verify`"
+                "the ledger is inconsistent at entry {position}: {rule}; run `coordinator ledger verify`"
             ));
         }
         match &entry.record {
@@ -137,8 +137,8 @@ impl LedgerReader {
         self.with_applied(Applied::clone)
     }
 
-    /// Like [`LedgerReader::applied`], without the copy. Commits block while `look` runs, so `look` must not read
-    /// the ledger.
+    /// Like [`LedgerReader::applied`], without the copy. Commits block while `read` runs, so `read` must not
+    /// access the ledger.
     ///
     /// # Errors
     /// As [`LedgerReader::applied`].

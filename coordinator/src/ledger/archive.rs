@@ -24,7 +24,7 @@ use super::{
 /// The maximum number of blocks in one file. Commits wait while these blocks are deleted from the database.
 const FILE_BLOCKS_MAX: u64 = 1024;
 
-/// The entry positions of each question whose index is archived with its entries.
+/// The positions of each question's entries, for the questions whose index rows move to the archive.
 type QuestionPositions = BTreeMap<JobId, Vec<u64>>;
 
 impl LedgerReader {
@@ -94,7 +94,7 @@ fn write_file(
             .map(|position| snapshot.entry_with_bytes(position))
             .collect::<Result<Vec<_>, _>>()?;
         for (position, (entry, _)) in blocks::positions(block).zip(&entries) {
-            // A question that has left the state gets no further entries.
+            // A question that was evicted from the state gets no further entries.
             if let Some(job) = entry.record.job().filter(|job| state.job(*job).is_none()) {
                 questions.entry(job).or_default().push(position);
             }
@@ -143,7 +143,7 @@ fn check_file(snapshot: &Snapshot, range: Range<u64>, path: &Path) -> Result<(),
         {
             return Err(LedgerError::damaged(
                 snapshot.path(),
-                format!("the copy of block {block} does not have its root"),
+                format!("the copy of block {block} does not match its root"),
             ));
         }
     }

@@ -19,8 +19,8 @@ use super::{
     tables::{LAYOUT, LAYOUT_KEY, META},
 };
 
-/// Checks the versions and the founder, that the last head is authentic and matches the stored tree of all
-/// entries, and that every entry acknowledged in the mark is present.
+/// Checks the versions and the founder. Also checks that the last head is authentic and matches the stored
+/// tree, and that every entry acknowledged in the mark is present.
 pub(super) fn check(
     reader: &LedgerReader,
     ours: Option<NodeId>,
@@ -51,7 +51,7 @@ pub(super) fn check_base(
     let head = reader.head()?;
     let frontier = Frontier::load(size, &snapshot)?;
     if head.head.coordinator != founder || head.head.tree != frontier.root() {
-        return Err(LedgerError::damaged(path, "its last head is not that of its entries"));
+        return Err(LedgerError::damaged(path, "its last head does not match its entries"));
     }
     Ok((frontier, head))
 }
@@ -115,7 +115,7 @@ fn check_layout(
             let acknowledged = marked.head.tree.size;
             Err(LedgerError::Lost { path: path.to_owned(), held: 0, acknowledged })
         }
-        (None, None) => Err(LedgerError::damaged(path, "it is not a ledger, or its founding was cut short")),
+        (None, None) => Err(LedgerError::damaged(path, "it is not a ledger, or its creation was interrupted")),
     }
 }
 
@@ -125,7 +125,7 @@ fn founder(snapshot: &Snapshot) -> Result<NodeId, LedgerError> {
         Record::Founded { version: found, .. } => {
             Err(LedgerError::Version { path: snapshot.path().to_owned(), found, known: LEDGER_VERSION })
         }
-        _ => Err(LedgerError::damaged(snapshot.path(), "its first entry is not its founding")),
+        _ => Err(LedgerError::damaged(snapshot.path(), "its first entry is not a founding entry")),
     }
 }
 
@@ -137,7 +137,7 @@ fn check_mark(snapshot: &Snapshot, founder: NodeId, marked: Option<&SignedHead>)
     };
     let tree = marked.head.tree;
     if marked.head.coordinator != founder || !marked.is_authentic() || snapshot.root(tree.size)? != tree {
-        return Err(LedgerError::damaged(&mark_path, "its head is not one of the ledger beside it"));
+        return Err(LedgerError::damaged(&mark_path, "its head does not belong to this ledger"));
     }
     Ok(())
 }

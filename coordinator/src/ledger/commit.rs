@@ -1,8 +1,8 @@
 //! Writes batches to the database in one transaction: the entries, the tree nodes that they complete, the
 //! index and the new head.
 //!
-//! The database keeps the last 64 heads, and of older heads the first in each range of 1024 entries. That
-//! shows an auditor how the log grew, without a row for every commit.
+//! The database keeps the last 64 heads. Of the older heads it keeps the first in each range of 1024 entries.
+//! These show an auditor how the log grew, without a row for every commit.
 
 use std::{
     borrow::Cow,
@@ -40,7 +40,7 @@ use super::{
 const HEADS_RECENT: usize = 64;
 /// Of older heads, only the first in each range of this many entries is kept.
 const HEADS_STRIDE: u64 = 1024;
-/// A larger block is not packed, so that reading one of its entries stays fast.
+/// The maximum size of a packed block. Larger blocks stay unpacked, so that reading one entry stays fast.
 const BLOCK_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// The checked and encoded entries of a batch, and the tree that results from appending them.

@@ -34,7 +34,7 @@ impl OpenDatabase {
         let shown = path.display().to_string();
         let warned = Once::new();
         builder.set_repair_callback(move |_| {
-            warned.call_once(|| warn!("{shown} was not closed in order; reading all of it"));
+            warned.call_once(|| warn!("{shown} was not closed cleanly; reading all of it"));
         });
         let open = || builder.create_with_backend(backend).map_err(LedgerError::database("open", path));
         Ok(Self { database: Some(guarded(path, open)?), path: path.to_owned() })
@@ -94,7 +94,7 @@ impl Drop for OpenDatabase {
             Ok(())
         });
         if let Err(error) = closed {
-            error!(%error, "the ledger was not closed in order");
+            error!(%error, "the ledger was not closed cleanly");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Formats ledger entries as one-line descriptions for people.
+//! Formats ledger entries as human-readable one-line descriptions.
 
 use std::{
     collections::BTreeSet,

@@ -86,7 +86,7 @@ pub enum LedgerError {
     WrongDigest { what: &'static str },
     /// The same entries produce a different root here than on the leader.
     #[error(
-        "the same {entries} entries have another root here than at the coordinator that proposed them; run \
+        "the same {entries} entries have a different root here than on the coordinator that proposed them; run \
          `coordinator ledger verify` on both"
     )]
     RootMismatch { entries: u64 },
@@ -102,13 +102,14 @@ pub enum LedgerError {
     /// This coordinator is unable to take part in its group.
     #[error("this coordinator cannot continue in its group: {reason}")]
     OutOfService { reason: String },
-    #[error("the archive {} is not there; put it back, or make {} a link to the folder that has it now", path.display(), folder.display())]
+    #[error("the archive {} is missing; restore it, \
+        or make {} a link to the directory that has it now", path.display(), folder.display())]
     ArchiveMissing { path: PathBuf, folder: PathBuf },
     /// An entry could not be applied to the state.
     #[error("{0}")]
     Stuck(String),
     /// A position is outside the tree, or a node is missing.
-    #[error("the ledger's tree cannot answer: {0}")]
+    #[error("a lookup in the ledger's tree failed: {0}")]
     Tree(#[from] MerkleError),
 }
 
@@ -160,7 +161,7 @@ pub(super) fn guarded<T>(
     work: impl FnOnce() -> Result<T, LedgerError>,
 ) -> Result<T, LedgerError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
-        Err(LedgerError::damaged(path, format!("the database gave up on it: {}", panic_message(&*panic))))
+        Err(LedgerError::damaged(path, format!("the database panicked: {}", panic_message(&*panic))))
     })
 }
 

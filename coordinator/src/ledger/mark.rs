@@ -2,11 +2,11 @@
 //! the last acknowledged head and the database's last synced header.
 //!
 //! *The head.* After a crash the database rolls back to its last complete commit, and it cannot distinguish a
-//! torn commit from one that was damaged later. The mark can: it is written after a commit is durable and
-//! before the next one begins, so a ledger that is shorter than the mark has lost data. At most the last
-//! commit is acknowledged but unmarked, and only while the mark is being written. Two checksummed slots are
-//! written alternately. For batches that are only in the journal, one slot is rewritten without a sync, while
-//! the other keeps the last synced head.
+//! torn commit from one that was damaged later. The mark resolves this: it is written after a commit is
+//! durable and before the next one begins, so a ledger that is shorter than the mark has lost data. Only the
+//! last commit can be acknowledged but unmarked, and only while the mark is being written. Two checksummed
+//! slots are written alternately. For batches that are only in the journal, one slot is rewritten without a
+//! sync, while the other keeps the last synced head.
 //!
 //! *The header.* `synced.rs` explains its purpose.
 //!

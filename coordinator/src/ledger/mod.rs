@@ -10,14 +10,14 @@
 //! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical encoding of an entry: MessagePack with
 //! structs as arrays, at most 8 MiB. `coordinator ledger export` writes the same fields as JSON. Entries have
 //! timestamps in milliseconds that do not decrease: if the clock goes back, entries repeat the last timestamp
-//! until the clock catches up. The exception is a clock that is set back by a day or more. The ledger assumes
-//! that it was wrong before, and follows it.
+//! until the clock catches up. If the clock is set back by a day or more, however, the ledger assumes that
+//! the earlier time was wrong and uses the new time.
 //!
 //! One write to the journal makes a commit durable, and the database is updated later. The mark is updated
 //! before the next commit begins. Commits are atomic. After a crash the ledger therefore holds every
 //! acknowledged entry, and at most one unacknowledged commit. A ledger that is shorter than its mark has lost
-//! data and is not opened. One loss goes undetected: the last commit before a crash, if the crash came before
-//! its mark was written and the commit was damaged afterwards.
+//! data and is not opened. The only undetected loss is that of the last commit before a crash, if its mark
+//! was not yet written and the commit was damaged afterwards.
 //!
 //! After a failed write or sync, the ledger accepts no more commits. The next open makes sure that the disk
 //! matches the page cache before anything depends on that data.

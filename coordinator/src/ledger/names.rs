@@ -1,7 +1,7 @@
 //! Indexes jobs by name, so that finding one takes the same time in a ledger of any length.
 //!
-//! Older versions append without updating the index. It therefore records how many entries it covers: readers ignore an index
-//! that is behind, and the next coordinator to start rebuilds it.
+//! Older versions append without updating the index, so the index records how many entries it covers. Readers
+//! ignore an index that is behind, and the next coordinator to start rebuilds it.
 
 use std::collections::BTreeMap;
 
@@ -86,7 +86,7 @@ fn match_prefix(transaction: &ReadTransaction, prefix: &str) -> Result<JobMatch,
 }
 
 impl LedgerReader {
-    /// Finds the jobs with this name, or else those whose id starts with it.
+    /// Finds the jobs named `text`, or else the jobs whose id starts with `text`.
     ///
     /// # Errors
     /// If the ledger cannot be read or is damaged.

@@ -53,7 +53,7 @@ pub(super) struct ReadBarrier {
 struct BatchCounts {
     acknowledged: u64,
     applied: u64,
-    /// `entries` is the ledger's current size, and `expected` is its announced size.
+    /// `entries` is the ledger's current size. `expected` is the size passed to `ReadBarrier::announce`.
     entries: u64,
     expected: u64,
     /// The channel for asking the writer thread to update the database, if there is such a thread.
@@ -349,7 +349,7 @@ impl LedgerReader {
 
     /// Returns the error for a tree whose nodes are inconsistent.
     pub(super) fn tree_error(&self) -> LedgerError {
-        LedgerError::damaged(&self.path, "the nodes of its tree do not fit together")
+        LedgerError::damaged(&self.path, "the nodes of its tree are inconsistent")
     }
 
     /// Computes the root of the first `size` entries from the stored nodes.
@@ -385,7 +385,7 @@ fn checked_outcome(path: &Path, job: JobId, digest: Digest, bytes: Vec<u8>) -> R
     if Outcome::digest_of_bytes(&bytes) == digest {
         return Ok(bytes);
     }
-    let what = format!("the outcome {} of job {job} does not have its digest", digest.short());
+    let what = format!("the outcome {} of job {job} does not match its digest", digest.short());
     Err(LedgerError::damaged(path, what))
 }
 
@@ -525,8 +525,8 @@ impl JobEntries {
         }
         let found = self.snapshot.job_position(self.job, self.next).and_then(|position| {
             let (entry, bytes) = self.snapshot.entry_with_bytes(position)?;
-            // If the index yields as many distinct entries of this job as the job has, it yields the right
-            // ones.
+            // Positions must increase and each entry must belong to this job. If every counted entry passes
+            // both checks, the index has returned exactly the job's entries.
             if position >= self.min_position && entry.record.job() == Some(self.job) {
                 self.min_position = position + 1;
                 return Ok(WrittenEntry { position, entry, bytes });

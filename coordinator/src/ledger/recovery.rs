@@ -39,7 +39,7 @@ pub(super) fn replay(
         let head = head.filter(fits).ok_or_else(|| {
             LedgerError::damaged(
                 path,
-                format!("its head after entry {} is not that of its entries", prepared.first),
+                format!("its head after entry {} does not match its entries", prepared.first),
             )
         })?;
         *end = (prepared.frontier.clone(), head);

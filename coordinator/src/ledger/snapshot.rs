@@ -1,4 +1,5 @@
-//! Gives row-level read access to the database's tables as of one commit.
+//! Gives row-level read access to the database's tables as of one commit. A `Snapshot` is a read transaction,
+//! not the stored snapshot of the state that `applied.rs` writes.
 
 use std::{cell::RefCell, collections::VecDeque, ops::RangeInclusive, path::Path, path::PathBuf, sync::Arc};
 
@@ -127,7 +128,7 @@ impl Snapshot {
         let block = EntryBlock::unpack(number, &stored).map(Arc::new).ok_or_else(|| {
             let positions = blocks::positions(number);
             let what =
-                format!("entries {} to {} do not have their digest", positions.start, positions.end - 1);
+                format!("entries {} to {} do not match their checksum", positions.start, positions.end - 1);
             LedgerError::damaged(archive.as_ref().map_or(&*self.path, |archive| &archive.path), what)
         })?;
         let mut unpacked = self.unpacked.borrow_mut();
@@ -201,7 +202,7 @@ impl Snapshot {
         let size = last.map_or(0, |last| last.saturating_add(1));
         let count = count.saturating_add(self.packed_blocks()? * BLOCK_ENTRIES);
         if size != count {
-            return Err(self.damaged(format!("its last entry is {size}, counted from 1, and it has {count}")));
+            return Err(self.damaged(format!("its positions imply {size} entries, but it has {count}")));
         }
         Ok(size)
     }
@@ -218,7 +219,7 @@ impl Snapshot {
                 self.damaged(format!("its head of {size} entries cannot be read: {error}"))
             })?;
             if head.head.tree.size != size || !head.is_authentic() {
-                return Err(self.damaged(format!("its head of {size} entries does not carry its signature")));
+                return Err(self.damaged(format!("its head of {size} entries has no valid signature")));
             }
             Ok(head)
         };
@@ -272,7 +273,7 @@ impl Snapshot {
             Ok((self.jobs.len()?, rows.collect::<Result<Vec<_>, _>>()?))
         })?;
         if rows.len() as u64 != count {
-            return Err(self.damaged(format!("its index lists {} jobs, and counts {count}", rows.len())));
+            return Err(self.damaged(format!("its index lists {} jobs, but counts {count}", rows.len())));
         }
         rows.into_iter().map(|(job, row)| Ok((job, self.checked_row(job, &row)?))).collect()
     }
@@ -298,7 +299,7 @@ impl Snapshot {
             None => self.search_archives(|tables| Ok(find(&tables.open_table(JOB_ENTRIES)?)?))?,
             run => run,
         };
-        run.ok_or_else(|| self.damaged(format!("its index misses entry {number} of job {job}")))
+        run.ok_or_else(|| self.damaged(format!("its index lacks entry {number} of job {job}")))
     }
 
     /// Returns the number of inner nodes, whether stored or implied by packed blocks.

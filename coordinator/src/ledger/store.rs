@@ -38,16 +38,16 @@ use super::{
     synced::SyncedFile,
 };
 
-/// The maximum number of batches by which the database may lag.
+/// The maximum number of committed batches that are not yet in the database.
 const PENDING_MAX: usize = 256;
-/// The maximum number of entries by which the database may lag, not counting the last batch.
+/// The maximum number of committed entries that are not yet in the database, excluding the last batch.
 const PENDING_ENTRIES_MAX: usize = 4096;
 /// The approximate maximum size of replayable batches between two checkpoints.
 const UNWRITTEN_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Startup after a crash applies at most about this many entries.
+/// The number of entries between state snapshots. Startup after a crash applies about this many at most.
 const SNAPSHOT_EVERY: u64 = 32 * 1024;
-/// Startup after a clean shutdown applies fewer entries than this.
+/// A clean shutdown writes a state snapshot if at least this many entries follow the last one.
 const SNAPSHOT_AT_STOP: u64 = 512;
 
 /// Returns the Unix time in milliseconds, for entry timestamps.
@@ -328,7 +328,8 @@ impl Ledger {
         Ok(Appended { first, head })
     }
 
-    /// A single coordinator is its own majority, so it appends to the journal without Raft.
+    /// Appends a batch to the journal and syncs it. A standalone coordinator is its own majority, so it needs
+    /// no Raft.
     fn write_ahead(&self, Pending { batch, prepared, head }: &Pending) -> Result<(), LedgerError> {
         let change = Payload::Change(Arc::new(
             change::encode(self.head.head.tree, batch, prepared, Some(*head)).into(),

@@ -71,9 +71,9 @@ impl SyncedFile {
         }
         let path = self.path.display();
         if known.is_some() {
-            warn!(%path, "the disk may lack a part of the ledger's database; writing all of it once more");
+            warn!(%path, "the disk may lack part of the ledger's database; rewriting all of it");
         } else {
-            info!(%path, "the ledger's database has no record of its last sync; writing all of it once more");
+            info!(%path, "the ledger's database has no record of its last sync; rewriting all of it");
         }
         if let Some(known) = known.filter(|known| is_header_corrupt(&self.file, known, &self.path)) {
             self.file.write(0, &known)?;

@@ -108,7 +108,7 @@ pub(super) fn checked_bytes(position: u64, row: &[u8]) -> Result<&[u8], String> 
     let (digest, bytes) = split_row(position, row)
         .ok_or_else(|| format!("the row of entry {position} belongs to another position"))?;
     if leaf_digest(bytes) != digest {
-        return Err(format!("entry {position} does not have its digest"));
+        return Err(format!("entry {position} does not match its digest"));
     }
     Ok(bytes)
 }

@@ -13,7 +13,7 @@ use wire::{ids::JobId, message::JobMatch, status::JobState};
 use crate::fixtures::{decided, enrolments, entry, key, proven, submitted, whole_job};
 
 fn open(state_dir: &Path) -> Ledger {
-    Ledger::open(state_dir, &key(), Durability::Synced).expect("a sound ledger")
+    Ledger::open(state_dir, &key(), Durability::Synced).expect("an intact ledger")
 }
 
 fn append(ledger: &mut Ledger, entries: &[Entry]) {
@@ -48,7 +48,7 @@ fn history(state_dir: &Path) -> (Ledger, u64) {
 }
 
 fn entries(reader: &LedgerReader) -> Vec<(u64, Entry)> {
-    reader.entries(..).expect("readable").collect::<Result<_, _>>().expect("sound")
+    reader.entries(..).expect("readable").collect::<Result<_, _>>().expect("intact")
 }
 
 fn faults(state_dir: &Path) -> String {
@@ -123,7 +123,7 @@ fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_da
     );
     assert!(matches!(ledger.reader().entry(300), Err(LedgerError::ArchiveMissing { .. })));
     drop(ledger);
-    assert!(faults(state.path()).contains("is not there"));
+    assert!(faults(state.path()).contains("is missing; restore it"));
     fs::rename(&away, &found).expect("a folder");
     assert_eq!(faults(state.path()), "");
 
@@ -141,7 +141,7 @@ fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_da
     fs::write(&file, bytes).expect("writable");
     let faults = faults(state.path());
     assert!(
-        faults.contains("entries 256 to 383 do not have their digest") && faults.contains(ARCHIVE_FOLDER),
+        faults.contains("entries 256 to 383 do not match their checksum") && faults.contains(ARCHIVE_FOLDER),
         "{faults}"
     );
 }

@@ -72,7 +72,7 @@ fn a_sound_ledger_verifies_with_code_0_and_a_damaged_one_with_code_1() {
     let (text, code) = run_text(folder.path(), &["verify"]);
     assert_eq!(code, 1, "{text}");
     assert!(
-        text.contains("fault: entry 8: it does not have its digest") && text.contains("not sound"),
+        text.contains("fault: entry 8: it does not match its digest") && text.contains("not sound"),
         "{text}"
     );
 }

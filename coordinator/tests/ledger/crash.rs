@@ -28,7 +28,7 @@ struct RecordedRun {
 fn run(commits: u8) -> RecordedRun {
     let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
-    let mut ledger = open(&disk).expect("a sound ledger");
+    let mut ledger = open(&disk).expect("an intact ledger");
     let start = disk.lock().expect("the disk").durable.clone();
     disk.lock().expect("the disk").recording = true;
     let mut sizes = vec![1];
@@ -173,7 +173,7 @@ fn a_ledger_accepts_commits_after_a_crash() {
     let entries = whole_job(9, 2);
     ledger.append(&LedgerBatch { entries: entries.clone(), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
-    let ledger = open(&disk).expect("a sound ledger");
+    let ledger = open(&disk).expect("an intact ledger");
     let found = ledger.reader().entries(size..).expect("intact").map(|found| found.expect("intact").1.record);
     assert!(found.eq(entries.into_iter().map(|entry| entry.record)));
 }
@@ -182,13 +182,13 @@ fn a_ledger_accepts_commits_after_a_crash() {
 fn journal_only_commits_survive_a_crash_and_their_loss_is_reported() {
     let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
-    let mut ledger = open(&disk).expect("a sound ledger");
+    let mut ledger = open(&disk).expect("an intact ledger");
     let before = disk.lock().expect("the disk").files[0].clone();
     let (first, second) = (whole_job(1, 2), whole_job(2, 2));
     ledger.append(&LedgerBatch { entries: first.clone(), ..LedgerBatch::default() }).expect("writable");
     ledger.append(&LedgerBatch { entries: second.clone(), ..LedgerBatch::default() }).expect("writable");
     let files = images(&disk);
-    assert!(files[0] == before, "the database's file follows later");
+    assert!(files[0] == before, "the database file is written later");
 
     let read = open(&FakeDisk::with_files(files.clone())).expect("the journal has it");
     let found = read.reader().entries(1..).expect("intact").map(|found| found.expect("intact").1.record);
@@ -209,7 +209,7 @@ fn a_full_disk_is_an_error_and_loses_nothing_that_was_acknowledged() {
     for kib in [0, 1, 3, 8, 20, 50, 120, 300, 700] {
         let disk = FakeDisk::with_files(Images::default());
         drop(open(&disk).expect("a new ledger"));
-        let mut ledger = open(&disk).expect("a sound ledger");
+        let mut ledger = open(&disk).expect("an intact ledger");
         disk.lock().expect("the disk").free_bytes = Some(kib * 1024);
         let mut acknowledged = ledger.head();
         let batch = |number| LedgerBatch { entries: whole_job(number, 20), ..LedgerBatch::default() };
@@ -293,7 +293,7 @@ fn only_replayable_batches_may_be_lost_in_a_crash() {
     let replayed = |number| LedgerBatch { is_replay: true, ..batch(number) };
     let crash = || {
         let disk = FakeDisk::with_files(disk.lock().expect("the disk").durable.clone());
-        open(&disk).expect("nothing is missed").head()
+        open(&disk).expect("no entry is lost").head()
     };
     let durable = ledger.commit(batch(0)).expect("writable");
     for number in [1, 2] {
@@ -313,7 +313,7 @@ fn only_replayable_batches_may_be_lost_in_a_crash() {
 fn the_journal_that_layout_2_left_in_a_crash_is_replayed_once() {
     let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
-    let (mut files, mut ledger) = (images(&disk), open(&disk).expect("a sound ledger"));
+    let (mut files, mut ledger) = (images(&disk), open(&disk).expect("an intact ledger"));
     let head = ledger
         .append(&LedgerBatch { entries: whole_job(1, 2), ..LedgerBatch::default() })
         .expect("writable")

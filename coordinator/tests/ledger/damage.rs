@@ -116,7 +116,7 @@ fn fate(intact: &IntactLedger, files: Images, case: &str) -> Fate {
     if reported > 0 { Fate::Reported } else { Fate::Unharmed }
 }
 
-/// Returns the offsets to damage: one in `stride`, and at most one in 4099 within all-zero regions.
+/// Returns the offsets to damage: every `stride`th byte, but at most every 4099th in all-zero regions.
 fn offsets(file: &[u8], stride: usize) -> impl Iterator<Item = usize> + '_ {
     let is_blank =
         |at: usize| file.chunks(512).nth(at / 512).is_none_or(|block| block.iter().all(|byte| *byte == 0));
@@ -139,7 +139,7 @@ fn flip(intact: &IntactLedger, stride: usize) -> BTreeMap<Fate, usize> {
     fates
 }
 
-/// Truncates each file at one of every `stride` lengths.
+/// Truncates each file at every `stride`th length.
 fn cut(intact: &IntactLedger, stride: usize) {
     for file in 0..3 {
         for length in offsets(&intact.files[file], stride) {
@@ -214,7 +214,7 @@ fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
     ledger.append(&LedgerBatch { entries: whole_job(1, 2), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     let (old, old_head) = (fs::read(&database).expect("a file"), fs::read(&head).expect("a file"));
-    let mut ledger = on_disk(folder.path()).expect("a sound ledger");
+    let mut ledger = on_disk(folder.path()).expect("an intact ledger");
     ledger.append(&LedgerBatch { entries: whole_job(2, 2), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
     let new = fs::read(&database).expect("a file");

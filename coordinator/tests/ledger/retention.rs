@@ -187,7 +187,7 @@ async fn is_proven(client: &Client, job: JobId) -> bool {
 async fn refusal(client: &Client, request: Request) -> String {
     match client.ask(request).await {
         Err(CommandError::Refused(reason)) => reason,
-        other => panic!("{other:?} is no refusal"),
+        other => panic!("{other:?} is not a refusal"),
     }
 }
 
@@ -453,7 +453,7 @@ impl SlowWorker {
         let mut stream = stream.expect("in time").expect("a stream");
         match stream.opening().await {
             Ok(Opening::Blob(request)) => (stream, request),
-            other => panic!("{other:?} asks for no outcome"),
+            other => panic!("{other:?} is not a blob request"),
         }
     }
 }

@@ -24,12 +24,12 @@ fn batch(entries: Vec<Entry>) -> LedgerBatch {
 }
 
 fn open(folder: &Path) -> Ledger {
-    Ledger::open(folder, &key(), Durability::Synced).expect("a sound ledger")
+    Ledger::open(folder, &key(), Durability::Synced).expect("an intact ledger")
 }
 
 fn entries(ledger: &Ledger) -> Vec<Entry> {
-    let entries = ledger.reader().entries(..).expect("a sound ledger");
-    entries.map(|entry| entry.expect("a sound entry").1).collect()
+    let entries = ledger.reader().entries(..).expect("an intact ledger");
+    entries.map(|entry| entry.expect("an intact entry").1).collect()
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn short_outcomes_stay_until_their_job_forgets_them() {
     let outcomes = vec![short(job, 1), short(job, 2), short(other, 1)];
     let head = ledger.head();
     let appended = ledger.append(&LedgerBatch { outcomes, ..LedgerBatch::default() }).expect("writable");
-    assert_eq!(appended.head, head, "outcomes are beside the log");
+    assert_eq!(appended.head, head, "outcomes are stored outside the log");
     drop(ledger);
     let mut ledger = open(folder.path());
     let kept_of = |ledger: &Ledger, job| {

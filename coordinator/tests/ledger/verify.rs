@@ -62,7 +62,7 @@ pub(crate) fn faults_of(entries: &[Entry]) -> Vec<String> {
 /// Asserts that these entries have exactly one fault, and that its message contains `expected`.
 pub(crate) fn only_fault(entries: impl AsRef<[Entry]>, expected: &str) {
     let found = faults_of(entries.as_ref());
-    assert!(found.len() == 1 && found[0].contains(expected), "`{expected}` is not all of {found:?}");
+    assert!(found.len() == 1 && found[0].contains(expected), "`{expected}` is not the only fault in {found:?}");
 }
 
 /// Returns a submission and the verdict of its one task, modified by `change`.
@@ -83,8 +83,8 @@ fn a_valid_ledger_passes_and_everything_in_it_is_counted() {
     assert!(found.is_sound());
     assert_eq!((found.entries, found.jobs, found.verdicts, found.corrections), (36, 4, [12, 0, 0], 4));
     assert_eq!((found.ballots, found.signatures, found.heads), (4 * (7 + 1), 4 * (7 + 1), 4));
-    // A tree of n leaves has 2n - 1 nodes if n is a power of two, and one node fewer for each additional full
-    // subtree.
+    // A tree of n leaves has 2n - 1 nodes if n is a power of two. In general it has 2n nodes minus one for
+    // each maximal perfect subtree, that is, for each set bit of n.
     assert_eq!(found.nodes, 2 * 36 - u64::from(36_u32.count_ones()));
     assert_eq!(found.coordinator, Some(key().node_id()));
 }
@@ -137,7 +137,7 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
 fn a_verdict_unsupported_by_its_ballots_is_reported() {
     only_fault(with_verdict(|decided| decided.quorum = 1), "2: the verdict took a quorum of 1");
     only_fault(with_verdict(|decided| decided.quorum = 3), "2: 2 ballots agree, and the quorum is 3");
-    only_fault(with_verdict(|decided| decided.disputed = false), "does not call that a dispute");
+    only_fault(with_verdict(|decided| decided.disputed = false), "is not marked as disputed");
     only_fault(with_verdict(|decided| decided.ballots.swap(0, 1)), "the order of their workers' keys");
     only_fault(with_verdict(|decided| decided.task = task(9)), "a ballot is not about task 0");
     only_fault(
@@ -148,7 +148,7 @@ fn a_verdict_unsupported_by_its_ballots_is_reported() {
     only_fault([twice.clone(), vec![twice[1].clone()]].concat(), "3: task 0 was decided before");
     let job = submitted(1).job;
     let quiet = with_verdict(|quiet| quiet.ballots = decided(job, 0, &[1, 2], &[]).ballots);
-    only_fault(quiet, "the verdict calls that a dispute");
+    only_fault(quiet, "the verdict is marked as disputed");
     let one_replica = with_verdict(|verdict| {
         let mut other = ballot(job, 0, 3, outcome(500).0);
         other.replica.number = 1;
@@ -204,8 +204,8 @@ fn an_equivocation_is_two_ballots_of_one_worker_for_one_replica() {
     only_fault(with([elsewhere(1), elsewhere(2)]), "2: a ballot is not about task 0");
     let pair = || [cast(5, 1), cast(5, 2)];
     let twice = with_verdict(|decided| decided.equivocations = vec![pair(), pair()]);
-    only_fault(twice, "equivocated, and is accused before or has a vote");
-    only_fault(with([cast(3, 1), cast(3, 2)]), "equivocated, and is accused before or has a vote");
+    only_fault(twice, "equivocated, but was already accused or has a counted ballot");
+    only_fault(with([cast(3, 1), cast(3, 2)]), "equivocated, but was already accused or has a counted ballot");
     only_fault(with([cast(5, 1), cast(5, 1)]), "an equivocation is not");
     only_fault(with([cast(5, 1), cast(6, 2)]), "an equivocation is not");
     let mut forged = [cast(5, 1), cast(5, 2)];
@@ -268,13 +268,13 @@ fn a_ballot_that_matches_no_enrolment_is_reported() {
     // A later enrolment does not validate an earlier ballot, and an earlier enrolment stays valid.
     let again = || {
         let mut again = enrolment(1);
-        again.operator = "somebody else".to_owned();
+        again.operator = "another operator".to_owned();
         entry(Record::Enrolled(again))
     };
     assert_eq!(faults_of(&[vec![again()], with_verdict(|_| {})].concat()), Vec::<String>::new());
     let late = || {
         let mut ballot = ballot(job, 0, 1, outcome(0).0);
-        ballot.domain.operator = "somebody else".into();
+        ballot.domain.operator = "another operator".into();
         entry(Record::Late(CountedBallot { ballot: ballot.sign(&worker(1)), compute_us: 1 }))
     };
     only_fault([with_verdict(|_| {}), vec![late(), again()]].concat(), never);
@@ -291,7 +291,7 @@ fn an_invalid_enrolment_is_reported() {
     // This key is a point of small order, so anyone can sign for it.
     only_fault(
         [with(|enrolment| enrolment.worker = NodeId([0; 32]))],
-        "none that only its owner can sign with",
+        "with an invalid or weak key",
     );
     let revoked = entry(Record::Revoked { node: worker(1).node_id() });
     assert_eq!(faults_of(&[with(|_| {}), revoked.clone()]), Vec::<String>::new());
@@ -328,7 +328,7 @@ fn a_policy_that_differs_from_the_job_text_is_reported() {
 fn a_wrong_job_id_or_missing_expression_file_is_reported() {
     let mut other = submitted(1);
     other.text.push_str("# another\n");
-    only_fault(vec![entry(Record::Submitted(other))], "is not that of its text, file and nonce");
+    only_fault(vec![entry(Record::Submitted(other))], "does not match its text, file and nonce");
     let mut with_file = submitted(1);
     let bytes = &b"1 + 1 == 2\n"[..];
     let digest = Digest::of(Domain::ExpressionFile, bytes);
@@ -400,7 +400,7 @@ fn every_direct_change_to_the_database_is_reported() {
             .insert(4 + ENROLLED, bytes.as_slice())
             .expect("writable");
     });
-    assert!(one_bit[0].starts_with("4: it does not have its digest"), "{one_bit:?}");
+    assert!(one_bit[0].starts_with("4: it does not match its digest"), "{one_bit:?}");
     // An entry that is replaced together with its digest matches neither the nodes above it nor any head.
     let replaced = tampered(|transaction| {
         let mut other = row(transaction, 5 + ENROLLED);
@@ -411,8 +411,8 @@ fn every_direct_change_to_the_database_is_reported() {
             .insert(4 + ENROLLED, other.as_slice())
             .expect("writable");
     });
-    assert!(replaced.iter().any(|fault| fault.contains("node 21 of the tree is not what")), "{replaced:?}");
-    assert!(replaced.iter().any(|fault| fault.contains("head of 18 entries is not that")), "{replaced:?}");
+    assert!(replaced.iter().any(|fault| fault.contains("node 21 of the tree does not match")), "{replaced:?}");
+    assert!(replaced.iter().any(|fault| fault.contains("head of 18 entries does not match")), "{replaced:?}");
     let cut = tampered(|transaction| {
         transaction.open_table(ENTRIES).expect("a table").remove(10 + ENROLLED).expect("a row");
     });
@@ -424,11 +424,11 @@ fn every_direct_change_to_the_database_is_reported() {
     let node = tampered(|transaction| {
         transaction.open_table(NODES).expect("a table").insert(3, &[7; 32]).expect("writable");
     });
-    assert_eq!(node, ["node 3 of the tree is not what its entries make it"]);
+    assert_eq!(node, ["node 3 of the tree does not match its entries"]);
     let more = tampered(|transaction| {
         transaction.open_table(NODES).expect("a table").insert(1001, &[7; 32]).expect("writable");
     });
-    assert!(more[0].contains("nodes, and"), "{more:?}");
+    assert!(more[0].contains("nodes, but"), "{more:?}");
     let no_head = tampered(|transaction| {
         transaction.open_table(HEADS).expect("a table").remove(18).expect("a row");
     });
@@ -436,7 +436,7 @@ fn every_direct_change_to_the_database_is_reported() {
     let hidden = tampered(|transaction| {
         transaction.open_table(JOBS).expect("a table").remove(&submitted(1).job.0).expect("a row");
     });
-    assert_eq!(hidden, ["the index of jobs is not that of the entries"]);
+    assert_eq!(hidden, ["the index of jobs does not match the entries"]);
     let misdirected = tampered(|transaction| {
         let mut table = transaction.open_table(JOB_ENTRIES).expect("a table");
         table.insert((&submitted(1).job.0, 2), 7).expect("writable");

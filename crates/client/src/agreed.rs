@@ -63,7 +63,7 @@ impl Client {
                     return Ok((value, *proof));
                 }
                 let what =
-                    format!("the coordinator does not prove that its ledger has this value of `{key}`");
+                    format!("the coordinator sent no valid inclusion proof for this value of `{key}`");
                 Err(CommandError::Unproven(what))
             }
             other => Err(unexpected(&other)),

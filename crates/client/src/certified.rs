@@ -32,8 +32,8 @@ async fn value<T: DeserializeOwned>(stream: &mut Stream, length_bytes: u64) -> R
     Ok(codec::decode("part of a result", &bytes, bytes.len())?)
 }
 
-/// Reads everything between a [`Response::Job`] with these lengths and the outcomes. `plan` is the job's
-/// plan, if the caller has it.
+/// Reads the part of a result that follows the [`Response::Job`] header and precedes the outcomes. The two
+/// lengths come from that header. `plan` is the job's plan, if the caller has it.
 pub(super) async fn receive(
     connection: Connection,
     mut stream: Stream,

@@ -24,7 +24,8 @@ pub enum CommandError {
     Broken(String),
     /// The group at these addresses has no leader.
     #[error(
-        "none of the coordinators at {0} leads: more than half of them must be there and reach each other"
+        "none of the coordinators at {0} leads: more than half of them must be running and \
+         able to reach each other"
     )]
     Leaderless(String),
     /// A file operation failed.

@@ -40,9 +40,9 @@ pub struct Follower {
     out: Option<PathBuf>,
     quiet: bool,
     display: Display,
-    /// When this command submitted the job.
+    /// The time at which this command submitted the job, or `None` if it did not.
     started: Option<Instant>,
-    /// The results written when every task was decided, and the time until then.
+    /// The results that were written once every task was decided, and the job's elapsed time at that point.
     written: Option<(WrittenResults, Duration)>,
     /// The results directory, once it has been written.
     folder: Option<PathBuf>,
@@ -249,7 +249,7 @@ impl Follower {
     }
 }
 
-/// Returns whether a job waits only for ballots that cannot change a verdict.
+/// Returns whether every task is decided and the job is waiting only for late ballots and corrections.
 fn is_decided(progress: &JobProgress) -> bool {
     progress.state == JobState::Correcting && progress.accepted + progress.unaccepted == progress.tasks
 }

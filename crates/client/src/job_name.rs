@@ -5,7 +5,8 @@ use wire::{ids::JobId, message::JobMatch, status::JobStatus};
 use super::Client;
 use crate::exit::CommandError;
 
-/// The action on a job, which decides the choice if several jobs have the given name.
+/// The action that a command performs on a job. It determines which job is chosen if several have the same
+/// name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobAction {
     /// Follow the job. Prefers the newest running job.
@@ -50,7 +51,7 @@ pub async fn find(client: &Client, text: &str, action: JobAction) -> Result<JobI
         (JobAction::Abandon | JobAction::Forget, [_, _, ..]) => {
             let ids: Vec<String> = eligible.iter().map(|status| short(status.job)).collect();
             let (count, ids) = (ids.len(), ids.join(", "));
-            Err(CommandError::Input(format!("{count} jobs are named `{text}`; say which by its id: {ids}")))
+            Err(CommandError::Input(format!("{count} jobs are named `{text}`; choose one by its id: {ids}")))
         }
         _ => choose(
             text,
@@ -69,7 +70,7 @@ pub fn choose(text: &str, found: JobMatch) -> Result<JobId, CommandError> {
             Ok(job)
         }
         JobMatch::Name { count, newest } => {
-            eprintln!("{count} jobs are named `{text}`; taking the newest that fits, {}", short(newest));
+            eprintln!("{count} jobs are named `{text}`; taking the newest suitable one, {}", short(newest));
             Ok(newest)
         }
         JobMatch::IdPrefix { first: None, .. } => Err(CommandError::Input(format!(

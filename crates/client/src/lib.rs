@@ -409,7 +409,7 @@ impl Client {
                     Ok((entry, *proven))
                 }
                 _ => Err(CommandError::Unproven(
-                    "the coordinator does not prove that its ledger has this entry".to_owned(),
+                    "the coordinator sent no valid proof that its ledger has this entry".to_owned(),
                 )),
             },
             other => Err(unexpected(&other)),
@@ -440,7 +440,7 @@ impl Client {
             is_answered = true;
             all.extend(part(accepted(response)?).map_err(|other| unexpected(&other))?);
             if all.len() > LIST_ITEMS_MAX {
-                let reason = format!("its list has more than {LIST_ITEMS_MAX} items, which is the limit");
+                let reason = format!("its list exceeds the limit of {LIST_ITEMS_MAX} items");
                 return Err(CommandError::Broken(reason));
             }
         }
@@ -450,7 +450,7 @@ impl Client {
         Ok(all)
     }
 
-    /// Submits a job. The same text and file with the same [`nonce()`] are the same job, however often they are sent.
+    /// Submits a job. Submitting the same text and file again with the same [`nonce()`] returns the same job.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -479,11 +479,11 @@ impl Client {
         Ok(job)
     }
 
-    /// Runs `ask`, and runs it again on a new connection whenever the connection breaks. Calls `on_disconnect` before
-    /// each reconnect. Returns the working client and the result.
+    /// Runs `operation`, and runs it again on a new connection whenever the connection breaks. Calls
+    /// `on_disconnect` before each reconnect. Returns the working client and the result.
     ///
     /// # Errors
-    /// The error of `ask`, or of [`Client::reconnect`].
+    /// The error of `operation`, or of [`Client::reconnect`].
     pub async fn with_retry<T>(
         self,
         mut ask: impl AsyncFnMut(&Self) -> Result<T, CommandError>,
@@ -600,8 +600,8 @@ impl Client {
         ResultStream::begin(&self.connection(), stream, PREPARATION_TIMEOUT).await
     }
 
-    /// Receives a job's abridged certificate and builds the report from it. If `plan` is `None`, the job's
-    /// expression file is fetched too.
+    /// Starts to receive a job's results and its abridged certificate, and builds the report from the
+    /// certificate's entries. If `plan` is `None`, the job's expression file is fetched too.
     ///
     /// # Errors
     /// As [`Client::ask`]. A missing certificate is reported in the inner `Result` and does not fail the
@@ -689,7 +689,8 @@ impl Client {
         self.connection().peer()
     }
 
-    /// Returns the coordinator's address if it answered as a follower, whose data may be stale.
+    /// Returns the coordinator's address if the client connected to any member instead of the leader. The
+    /// data may then be stale.
     #[must_use]
     pub fn follower_address(&self) -> Option<String> {
         self.link().follower_address().map(str::to_owned)
@@ -738,7 +739,7 @@ impl ProgressStream {
 
 async fn next_in_time(stream: &mut Stream) -> Result<Option<Response>, CommandError> {
     let next = tokio::time::timeout(ANSWER_TIMEOUT, stream.reader.next()).await;
-    Ok(next.map_err(|_| CommandError::Broken(format!("no answer came within {ANSWER_TIMEOUT:?}")))??)
+    Ok(next.map_err(|_| CommandError::Broken(format!("no response arrived within {ANSWER_TIMEOUT:?}")))??)
 }
 
 fn accepted(response: Response) -> Result<Response, CommandError> {
@@ -773,5 +774,5 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Context { .. } => "context",
         Response::Archived(_) => "archived",
     };
-    CommandError::Broken(format!("it answered with `{kind}`, which was not asked for"))
+    CommandError::Broken(format!("it sent an unexpected `{kind}` response"))
 }

@@ -9,7 +9,8 @@ use wire::{
 
 use crate::{ANSWER_TIMEOUT, Client, exit::CommandError, next_in_time, unexpected};
 
-/// A page is small, except that its last entry may have the maximum size.
+/// The maximum size of a page. A page is small, except that its last entry may have the maximum size of an
+/// entry.
 const PAGE_BYTES_MAX: u64 = 2 * LEDGER_ENTRY_BYTES_MAX as u64;
 
 fn failure(response: Response) -> CommandError {

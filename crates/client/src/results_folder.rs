@@ -41,7 +41,7 @@ const FILE_BUFFER_BYTES: usize = 256 * 1024;
 #[derive(Debug)]
 pub struct WrittenResults {
     pub folder: PathBuf,
-    /// The new location of an earlier result that was in the way.
+    /// The path to which an earlier result in the same directory was moved.
     pub moved_aside: Option<PathBuf>,
     /// The report. A long report has only its first few verdicts here.
     pub report: JobReport,
@@ -56,7 +56,7 @@ pub struct WrittenResults {
     outcomes_at: Option<u64>,
 }
 
-/// What the summary can say about a job's value.
+/// A job's value, as the summary reports it.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ValueSummary {
     /// No task was accepted.
@@ -81,14 +81,14 @@ pub enum JobPhase {
 /// Checks that results can be written to `folder`, so that a job fails before it is computed.
 ///
 /// # Errors
-/// If the directory holds something other than results, or a file is in the way.
+/// If the directory holds something other than results, or the path or one of its ancestors is a file.
 pub fn check(folder: &Path) -> Result<(), CommandError> {
     let occupied = folder.exists()
         && !folder.join(REPORT_FILE).exists()
         && fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some());
     if occupied || folder.is_file() {
         return Err(CommandError::Input(format!(
-            "{} exists and holds something other than results; name another folder with --out",
+            "{} exists and holds something other than results; name another directory with --out",
             folder.display()
         )));
     }
@@ -97,7 +97,7 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
     {
         let (folder, above) = (folder.display(), above.display());
         return Err(CommandError::Input(format!(
-            "{folder} cannot be made, as {above} is a file; name another folder with --out"
+            "{folder} cannot be created because {above} is a file; name another directory with --out"
         )));
     }
     Ok(())

@@ -88,7 +88,7 @@ impl LedgerStream {
             Response::Stretch { length_bytes } => {
                 let bytes =
                     stream.reader.exact_bytes(length_bytes, SEGMENT_BYTES_MAX, ANSWER_TIMEOUT).await?;
-                let segment = codec::decode("stretch of a ledger", &bytes, bytes.len());
+                let segment = codec::decode("ledger segment", &bytes, bytes.len());
                 segment.map_err(|error| CommandError::Broken(error.to_string()))
             }
             other => Err(unexpected(&other)),

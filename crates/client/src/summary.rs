@@ -170,7 +170,7 @@ fn audits_text(audits: &AuditsReport) -> String {
     text
 }
 
-/// Appends a line about one dissenter: its counts, its engine and its first wrong place.
+/// Appends a line about one dissenter: its counts, its engine and the location of its first wrong answer.
 fn write_dissenter(text: &mut String, dissenter: &DissenterReport) {
     let _ = write!(
         text,

@@ -72,13 +72,13 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
             )
         } else {
             format!(
-                "at least {quorum} workers signed each accepted value, as the policy asks, and they were more than half of those \
-                 who voted on it"
+                "at least {quorum} workers signed each accepted value, as the policy asks, and they were more \
+                 than half of its voters"
             )
         });
         sentences.extend(audits(found));
         sentences.push(match together {
-            0 | 1 => "one worker's mistake would stand: nobody checked its values".to_owned(),
+            0 | 1 => "one worker's mistake would go undetected: no other worker checked its values".to_owned(),
             _ => format!(
                 "a wrong value would need the same mistake, or the same lie, from at least {together} workers"
             ),
@@ -137,10 +137,11 @@ fn audits(found: &Findings) -> Option<String> {
         Some(log2) => format!(
             "; wrong digits pass one by an honest auditor with a probability below 2^{log2}, as docs/trust.md explains"
         ),
-        None => "; each computed some members again, and says nothing of the others".to_owned(),
+        None => "; each audit recomputed some members and proves nothing about the others".to_owned(),
     };
     Some(format!(
-        "each accepted value passed at least {count}: tests by challenges that their auditors drew and signed{worth}"
+        "each accepted value passed at least {count}: tests with random challenges \
+         that the auditors chose and signed{worth}"
     ))
 }
 

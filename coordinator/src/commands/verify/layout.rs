@@ -94,7 +94,7 @@ fn first_difference(
     Ok(Some(Difference::After { decimals: number }))
 }
 
-/// Returns the number of digits before the first decimal, from the header and the integer part.
+/// Returns how many digits precede the first decimal: the digits in the header and the integer part.
 fn start(
     digits: impl Iterator<Item = io::Result<u8>>,
     integer_part: &[u8],

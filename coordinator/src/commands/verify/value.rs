@@ -1,6 +1,6 @@
-//! Checks whether a file holds the accepted value, without loading either into memory. Digits are the outcome
-//! itself, so their digest is compared. Any other value is reassembled from the outcomes in the certificate
-//! and compared as a stream.
+//! Checks whether a file holds the accepted value, without loading either into memory. If the value is a
+//! string of digits, it is the task's outcome, so the file's digest is compared. Any other value is
+//! reassembled from the outcomes in the certificate and compared as a stream.
 //!
 //! Programs, editors and web pages lay out the same value differently. [`layout`] recognises
 //! other layouts of digits, and this module recognises other layouts of lines.
@@ -76,7 +76,7 @@ impl fmt::Display for Difference {
             }
             Self::Empty => write!(f, "it is empty"),
             Self::Oversized { bytes, most } => {
-                write!(f, "it has {bytes} bytes, and the value in any layout at most {most}")
+                write!(f, "it has {bytes} bytes, but no layout of the value exceeds {most}")
             }
         }
     }

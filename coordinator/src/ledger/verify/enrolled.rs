@@ -46,7 +46,7 @@ impl Enrolled {
         let who = key.short();
         if !key.is_valid() {
             faults.push(format!(
-                "{role} {who} is enrolled, and its key is none that only its owner can sign with"
+                "{role} {who} is enrolled with an invalid or weak key"
             ));
         }
     }
@@ -56,7 +56,7 @@ impl Enrolled {
     fn check(&self, what: &str, worker: NodeId, domain: &FailureDomain, faults: &mut Vec<String>) {
         let who = worker.short();
         let Some(known) = self.workers.get(&worker) else {
-            return faults.push(format!("{what} is of worker {who}, which was not enrolled"));
+            return faults.push(format!("{what} is from worker {who}, which was not enrolled"));
         };
         let is_match = |(operator, engines): &(String, Vec<EngineIntroduction>)| {
             let of =
@@ -66,7 +66,7 @@ impl Enrolled {
         if !known.iter().any(is_match) {
             let (operator, engine, device) = (&domain.operator, domain.engine, &domain.device);
             faults.push(format!(
-                "{what} of worker {who} claims operator `{operator}` and {engine} on `{device}`, and it was never \
+                "{what} of worker {who} claims operator `{operator}` and {engine} on `{device}`, but it was never \
                  enrolled with those"
             ));
         }

@@ -190,7 +190,7 @@ impl LedgerVerifier<'_> {
         let is_packed = stored.is_none();
         let stored = stored.unwrap_or(digest);
         if stored != digest {
-            self.found.fault(position, "it does not have its digest");
+            self.found.fault(position, "it does not match its digest");
         }
         // Grow the tree with the stored digest, so that one damaged entry causes only one fault.
         self.grow(stored, is_packed);
@@ -217,7 +217,7 @@ impl LedgerVerifier<'_> {
                 Ok(stored) if stored == digest => {}
                 Ok(_) => self
                     .found
-                    .fault(None, format!("node {number} of the tree is not what its entries make it")),
+                    .fault(None, format!("node {number} of the tree does not match its entries")),
                 Err(error) => self.found.fault(None, error.to_string()),
             }
         }
@@ -239,7 +239,7 @@ impl LedgerVerifier<'_> {
                 Ok((first, at)) if position.checked_sub(at) == number.checked_sub(first) => {
                     self.runs += u64::from(first == number);
                 }
-                Ok(_) => self.found.fault(position, format!("the index of job {job} does not find it")),
+                Ok(_) => self.found.fault(position, format!("the index of job {job} does not point to it")),
                 Err(error) => self.found.fault(position, error.to_string()),
             }
         }
@@ -278,7 +278,7 @@ impl LedgerVerifier<'_> {
                 self.found.fault(None, format!("the head of {size} entries is not signed by the founder"));
             }
             if head.tree != self.frontier.root() || head.at_ms != self.found.from_to_ms.1 {
-                self.found.fault(None, format!("the head of {size} entries is not that of the entries"));
+                self.found.fault(None, format!("the head of {size} entries does not match the entries"));
             }
         }
     }
@@ -287,10 +287,10 @@ impl LedgerVerifier<'_> {
     fn check_ends(&mut self) {
         while let Some(signed) = self.heads.pop_front() {
             let size = signed.head.tree.size;
-            self.found.fault(None, format!("a head vouches for {size} entries, which are not there"));
+            self.found.fault(None, format!("a head covers {size} entries, but the ledger has fewer"));
         }
         if self.found.head.is_some_and(|last| last.head.tree.size != self.frontier.size()) {
-            self.found.fault(None, "the last head is not that of the last entry");
+            self.found.fault(None, "the last head does not end at the last entry");
         }
         for (position, job, file) in std::mem::take(&mut self.missing_files) {
             if self.rules.state.job(job).is_none_or(|job| job.removal.is_none()) {
@@ -310,9 +310,9 @@ impl LedgerVerifier<'_> {
             .collect();
         let index = self.snapshot.whole_index();
         if index.as_ref().is_ok_and(|(rows, _)| *rows != expected) {
-            self.found.fault(None, "the index of jobs is not that of the entries");
+            self.found.fault(None, "the index of jobs does not match the entries");
         }
-        // The leaves were compared earlier. The remaining nodes are the roots of the tree's full subtrees.
+        // The leaves are stored with the entries, so only the inner nodes are counted here.
         let above = self.found.nodes.saturating_sub(self.found.entries);
         for (what, held, expected) in [
             ("nodes", self.snapshot.nodes_count(), above),
@@ -321,7 +321,7 @@ impl LedgerVerifier<'_> {
             match held {
                 Ok(held) if held == expected => {}
                 Ok(held) => {
-                    self.found.fault(None, format!("there are {held} {what}, and {expected} belong there"));
+                    self.found.fault(None, format!("there are {held} {what}, but {expected} are expected"));
                 }
                 Err(error) => self.found.fault(None, error.to_string()),
             }
@@ -340,7 +340,7 @@ impl LedgerVerifier<'_> {
                     let digest = Digest(*key.value().1);
                     if Outcome::digest_of_bytes(value.value()) != digest {
                         self.found
-                            .fault(None, format!("the outcome {digest} beside the log has another digest"));
+                            .fault(None, format!("the stored outcome {digest} does not match its digest"));
                     }
                 }
                 Err(error) => return self.found.fault(None, error.to_string()),

@@ -38,7 +38,7 @@ pub(super) struct RuleChecker {
 #[derive(Debug)]
 struct JobRules {
     policy: Policy,
-    /// Kept until the job ends, if its winners must differ in how they computed.
+    /// The job's plan, if its voting rule depends on the plan. Dropped when the job ends.
     plan: Option<Plan>,
     task_ids: BTreeMap<u64, TaskId>,
 }
@@ -86,7 +86,7 @@ impl RuleChecker {
 
     fn submitted(&mut self, submitted: &Submitted, faults: &mut Vec<String>) {
         if !submitted.has_valid_id() {
-            faults.push(format!("the id of job {} is not that of its text, file and nonce", submitted.job));
+            faults.push(format!("the id of job {} does not match its text, file and nonce", submitted.job));
         }
         if JobSpec::parse_recorded(&submitted.text).is_ok_and(|spec| !spec.policy.allows(&submitted.policy)) {
             faults.push("the policy is not the one that the job's text asks for".to_owned());
@@ -135,10 +135,10 @@ impl JobRules {
         }
         match (digests.len() > 1 || is_rejected, decided.disputed) {
             (true, false) => {
-                faults.push("ballots differ, and the verdict does not call that a dispute".to_owned());
+                faults.push("ballots differ, but the verdict is not marked as disputed".to_owned());
             }
             (false, true) if decided.equivocations.is_empty() => {
-                faults.push("no ballots differ, and the verdict calls that a dispute".to_owned());
+                faults.push("no ballots differ, but the verdict is marked as disputed".to_owned());
             }
             _ => {}
         }
@@ -180,7 +180,7 @@ fn check_accusations(decided: &Decided, faults: &mut Vec<String>) {
         }
         if !voters.insert(first.worker) {
             let worker = first.worker.short();
-            faults.push(format!("worker {worker} equivocated, and is accused before or has a vote"));
+            faults.push(format!("worker {worker} equivocated, but was already accused or has a counted ballot"));
         }
     }
 }

@@ -30,7 +30,7 @@ use self::{
 
 /// Up to this number of tasks, the report is indented for reading.
 pub const SHORT_TASKS_MAX: u64 = 16;
-/// The maximum number of accepted verdicts in a brief report, and also of other verdicts.
+/// A brief report has at most this many accepted verdicts, and at most this many others.
 const BRIEF_VERDICTS_MAX: usize = 16;
 /// Above this number of tasks, `ballots.json` is omitted and the report lists ballots only for tasks without
 /// unanimous agreement. As JSON, the ballots would be larger than everything else. They remain in the
@@ -136,9 +136,9 @@ impl Reporter {
         draft.window.push(entry).map_or(Ok(()), |task| self.add_task(draft, task))
     }
 
-    /// Completes a draft that has all entries. `add_all` must add all entries to a new draft. It is called if
-    /// there is no draft, if the end of the job invalidated an early draft, or if an entry arrived after its
-    /// task had left the window.
+    /// Completes a draft that has all entries. If another pass is needed, calls `add_all` to add all entries
+    /// to a new draft. That happens if there is no draft, if the end of the job invalidated an early draft,
+    /// or if an entry arrived after its task had left the window.
     ///
     /// # Errors
     /// As [`Reporter::begin`], or any error of `add_all`.

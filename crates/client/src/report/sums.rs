@@ -231,7 +231,8 @@ fn standing(cast: &CountedBallot, task: &FinishedTask) -> &'static str {
 }
 
 /// Describes how many workers back the accepted values, and which fault they could share. At least `fewest`
-/// workers agreed on every value, and the winners of some task were identical on the `alike` axes.
+/// workers agreed on every value. `alike` lists each axis on which all winners of at least one task had the
+/// same value.
 fn describe_worth(fewest: Option<usize>, accepted: u64, alike: &BTreeSet<Axis>, is_audited: bool) -> String {
     let agreed = match (fewest, accepted) {
         (None, _) => return "No value was accepted.".to_owned(),

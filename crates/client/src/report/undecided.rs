@@ -57,7 +57,7 @@ impl Reporter {
 
 impl AxisSplit {
     /// Finds a `distinct` axis on which all voters of each answer have the same value. Returns the answer
-    /// with the most ballots, and the next strongest one with a different value on that axis.
+    /// with the most ballots, and the highest-ranked other answer whose value on that axis differs.
     pub fn of(decided: &Decided, policy: &Policy) -> Option<Self> {
         let mut answers: BTreeMap<Digest, Vec<&Ballot>> = BTreeMap::new();
         for ballot in decided.ballots.iter().map(|counted| &counted.ballot.ballot) {
