@@ -49,8 +49,8 @@ pub enum AuditError {
     Impossible(String),
 }
 
-/// Returns whether outcomes of this task and formula can be audited. Digits from sums of series, expressions
-/// and ranges can.
+/// Returns whether outcomes of this task and formula can be audited. This holds for expressions, ranges,
+/// digits computed from sums of series, and programs whose job has a check program.
 pub fn is_auditable(task: &Task, formula: Formula) -> bool {
     kinds::of(task).is_auditable(formula)
 }

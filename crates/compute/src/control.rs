@@ -1,4 +1,4 @@
-//! Connects a running computation to its caller. Through a [`Control`] the caller cancels the computation,
+//! Connects a running computation to its caller. Through a [`Control`], the caller cancels the computation,
 //! reads its progress and phase timings, and learns of hardware faults.
 
 use std::{
@@ -35,7 +35,6 @@ impl Site {
     pub const ALL: [Self; 6] =
         [Self::Leaf, Self::Merge, Self::Division, Self::Root, Self::Arithmetic, Self::RadixConversion];
 
-    /// The name used in messages.
     pub fn name(self) -> &'static str {
         match self {
             Self::Leaf => "leaf of a product tree",
@@ -74,9 +73,8 @@ pub enum Interrupted {
 
 /// Injects a fault: flips one bit of a result before the result is checked, as faulty hardware would.
 ///
-/// Tests and operators use a drill to confirm that each check in the engine detects a fault. With `checks_enabled`
-/// set to false the engine's own checks are disabled, so the fault reaches the vote or an audit. A default
-/// [`Control`] has no drill.
+/// Tests and operators use a drill to confirm that each check in the engine detects a fault. If
+/// `checks_enabled` is false, the fault reaches the vote or an audit. A default [`Control`] has no drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FaultDrill {
     pub site: Site,
@@ -86,7 +84,7 @@ pub struct FaultDrill {
     pub bit: u64,
     /// Whether the retry is corrupted too.
     pub repeats: bool,
-    /// Whether the engine's own checks are enabled.
+    /// Whether the engine's own residue checks run.
     pub checks_enabled: bool,
 }
 

@@ -40,7 +40,7 @@ pub trait ProgramRunner: Debug + Send + Sync {
 pub enum NotRun {
     #[error("it was cancelled")]
     Cancelled,
-    /// The program cannot run on this machine. Holds the reason as one sentence.
+    /// The program cannot run on this machine, for the given reason.
     #[error("{0}")]
     Failed(String),
 }

@@ -21,7 +21,6 @@ const WORD: usize = 8;
 const DIGEST_BYTES: usize = 32;
 /// The value of the error field for an exact number.
 const EXACT: u64 = u64::MAX;
-/// The number of limbs per write.
 const LIMBS_PER_WRITE: usize = 4096;
 const HEADER_BYTES: u64 = (MAGIC.len() + DIGEST_BYTES + 3 * WORD) as u64;
 const NUMBER_BYTES: u64 = 4 * WORD as u64;
@@ -69,7 +68,6 @@ pub(crate) struct StoredNumber<V = Integer> {
 }
 
 impl RawCheckpoint<&Integer> {
-    /// The encoded size in bytes.
     pub(super) fn encoded_len(&self) -> u64 {
         let limbs: usize = self.numbers.iter().map(|number| number.value.as_limbs().len()).sum();
         let words = (self.words.len() + limbs + 2) as u64;

@@ -17,7 +17,7 @@
 //! conversion, which write no checkpoints, then repeats no summation. A computation shorter than the interval
 //! writes nothing. If the [`CheckpointStorage`] rejects a write, the computation continues without checkpoints.
 //!
-//! # What is checked when a piece is read
+//! # What is checked when a checkpoint is read
 //!
 //! A checkpoint is not trusted:
 //!
@@ -54,7 +54,7 @@ pub(crate) use format::{RawCheckpoint, StoredNumber};
 
 /// The maximum length of a checkpoint's name.
 const NAME_BYTES_MAX: usize = 64;
-/// The maximum number of checkpoints of one computation. No tree has this many at one time.
+/// The maximum number of checkpoints of one computation. A tree never has this many at once.
 const CHECKPOINTS_MAX: usize = 4096;
 
 /// A key-value store for checkpoints. Names are short and consist of lowercase letters, digits and hyphens.
@@ -250,13 +250,14 @@ impl CheckpointStage<'_> {
         mine.filter(|(_, origin)| **origin == WrittenBy::EarlierRun).map(|(key, _)| key.to).max()
     }
 
-    /// Returns whether the unsaved computing time `unsaved` justifies a checkpoint.
+    /// Returns whether a checkpoint is due: `unsaved`, the computing time that a crash would lose, has
+    /// reached the interval, and no write has failed.
     pub(crate) fn is_due(&self, unsaved: Duration) -> bool {
         unsaved >= self.state.interval && !self.state.is_full.load(Ordering::Relaxed)
     }
 
     /// Returns whether this stage has any checkpoint. If so, its final result is saved too, so that a crash
-    /// in a later stage repeats none of this one.
+    /// in a later stage does not repeat this stage.
     pub(crate) fn has_checkpoints(&self) -> bool {
         self.state.entries().keys().any(|key| key.stage == self.id)
     }

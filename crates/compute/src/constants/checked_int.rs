@@ -80,7 +80,7 @@ pub(super) fn bits(value: &Integer) -> u64 {
 pub(super) struct ResidueChecks<'c> {
     control: &'c Control,
     reducer: Arc<WordReducer>,
-    /// Set while checks are deferred, to the multiplication method for the unchecked results. See
+    /// `Some` while checks are deferred. Holds the multiplication backend for the unchecked results. See
     /// [`ResidueChecks::check_at_end`].
     deferred: Option<MulBackend<'c>>,
 }
@@ -161,8 +161,8 @@ impl<'c> ResidueChecks<'c> {
     }
 
     /// Runs `make` with checks deferred, then checks only the final numbers. An error in an intermediate
-    /// value shows in their residues too. `make` may use only exact products and sums, and must return the
-    /// longest number last.
+    /// value propagates to the final residues. `make` may use only exact products and sums, and must return
+    /// the longest number last.
     pub(super) fn check_at_end<N, const COUNT: usize>(
         &self,
         site: Site,

@@ -16,7 +16,8 @@ use crate::{
     residues::{Modulus, WordReducer, random_primes},
 };
 
-/// Ranges with fewer terms are recomputed, which is cheaper than a name, a digest and a file.
+/// The minimum number of terms in a checkpointed range. A shorter range is cheaper to recompute than to hash
+/// and store.
 pub(super) const CHECKPOINT_TERMS_MIN: u64 = 128;
 
 /// Saves and loads the checkpoints of one tree or iteration. Holds `None` if checkpoints are disabled.

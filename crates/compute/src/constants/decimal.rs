@@ -32,10 +32,12 @@ const PARALLEL_DIGITS: u64 = 20_000;
 const TRACED_DIGITS_MIN: u64 = 20_000;
 /// With several threads, numbers with fewer digits are passed to GMP without splitting.
 const PARALLEL_DIVISION_DIGITS: u64 = 200_000;
-/// The same threshold for one thread. GMP cannot be cancelled, and takes seconds for more digits.
+/// Like [`PARALLEL_DIVISION_DIGITS`], for one thread. Larger numbers are split because GMP cannot be
+/// cancelled and would take seconds.
 const DIVISION_DIGITS: u64 = 2_000_000;
 
-/// The maximum number of guard digits. If they are all nines or all zeros, more are unlikely to help.
+/// The maximum number of guard digits. If they are all nines or all zeros, more guard digits are unlikely to
+/// help.
 const GUARD_DIGITS_MAX: u64 = 2_048;
 
 /// The trace of a conversion for a witness: one step per level on the path to the last digits, and the final
@@ -215,11 +217,12 @@ fn write_by_division(
 struct FractionConverter<'l, 'c> {
     checks: &'l ResidueChecks<'c>,
     leaf_digits: u64,
-    /// The fractional bits of a block at each level. There is one more level than there are steps.
+    /// The number of fractional bits of a block at each level, from the leaves up.
     bits: Vec<u64>,
-    /// `5^h` for each step from `h` to `2 h` digits.
+    /// `5^h` for each split of a block of `2 h` digits into two of `h` digits.
     powers: Vec<CheckedInt>,
-    /// `floor(2^bits / 10^h)` for each step: one unit of the last digit, accurate to a factor of `1 - 2^-60`.
+    /// `floor(2^bits / 10^h)` for each split: one unit of the last digit, accurate to a factor of
+    /// `1 - 2^-60`.
     units: Vec<i128>,
 }
 
@@ -437,7 +440,6 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
 
 /// Records the trace along the blocks that hold the last digits.
 struct RadixTracer {
-    /// The number of guard digits.
     guard_digits: u64,
     steps: Vec<RadixStep>,
     last: Option<FinalRemainder>,

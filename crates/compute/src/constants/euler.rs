@@ -63,7 +63,7 @@ pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, In
         Ok::<_, Interrupted>(tree.product((1, triples + 1), NeededColumns::First)?.0)
     })?;
     let value = control.phase("division and root", || {
-        // [2; x] = 2 + 1 / x, where x = above / below is the continued fraction of the triples.
+        // [2; x] = 2 + 1 / x, where x is the continued fraction of the triples.
         let numerator = checks.sum(Site::Arithmetic, (&above, 1), &below, false)?;
         let numerator = checks.shifted(Site::Division, &numerator, reals.bits)?;
         checks.quotient(Site::Division, &numerator, &above)
@@ -83,7 +83,6 @@ enum NeededColumns {
     Both,
 }
 
-/// The product tree over the triples.
 struct Triples<'t, 'c> {
     checks: &'t ResidueChecks<'c>,
     progress: PhaseProgress<'t>,
@@ -128,7 +127,8 @@ impl Triples<'_, '_> {
         if is_checkpointed {
             let numbers = checkpointer::exact(product.each_ref());
             let contents = || CheckpointContents { words: Vec::new(), numbers: numbers.iter().collect() };
-            // Every left child needs both columns, so only the root starts at 1 and needs just the first.
+            // Every left child needs both columns, so the root is the only node that starts at 1 and needs
+            // just the first column.
             let is_root = from == 1 && columns == NeededColumns::First;
             self.keeping.save(((from, to), is_root), &mut unsaved, contents);
         }

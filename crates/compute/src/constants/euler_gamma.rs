@@ -181,7 +181,8 @@ fn correction(
     Ok(reals.ratio((above, &Integer::from(1)), (below, &Integer::from(4 * n.value())))?.0)
 }
 
-/// The result of the binary splitting: `S / I = above / below` and `I = bessel / divisor`.
+/// The result of the binary splitting. `S / I` is `above` divided by `below`, and `I` is `bessel` divided by
+/// `divisor`.
 struct BesselSums {
     above: ApproxInt,
     below: ApproxInt,
@@ -263,7 +264,8 @@ impl BesselTree<'_, '_> {
         if is_checkpointed {
             let BesselNode { p, q, t, c, d, v, p_bits, unsaved } = &mut node;
             let contents = || CheckpointContents { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
-            // Every left child needs its P, so only the root starts at 1 and needs none.
+            // Every left child needs its P, so the root is the only node that starts at 1 and does not need
+            // P.
             self.checkpointer.save(((from, to), from == 1 && !wants_p), unsaved, contents);
         }
         Ok(node)
@@ -409,8 +411,8 @@ impl BesselTree<'_, '_> {
         Ok([numerators, denominators, total, harmonic_sum, divisors, plus(&first?, &second?)?])
     }
 
-    /// Returns `S / I = V / (D (Q + T))`, or `None` unless the omitted terms change it by less than
-    /// `2^-bits`.
+    /// Returns `S / I = V / (D (Q + T))`. Returns `None` if the omitted terms could change it by `2^-bits` or
+    /// more.
     ///
     /// Beyond `k = 4 N / 3`, each term is below 9/16 of its predecessor, and `H(k + 1) <= 1.5 H(k)`. So the
     /// tail of S is below `2^4 log2(4 terms)` times the last term. The same bound holds for the tail of I

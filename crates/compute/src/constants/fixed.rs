@@ -41,7 +41,7 @@ pub(super) struct Reals<'r, 'c> {
 
 /// The initial number of guard bits.
 const GUARD_BITS: u64 = 64;
-/// The maximum number of guard bits. A value that is indistinguishable from zero with them is almost
+/// The maximum number of guard bits. A value that is indistinguishable from zero at this precision is almost
 /// certainly zero.
 const GUARD_BITS_MAX: u64 = 4_096;
 /// The error in ulps must be below this bound to yield an enclosure.
@@ -53,9 +53,7 @@ const WITNESS_ERROR_MAX: u64 = 1 << 40;
 pub(super) struct Guards {
     /// The precision of the formula's [`Reals`].
     pub(super) bits: u64,
-    /// The number of guard bits.
     pub(super) guard: u64,
-    /// The value of the guard bits.
     pub(super) below: CheckedInt,
 }
 
@@ -160,8 +158,8 @@ impl Reals<'_, '_> {
     }
 
     /// `a / b` for positive `b`. If `b` minus its error is at least `2^j`, the error is at most
-    /// `(E(a) + |a / b| E(b)) / 2^j + 1` ulps. Unless `b` is far larger than its error, the error bound is
-    /// `u64::MAX`.
+    /// `(E(a) + |a / b| E(b)) / 2^j + 1` ulps. If `b` is not far larger than its own error, the error bound
+    /// is `u64::MAX`.
     pub(super) fn quotient(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
         Ok(self.div_rem(a, b)?.0)
     }

@@ -105,7 +105,8 @@ fn load_state(
     let steps = checkpointer.latest_iteration()?;
     let state = checkpointer.load((0, steps), (width + 64, 0), checks, |loaded| {
         let state = loaded.numbers()?;
-        // All four numbers must be exact and between 1/5 and 1.
+        // All four true values are exact and between 1/5 and 1. The check on their bit lengths is a little
+        // looser.
         let is_valid = |number: &super::approx_int::ApproxInt| {
             let bits = number.mantissa.bits();
             number.is_exact() && number.exponent == 0 && (width - 3..=width + 1).contains(&bits)

@@ -5,7 +5,8 @@
 pub(crate) const LOG2_10: u128 = 3_652_498_566_965;
 const LOG2_5: u128 = 2_552_986_939_189;
 
-/// Returns `digits` times a logarithm in units of 2^-40, such as [`LOG2_10`], rounded up.
+/// Returns `digits * base / 2^40`, rounded up. `base` is a base-2 logarithm in units of 2^-40, such as
+/// [`LOG2_10`].
 pub(crate) fn logarithm(digits: u64, base: u128) -> u64 {
     u64::try_from((u128::from(digits) * base).div_ceil(1 << 40)).unwrap_or(u64::MAX)
 }

@@ -245,7 +245,8 @@ fn check_decimals(decimals: u64, limit: u64) -> Result<u32, DigitsError> {
     narrow.ok_or(DigitsError::TooManyDecimals { decimals, limit })
 }
 
-/// Selects one of the two radix conversions, and its output.
+/// Selects one of the two radix conversions, and its output. `is_first` is true for a constant's first
+/// formula, which uses the division-free conversion.
 #[derive(Clone, Copy)]
 struct RadixMethod {
     is_first: bool,

@@ -69,8 +69,9 @@ pub(super) fn square_root(
     Ok((sum, NewtonTrace { width, inverse, residual, truncated }))
 }
 
-/// The last Newton step of a root. With `w = width` and `s0 = n y`, it satisfies `residual = n 4^w - s0^2` and
-/// `residual y = change 2^(3w + 1 - bits) + truncated`. If `bits >= w`, the root is `s0 2^(bits - w) + change`.
+/// The last Newton step of a root. With `w = width` and `s0 = n y`, it satisfies `residual = n 4^w - s0^2`
+/// and `residual y = correction 2^(3w + 1 - bits) + truncated`. If `bits >= w`, the root is
+/// `s0 2^(bits - w) + correction`.
 pub(super) struct NewtonTrace {
     pub(super) width: u64,
     /// The reciprocal root y.

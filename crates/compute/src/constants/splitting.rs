@@ -42,7 +42,8 @@ use crate::{
 const BLOCK_TERMS: u64 = 32;
 /// Nodes with fewer terms are computed on one thread.
 const PARALLEL_TERMS: u64 = 512;
-/// Longer numbers are multiplied one product at a time, each on all threads, to limit peak memory.
+/// Numbers with at least this many bits are multiplied one product at a time, each on all threads, to limit
+/// peak memory.
 const SEQUENTIAL_BITS: u64 = 1 << 23;
 /// Guard bits for numbers truncated near the root, since each level may lose a few bits.
 const GUARD_BITS: u64 = 256;
@@ -53,7 +54,6 @@ const EXACT_PRECISION: u64 = 1 << 60;
 pub(super) struct Sum {
     pub(super) numerator: ApproxInt,
     pub(super) denominator: ApproxInt,
-    /// The number of terms summed.
     pub(super) terms: u64,
 }
 

@@ -34,12 +34,10 @@ impl Terms {
         Self { p, q, a, b, has_p: !series.p.is_one(), has_b: !series.b.is_one() }
     }
 
-    /// Returns whether p differs from the constant 1.
     pub(super) fn has_p(&self) -> bool {
         self.has_p
     }
 
-    /// Returns whether b differs from the constant 1.
     pub(super) fn has_b(&self) -> bool {
         self.has_b
     }

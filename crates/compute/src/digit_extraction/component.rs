@@ -3,7 +3,8 @@
 
 use job::hex_digits::{HexTerms, SeriesComponent};
 
-/// From this odd denominator on, 2^63 is safely below 2^51 times the denominator.
+/// The smallest odd part of a denominator for which `head_bits` returns 6. From here on, 2^63 is safely below
+/// 2^51 times the odd part.
 const SIX_BITS_FROM: u64 = 1 << 14;
 
 /// One component of a task whose [`HexTerms::check`] has passed.
@@ -20,8 +21,8 @@ pub(super) struct ComponentTerms {
 }
 
 impl ComponentTerms {
-    /// Also returns the exclusive bound on k for modular exponentiation. Below that bound, the exponent minus
-    /// the factors of two of any denominator below 2^63 is at least the width of the fraction.
+    /// Returns the terms and the exclusive bound on k for modular exponentiation. Below that bound, the
+    /// exponent minus the factors of two of any denominator below 2^63 is at least the width of the fraction.
     pub(super) fn new(task: &HexTerms, component: &SeriesComponent) -> (Self, u64) {
         let terms = Self {
             first_exponent: u64::try_from(task.exponent(component, 0)).unwrap_or(0),
@@ -36,13 +37,13 @@ impl ComponentTerms {
         (terms, end.clamp(task.first_term, task.end_term))
     }
 
-    /// F + 4N + d - c*k.
+    /// The exponent of term k: F + 4N + d - c*k, in the notation of [`HexTerms`].
     #[inline]
     pub(super) fn exponent(&self, k: u64) -> u64 {
         self.first_exponent - self.bits_per_term * k
     }
 
-    /// (n*k + m)^p.
+    /// The denominator of term k: (n*k + m)^p, in the notation of [`HexTerms`].
     #[inline]
     pub(super) fn denominator(&self, k: u64) -> u64 {
         let base = self.step * k + self.start;

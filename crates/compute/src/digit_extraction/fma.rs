@@ -173,7 +173,7 @@ struct FmaTerms {
 }
 
 impl FmaTerms {
-    // SAFETY: both are 32 bytes of plain numbers, and every bit pattern is valid in either.
+    // SAFETY: both are 96 bytes of plain numbers, and every bit pattern is valid in either.
     const ZERO: Self = unsafe { std::mem::transmute([0_u64; 3 * LANES]) };
 
     /// Returns the residue nearest to zero of an integer below 2^51 times the modulus.

@@ -136,7 +136,7 @@ fn init_term<const REDUCE: bool>(component: &ComponentTerms, k: u64, exponent_bi
     let factor = if REDUCE || shift == 0 { 1 } else { (1 << shift) + 1 };
     let modulus = denominator * factor;
     let modulus_inverse = inverse(modulus);
-    // (q c)^-1 c = q^-1, which is stored negated.
+    // With c = `factor`, the inverse of q is c times the inverse of the modulus q c. It is stored negated.
     let inverse = modulus_inverse.wrapping_mul(factor).wrapping_neg();
     // With `REDUCE` the modulus is not scaled, so it may be small at the start of a range.
     let start_bits = if REDUCE { modulus.ilog2() } else { START_BITS };

@@ -28,7 +28,6 @@ pub(crate) struct Challenge<'a> {
 }
 
 impl Challenge<'_> {
-    /// Decodes the outcome.
     pub(super) fn outcome(&self) -> Result<Outcome, AuditFault> {
         Outcome::from_bytes(self.outcome, self.outcome_bytes_max)
             .map_err(|error| AuditFault::Outcome { reason: error.to_string() })
@@ -58,7 +57,7 @@ pub(crate) enum AuditAbort {
     /// The outcome or its witness is wrong.
     Fault(AuditFault),
     Cancelled(Cancelled),
-    /// This machine cannot run the audit. Holds the reason.
+    /// This machine cannot run the audit, for the given reason.
     Impossible(String),
 }
 

@@ -5,9 +5,9 @@ use job::series::SeriesFault;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AuditFault {
     /// The bytes are not a valid outcome for this kind of task.
-    #[error("the outcome is not in the form of its task: {reason}")]
+    #[error("the outcome is malformed for its task: {reason}")]
     Outcome { reason: String },
-    #[error("no witness came with the outcome, and without one it cannot be audited")]
+    #[error("the outcome cannot be audited because its witness is missing")]
     NoWitness,
     #[error("the witness has {bytes} bytes, more than the limit of {limit} for this task")]
     WitnessTooLong { bytes: u64, limit: u64 },
@@ -21,13 +21,13 @@ pub enum AuditFault {
         number: u64,
         reason: &'static str,
     },
-    #[error("outcomes of this task by this formula cannot be audited")]
+    #[error("outcomes of this task and formula cannot be audited")]
     NotAuditable,
     /// The task's series is invalid.
     #[error(transparent)]
     Series(#[from] SeriesFault),
     /// The witness claims too few terms for the precision, or implausibly many.
-    #[error("series {series} was summed over {terms} terms, which do not suffice or are far too many")]
+    #[error("series {series} was summed over {terms} terms, which is too few or far too many")]
     Terms {
         /// Counted from 1.
         series: usize,
@@ -35,20 +35,20 @@ pub enum AuditFault {
     },
     /// A divisor is zero modulo one of the primes, so the quotient cannot be checked.
     #[error(
-        "the {what} is a multiple of the prime {prime}; a number that was not made for it almost never is"
+        "the {what} is a multiple of the prime {prime}; this almost never happens by chance"
     )]
     Divisor { what: &'static str, prime: u64 },
     #[error("the {what} does not hold modulo the prime {prime}")]
     Relation { what: &'static str, prime: u64 },
     /// The relations hold, but an error bound is too large to prove the digits.
-    #[error("what the numbers prove is too coarse for the digits: the {what} is too large")]
+    #[error("the error bound does not prove the digits: the {what} is too large")]
     TooCoarse { what: &'static str },
     /// The enclosure also admits a neighbouring digit string.
-    #[error("the last digit is not proven: what follows it is all nines as far as the witness goes")]
+    #[error("the last digit is not proven: all further digits that the witness covers are nines")]
     NotProven,
     /// The decimals contradict independently computed hexadecimal digits of the constant.
     #[error(
-        "after {after} hexadecimal digits the decimals have {claimed}, and the constant has {computed}, by another series"
+        "after {after} hexadecimal digits the decimals have {claimed}, but another series gives {computed}"
     )]
     Hexadecimal {
         /// The number of hexadecimal digits before the window.
@@ -57,7 +57,7 @@ pub enum AuditFault {
         claimed: String,
         computed: String,
     },
-    #[error("the answer to expression {number} is `{claimed}`, and `{computed}` was computed")]
+    #[error("the answer to expression {number} is `{claimed}`, but the audit computed `{computed}`")]
     Answer {
         /// Counted from 1.
         number: u64,
@@ -67,13 +67,12 @@ pub enum AuditFault {
     #[error("the outcome has {answers} answers to {expressions} expressions")]
     Count { answers: u64, expressions: u64 },
     /// One value of the range's variable contradicts the outcome.
-    #[error("the outcome says `{claimed}`, and at {value} the answer is `{computed}`")]
+    #[error("the outcome claims `{claimed}`, but at {value} the answer is `{computed}`")]
     Value { value: i128, claimed: String, computed: String },
 }
 
 impl AuditFault {
-    /// The fault for an outcome that belongs to another kind of task.
     pub(super) fn wrong_kind() -> Self {
-        Self::Outcome { reason: "it is of another kind".to_owned() }
+        Self::Outcome { reason: "it belongs to another kind of task".to_owned() }
     }
 }

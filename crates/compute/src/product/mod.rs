@@ -26,8 +26,8 @@ use crate::control::Control;
 
 pub(crate) use self::quotient::div_rem;
 
-/// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is not measured; it
-/// is set where the FFT should be ahead.
+/// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
+/// a measurement.
 const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
 /// The same threshold for squaring.
 const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 200 } else { 500 };

@@ -79,7 +79,7 @@ fn by_reciprocal(
     Ok(None)
 }
 
-/// Approximates `a 2^-places` times a reciprocal with `width` fractional bits.
+/// Approximates `a 2^-bit_count` times a reciprocal with `width` fractional bits.
 fn quotient(a: &Integer, inverse: &Integer, (places, width): (u64, u64), control: &Control) -> Integer {
     let cut = bits(a).saturating_sub(width + GUARD_BITS);
     let top = Integer::from(a >> shift(cut));

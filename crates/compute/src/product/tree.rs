@@ -29,7 +29,7 @@ pub(super) const IN_PARTS_BLOCKS: usize = 1 << 20;
 /// Nodes with fewer blocks are processed on one thread.
 const PARALLEL_BLOCKS: usize = 2_048;
 
-/// An angle, as the fraction `part / of` of a full turn.
+/// An angle, as a rational fraction of a full turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct UnitAngle {
     part: u64,

@@ -7,7 +7,8 @@ pub const STEPS_MAX: usize = 1 << 16;
 /// The maximum total bit length of a program's constants and exponents.
 pub const PROGRAM_BITS_MAX: u64 = 1 << 26;
 
-/// An instruction. It pops its operands from the stack and pushes its result.
+/// An instruction. It pops its operands from the stack and pushes its result. With two operands, b is the top
+/// of the stack and a is below it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ResidueOp {
     Constant(Integer),
@@ -19,7 +20,7 @@ pub enum ResidueOp {
     Multiply,
     /// -a
     Negate,
-    /// Raises a to a non-negative power. Anything to the power 0 is 1.
+    /// Raises the operand to a non-negative power. Anything to the power 0 is 1.
     Power(Integer),
 }
 

@@ -24,7 +24,7 @@ pub enum SeriesError {
     #[error("a coefficient has {0} bits, more than the limit of {COEFFICIENT_BITS_MAX}; use a smaller one")]
     CoefficientBits(u32),
     /// The range of indices is reversed or out of bounds.
-    #[error("the terms from {first} to before {end} are out of bounds; stay within 0 to {INDEX_END_MAX}")]
+    #[error("the terms {first}..{end} are out of bounds; stay within 0 to {INDEX_END_MAX}")]
     TermRange {
         first: u64,
         /// Exclusive.
@@ -89,7 +89,6 @@ impl DensePolynomial {
         &self.0
     }
 
-    /// Evaluates the polynomial at `k`.
     pub fn at(&self, k: u64) -> Integer {
         self.0.iter().rev().fold(Integer::new(), |value, coefficient| value * k + coefficient)
     }

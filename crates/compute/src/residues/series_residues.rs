@@ -40,9 +40,9 @@ use crate::control::{Cancelled, Control};
 const LANES: usize = 4;
 /// The number of terms between cancellation checks. A chunk takes a few milliseconds, or one with SIMD.
 const CHUNK_TERMS: u64 = 1 << 17;
-/// Shorter ranges do not repay the setup of several lanes.
+/// The minimum number of terms for which interleaved lanes are worth their setup cost.
 const LANES_TERMS_MIN: u64 = 64;
-/// Shorter ranges do not repay the setup of the SIMD path.
+/// The minimum number of terms for which the SIMD path is worth its setup cost.
 #[cfg(target_arch = "x86_64")]
 const VECTOR_TERMS_MIN: u64 = 4096;
 

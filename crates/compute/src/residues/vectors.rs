@@ -224,7 +224,6 @@ fn lanes(powers: &[u64; PIECES], register: usize) -> &[u64; LANES] {
     &lanes[register]
 }
 
-/// The horizontal sum of all lanes.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn horizontal_sum(sum: __m512i) -> u64 {

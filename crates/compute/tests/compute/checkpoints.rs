@@ -70,8 +70,8 @@ impl CheckpointStorage for InMemoryCheckpoints {
     fn notify(&self, event: &CheckpointEvent<'_>) {
         let events = match event {
             CheckpointEvent::Resumed { kind, from, to } => format!("resumed {kind} {from} {to}"),
-            CheckpointEvent::Saved { kind, from, to, .. } => format!("kept {kind} {from} {to}"),
-            CheckpointEvent::Rejected { fault, .. } => format!("refused: {fault}"),
+            CheckpointEvent::Saved { kind, from, to, .. } => format!("saved {kind} {from} {to}"),
+            CheckpointEvent::Rejected { fault, .. } => format!("rejected: {fault}"),
             CheckpointEvent::Full { error } => format!("full: {error}"),
         };
         self.events.lock().unwrap().push(events);
@@ -148,7 +148,7 @@ fn each_kind_of_computation_resumes_from_its_checkpoints() {
         assert!(!store.entries().is_empty(), "{computation:?}");
         assert_eq!(run(computation, &store), Some(uninterrupted(computation)), "{computation:?}");
         assert!(store.count_events("resumed") > 0, "{computation:?}: {:?}", store.events);
-        assert_eq!(store.count_events("refused"), 0, "{computation:?}: {:?}", store.events);
+        assert_eq!(store.count_events("rejected"), 0, "{computation:?}: {:?}", store.events);
     }
 }
 
@@ -157,11 +157,11 @@ fn a_finished_tree_is_one_checkpoint_and_is_not_summed_again() {
     let computation = COMPUTATIONS[0];
     let first = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
     run(computation, &first).expect("the run is not cancelled");
-    assert!(first.count_events("kept") > 3);
+    assert!(first.count_events("saved") > 3);
     assert_eq!(first.entries().len(), 1, "{:?}", first.entries().keys());
     let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
     assert_eq!(run(computation, &second), Some(uninterrupted(computation)));
-    assert_eq!((second.count_events("resumed"), second.count_events("kept")), (1, 0));
+    assert_eq!((second.count_events("resumed"), second.count_events("saved")), (1, 0));
 }
 
 /// Covers the Chudnovsky series, the continued fraction of e, and the Bessel sums.
@@ -175,11 +175,11 @@ fn a_tree_with_checkpoints_always_saves_its_root() {
         let second = InMemoryCheckpoints::with(checkpoints_after(computation, 3), u64::MAX);
         seldom(&second);
         assert!(second.count_events("resumed") > 0, "{computation:?}");
-        assert_eq!(second.count_events("kept"), 1, "{computation:?}: {:?}", second.events);
+        assert_eq!(second.count_events("saved"), 1, "{computation:?}: {:?}", second.events);
         let third = InMemoryCheckpoints::with(second.entries(), u64::MAX);
         assert_eq!(seldom(&third), uninterrupted(computation));
         assert_eq!(
-            (third.count_events("resumed"), third.count_events("kept")),
+            (third.count_events("resumed"), third.count_events("saved")),
             (1, 0),
             "{computation:?}: {:?}",
             third.events
@@ -189,7 +189,7 @@ fn a_tree_with_checkpoints_always_saves_its_root() {
     let short = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
     let (constant, formula, decimals) = COMPUTATIONS[0];
     digits(constant, formula, decimals, &short.control(Duration::from_hours(1))).unwrap();
-    assert_eq!(short.count_events("kept"), 0);
+    assert_eq!(short.count_events("saved"), 0);
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn checkpoints_of_another_precision_or_formula_are_ignored() {
     for other in [(Constant::Pi, Formula::Chudnovsky, 12_100), (Constant::Pi, Formula::Ramanujan, 12_000)] {
         let store = InMemoryCheckpoints::with(pieces.clone(), u64::MAX);
         assert_eq!(run(other, &store), Some(uninterrupted(other)));
-        assert_eq!((store.count_events("resumed"), store.count_events("refused")), (0, 0), "{other:?}");
+        assert_eq!((store.count_events("resumed"), store.count_events("rejected")), (0, 0), "{other:?}");
     }
 }
 
@@ -211,7 +211,7 @@ fn a_checkpoint_under_the_wrong_name_is_rejected() {
     let swapped = names.into_iter().zip(pieces.into_values()).collect();
     let store = InMemoryCheckpoints::with(swapped, u64::MAX);
     assert_eq!(run(COMPUTATIONS[0], &store), Some(uninterrupted(COMPUTATIONS[0])));
-    assert!(store.count_events("refused: it belongs to another computation") > 1, "{:?}", store.events);
+    assert!(store.count_events("rejected: it belongs to another computation") > 1, "{:?}", store.events);
 }
 
 #[test]
@@ -219,14 +219,14 @@ fn a_short_computation_writes_no_checkpoint() {
     let store = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
     let control = store.control(Duration::from_hours(1));
     digits(Constant::Pi, Formula::Chudnovsky, 20_000, &control).unwrap();
-    assert_eq!(store.count_events("kept"), 0);
+    assert_eq!(store.count_events("saved"), 0);
 }
 
 #[test]
 fn a_full_store_does_not_affect_the_result() {
     let store = Arc::new(InMemoryCheckpoints { bytes_max: Some(100), ..InMemoryCheckpoints::default() });
     assert_eq!(run(COMPUTATIONS[0], &store), Some(uninterrupted(COMPUTATIONS[0])));
-    assert_eq!((store.count_events("full"), store.count_events("kept")), (1, 0));
+    assert_eq!((store.count_events("full"), store.count_events("saved")), (1, 0));
 }
 
 /// An undetected hardware fault corrupts a node, which is then saved.
@@ -279,7 +279,7 @@ proptest! {
             if let Some(text) = run(computation, &shelf) {
                 prop_assert_eq!(text, uninterrupted(computation));
             }
-            prop_assert_eq!(shelf.count_events("refused"), 0);
+            prop_assert_eq!(shelf.count_events("rejected"), 0);
             pieces = shelf.entries();
         }
         let shelf = InMemoryCheckpoints::with(pieces, u64::MAX);
@@ -318,6 +318,6 @@ proptest! {
         let shelf = InMemoryCheckpoints::with(pieces, u64::MAX);
         prop_assert_eq!(run(computation, &shelf), Some(uninterrupted(computation)));
         // With a recomputed digest, a harmless change to an error bound may be accepted.
-        prop_assert!(shelf.count_events("refused") == 1 || is_sealed_again, "{:?}", shelf.events);
+        prop_assert!(shelf.count_events("rejected") == 1 || is_sealed_again, "{:?}", shelf.events);
     }
 }

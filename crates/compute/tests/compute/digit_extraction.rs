@@ -288,7 +288,7 @@ proptest! {
     }
 }
 
-/// Long ranges cover what single rounds do not: several chunks, accumulator flushes, and both kinds of
+/// Long ranges cover cases that single rounds miss: several chunks, accumulator flushes, and both kinds of
 /// leftover terms.
 #[test]
 fn long_ranges_are_the_same_on_every_path() {

@@ -1,7 +1,7 @@
 //! Saves nodes of a binary splitting to checkpoints, and loads and validates them.
 //!
-//! A stored node may have had common factors removed, so validation compares ratios. With `P0`, `Q0`, `B0`
-//! and `T0` from the term-by-term recurrence, it requires `T / (B Q) = T0 / (B0 Q0)`,
+//! The format allows a node whose common factors were removed, so validation compares ratios. With `P0`,
+//! `Q0`, `B0` and `T0` from the term-by-term recurrence, it requires `T / (B Q) = T0 / (B0 Q0)`,
 //! `P / (B Q) = P0 / (B0 Q0)` and `B = B0`. The check runs modulo a prime derived from the checkpoint's
 //! digest, and costs a few instructions per term. Numbers truncated near the root satisfy no such relation,
 //! so only their digest and residues are checked.
@@ -30,8 +30,8 @@ impl SplitTree<'_, '_> {
         })
     }
 
-    /// Saves a node if a checkpoint is due. The root of a long summation is always saved, because all later
-    /// stages need it.
+    /// Saves a node if a checkpoint is due. If the tree has any checkpoint, its root is always saved, because
+    /// all later stages need the root.
     pub(super) fn save(&self, Range { from, to, depth }: Range, node: &mut SplitNode) {
         let SplitNode { p, p_bits, qb, b, t, unsaved } = node;
         self.checkpointer.save(((from, to), depth == 0), unsaved, || {

@@ -21,7 +21,7 @@ pub struct WitnessPart(PartStorage);
 #[derive(Debug, Clone)]
 enum PartStorage {
     Gathered(Vec<[u8; 8]>),
-    /// Only the limbs of the magnitude count as bytes.
+    /// The part's bytes are the limbs of the magnitude, without the sign.
     #[cfg(target_endian = "little")]
     Number(Integer),
 }

@@ -20,10 +20,10 @@ use wire::formula::Formula;
 const TABLES_DIGITS_MAX: u64 = 1_000_000;
 /// The size of those tables per digit.
 const TABLES_BYTES: u64 = 24;
-/// Further threads add no concurrent work, and therefore no memory.
+/// Threads beyond this number add no concurrent work, and therefore no memory.
 const THREADS_MAX: u64 = 8;
-/// The memory per additional thread stops growing here, because longer numbers are multiplied one product at
-/// a time.
+/// The memory per additional thread stops growing at this number of digits, because longer numbers are
+/// multiplied one product at a time.
 const SHARED_DIGITS_MAX: u64 = 20_000_000;
 /// The fixed overhead.
 const BASE_BYTES: u64 = 8 * 1024 * 1024;

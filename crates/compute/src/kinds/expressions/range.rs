@@ -36,13 +36,14 @@ impl ComputeKind for RangeTask {
     }
 }
 
-/// Evaluates the piece's expression over `first..=last`.
+/// Evaluates the task's expression over `first..=last`.
 fn answer(piece: &RangeTask, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
     let rules = AnswerRules { agree_digits: piece.agree_digits, answers: piece.answers };
     expression::answer_range(&piece.body, first, last, rules, control)
 }
 
-/// The results that a claimed answer permits for the values before or after the value that it names.
+/// The results that are consistent with a claimed answer, for the values on one side of the value that the
+/// answer names.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Allowed {
     True,

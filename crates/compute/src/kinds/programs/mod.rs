@@ -68,11 +68,11 @@ impl ComputeKind for ProgramTask {
             return if execution.run_all()? == claimed {
                 Ok(sampled(1))
             } else {
-                Err(run_fault(0, "is another one here"))
+                Err(run_fault(0, "gives a different result on this machine"))
             };
         };
         if numbers.end - numbers.start != claimed.len() as u64 {
-            return Err(run_fault(numbers.start, "or another is missing"));
+            return Err(run_fault(numbers.start, "starts a task whose outcome has the wrong number of runs"));
         }
         let (mut outputs, mut checks) = (Vec::new(), Vec::new());
         for (number, run) in numbers.clone().zip(&claimed) {
@@ -83,7 +83,7 @@ impl ComputeKind for ProgramTask {
                     outputs.push(number);
                 }
                 None if execution.run(vec![input])?.first() == Some(run) => {}
-                None => return Err(run_fault(number, "is another one here")),
+                None => return Err(run_fault(number, "gives a different result on this machine")),
             }
         }
         let found = execution.programs.run(check, self.bounds, checks, &execution.is_wanted())?;
@@ -128,7 +128,6 @@ impl<'d> ProgramExecution<'d> {
         move || control.check().is_ok()
     }
 
-    /// Executes all runs of the task.
     fn run_all(&self) -> Result<Vec<Run>, NotRun> {
         match self.task.step() {
             Some(ProgramStep::Runs(numbers)) => {

@@ -55,7 +55,7 @@ impl<'t> DigitString<'t> {
             Some(_) => return Err(malformed("no digit follows the point")),
         };
         if fraction_part.len() as u64 != decimals {
-            return Err(malformed("it has another number of decimals"));
+            return Err(malformed("it has the wrong number of decimals"));
         }
         // Scan without an early exit, so that the loop can be vectorized.
         let is_digits = |part: &[u8]| {
@@ -65,11 +65,11 @@ impl<'t> DigitString<'t> {
             part.chunks(CHUNK_DIGITS).fold(0, |any, chunk| any | others(chunk)) == 0
         };
         if !is_digits(integer_part) || !is_digits(fraction_part) {
-            return Err(malformed("it has other characters than digits and a point"));
+            return Err(malformed("it contains characters other than digits and a point"));
         }
         match integer_part {
-            [] => Err(malformed("no digit stands before the point")),
-            [b'0', _, ..] => Err(malformed("it begins with a zero too many")),
+            [] => Err(malformed("no digit precedes the point")),
+            [b'0', _, ..] => Err(malformed("it has an extra leading zero")),
             _ => Ok(Self { integer_part, fraction_part }),
         }
     }
@@ -137,7 +137,7 @@ pub(super) fn check_conversion(
     let places_up = field.power(10, digits);
     let last = field.sum(field.product(before, places_up), field.decimals(places));
     let remainder = remainder_after(field, fraction, digits, (last, point));
-    field.check_equal("way from the series to the decimals", remainder, field.long(claims.remainder))?;
+    field.check_equal("radix conversion equation", remainder, field.long(claims.remainder))?;
     if cannot_carry(claims.remainder, point, digits, width) { Ok(()) } else { Err(AuditFault::NotProven) }
 }
 

@@ -65,9 +65,9 @@
 //! coefficients that `B Q` is not zero. Common factors removed from the divisor do not matter, because the
 //! dividend is defined relative to the divisor.
 //!
-//! Let n be the dividend without its low bits, so that `dividend = n 2^c + e`, and let d be the divisor
-//! without its low bits. Both are then multiplied by the small integers of the rational factors. With `up`
-//! equal to b plus the binary exponent of n minus that of d,
+//! For relation (2) only, let n denote the dividend without its low bits, so that `dividend = n 2^c + e`, and
+//! let d be the divisor without its low bits. Both are then multiplied by the small integers of the rational
+//! factors. With `up` equal to b plus the binary exponent of n minus that of d,
 //!
 //! ```text
 //! (2)   n 2^up = z d + r          (up < 0: n = z d 2^-up + r)
@@ -133,9 +133,9 @@
 //! ```
 //!
 //! Wrong digits imply at least one false equation, and detecting one is enough, so no union bound is needed.
-//! The upper bound on L adds twice the bits of the whole witness and of all powers of two that it names, 16
-//! b, and the maximum bit length of `B Q` and T from the recurrence. For ten million decimals of pi the
-//! probability is 2^-58.
+//! The upper bound on L is the sum of three parts: twice the bits of the whole witness and of all powers of
+//! two that it names; 16 b; and the maximum bit length of `B Q` and T from the recurrence. For ten million
+//! decimals of pi the probability is 2^-58.
 
 mod bounds;
 mod claims;
@@ -331,8 +331,8 @@ impl Audit<'_, '_> {
     }
 
     /// Returns the quotient of a series and log2 of its error bound. With several series, the witness
-    /// supplies the quotient and thus its length. A single series has a quotient shorter than `length_max`,
-    /// which includes the formula's rational factor and inversion.
+    /// supplies the quotient and thus its length. For a single series, the quotient includes the formula's
+    /// rational factor and inversion, and is shorter than `length_max`.
     fn quotient(
         &self,
         number: usize,
@@ -370,7 +370,8 @@ impl Audit<'_, '_> {
         let n = field.shifted(field.difference(dividend, field.long(claim.low)), -cut);
         let d = field.split(divisor.mantissa, claim.cuts.1).0;
         let d = if divisor.mantissa.is_negative { field.difference(field.word(0), d) } else { d };
-        // n above 2^up = z d below + r.
+        // Relation (2). n is multiplied by the rational factor's numerator `above`, and d by its denominator
+        // `below`.
         let up = signed(self.claims.bits) + cut - signed(claim.cuts.1) - twos;
         let left = field.shifted(field.product(n, field.integer(&above)), up.max(0));
         let divisor = field.shifted(field.product(d, field.integer(&below)), (-up).max(0));
@@ -422,8 +423,8 @@ impl Audit<'_, '_> {
         if !inverts {
             return Ok(tail_log2 + bits + above - below + 1);
         }
-        // The tail relative to the sum. The sum's reciprocal times the rational factor is below 2^(size + 1 -
-        // bits).
+        // The tail relative to the sum. The sum's reciprocal times the rational factor is below
+        // `2^(size + 1 - bits)`.
         let relative = tail_log2 + size + 1 - bits + below - above + 1;
         if relative > -2 {
             return Err(AuditFault::Terms { series: number, terms }.into());
@@ -432,7 +433,7 @@ impl Audit<'_, '_> {
         Ok(size + relative + 2)
     }
 
-    /// Checks `4^bits = |total| quotient + rest`, and returns log2 of the reciprocal's error bound.
+    /// Checks `4^bits = |total| quotient + remainder`, and returns log2 of the reciprocal's error bound.
     fn reciprocal(
         &self,
         total: &Integer,
@@ -473,7 +474,7 @@ impl Audit<'_, '_> {
         let step = field.product(field.long(claim.residual), field.magnitude(claim.inverse));
         let change = field.shifted(field.difference(step, field.long(claim.truncated)), -lost_places);
         let root = field.sum(field.shifted(start, bits - width), change);
-        // s0 = sqrt(n) 2^width (1 + e) with |e| <= |defect| / (n 4^width).
+        // s0 = sqrt(n) 2^width (1 + e) with |e| <= |residual| / (n 4^width).
         let relative = claim.residual.bits() - 2 * width - (length(&n) - 1);
         if relative > -2 {
             return Err(AuditFault::TooCoarse { what: "error of the root" }.into());

@@ -12,7 +12,7 @@ use rug::Integer;
 
 use crate::control::{Cancelled, Control};
 
-/// Indices below this are evaluated individually.
+/// The first index that is part of a segment. Smaller indices are evaluated individually.
 const SINGLE_BELOW: u64 = 64;
 /// The length of a segment is its first index divided by this.
 const SEGMENT_DIVISOR: u64 = 16;
@@ -125,8 +125,8 @@ pub(super) fn tail_log2(
     Ok(Some(above - below + convergence.tail_log2(last)))
 }
 
-/// The running products of `p` (`above`) and `q` (`below`). For k from [`SINGLE_BELOW`] on, they exclude the
-/// factor `k^(deg q - deg p)`.
+/// The running products of p and of q. For k from [`SINGLE_BELOW`] on, they exclude the factor
+/// `k^(deg q - deg p)`.
 struct RatioProduct<'s> {
     series: &'s Hypergeometric,
     above: Magnitude,

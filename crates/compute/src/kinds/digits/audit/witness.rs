@@ -36,13 +36,12 @@ impl WitnessInt<'_> {
         self.words.is_empty()
     }
 
-    /// Returns the bit of the magnitude with index `index`.
+    /// Returns bit `index` of the magnitude.
     pub(crate) fn bit(&self, index: u64) -> bool {
         let word = usize::try_from(index / 64).ok().and_then(|word| self.words.get(word));
         word.is_some_and(|word| u64::from_le_bytes(*word) >> (index % 64) & 1 == 1)
     }
 
-    /// Copies the value into an [`Integer`].
     pub(crate) fn integer(&self) -> Integer {
         let magnitude = Integer::from_digits(self.words.as_flattened(), Order::Lsf);
         if self.is_negative { -magnitude } else { magnitude }
