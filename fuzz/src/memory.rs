@@ -16,7 +16,8 @@ pub struct MemoryBound {
 
 /// The most that serde preallocates for a declared length.
 const PREALLOCATION_BYTES: usize = 1 << 20;
-/// The deepest nesting of lists in any message: the path digests of the ballots of a pair in a verdict.
+/// The deepest nesting of lists in any message: a verdict has a list of ballot pairs, and each ballot has a
+/// list of path digests.
 const LIST_DEPTH_MAX: usize = 3;
 /// A growing list briefly holds its old buffer and a new one of twice the size.
 const GROWTH: usize = 3;

@@ -74,7 +74,7 @@ pub struct Mutator {
 }
 
 impl Mutator {
-    /// The same `seeds` and `number` always give the same sequence of inputs.
+    /// `number` seeds the RNG, so the same `seeds` and `number` always give the same sequence of inputs.
     #[must_use]
     pub fn new(seeds: Vec<Vec<u8>>, number: u64) -> Self {
         let mut seed = [0; 32];

@@ -93,5 +93,5 @@ fn read_request(requests: &mut impl Read) -> io::Result<Option<SandboxRequest>> 
     let length = u32::from_be_bytes(length);
     let mut bytes = Vec::new();
     requests.take(length.min(REQUEST_BYTES_MAX).into()).read_to_end(&mut bytes)?;
-    codec::decode("order", &bytes, REQUEST_BYTES_MAX as usize).map(Some).map_err(io::Error::other)
+    codec::decode("request", &bytes, REQUEST_BYTES_MAX as usize).map(Some).map_err(io::Error::other)
 }

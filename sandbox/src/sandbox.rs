@@ -64,7 +64,7 @@ impl Sandbox {
             // An explicit target disables CPU feature detection.
             config.target(&target_lexicon::HOST.to_string()).map_err(|error| error.to_string())?;
         }
-        let engine = Engine::new(&config).map_err(|error| format!("no compiler starts here: {error}"))?;
+        let engine = Engine::new(&config).map_err(|error| format!("cannot start the compiler: {error}"))?;
         let linker = wasi::linker(&engine).map_err(|error| error.to_string())?;
         Ok(Self { engine, linker, compiled: BTreeMap::new(), is_poisoned: false })
     }
@@ -140,7 +140,7 @@ impl Sandbox {
         let missing = wasi::unsupported_imports(module);
         if !missing.is_empty() {
             return Err(format!(
-                "the program needs what no machine here has: {}; build it for wasm32-wasip1",
+                "the sandbox does not provide the program's imports {}; build it for wasm32-wasip1",
                 missing.join(", ")
             ));
         }

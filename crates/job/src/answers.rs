@@ -20,7 +20,7 @@ pub enum Version {
 
 /// A version that only a newer release supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("answers of version {0} are not known to this program; install a newer one")]
+#[error("this release does not support answer version {0}; install a newer release")]
 pub struct UnknownVersion(u32);
 
 impl Version {

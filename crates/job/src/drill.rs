@@ -66,7 +66,8 @@ impl DrillBehaviour {
         Self { fault: Some(fault), ..Self::HONEST }
     }
 
-    /// Returns whether the worker falsifies `task`, computed with `formula` after `earlier` earlier tasks.
+    /// Returns whether the worker falsifies the outcome of `task`. `earlier` is the number of tasks that the
+    /// worker computed before this one.
     #[must_use]
     pub fn lies_about(&self, task: &TaskId, formula: Formula, earlier: u64) -> bool {
         match self.lies {
@@ -179,7 +180,7 @@ impl Drill {
         self.form.split(['=', ' ']).next().unwrap_or(self.form)
     }
 
-    /// Returns the conduct that `example` selects.
+    /// Returns the behaviour that `example` selects.
     #[must_use]
     pub fn example_behaviour(&self) -> DrillBehaviour {
         // A test checks that every example parses.
@@ -202,7 +203,7 @@ pub struct Misbehaviour {
 }
 
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-#[error("`{0}` is no misbehaviour; known are {forms}", forms = forms())]
+#[error("`{0}` is not a drill; the drills are {forms}", forms = forms())]
 pub struct UnknownMisbehaviour(String);
 
 /// Retired drills, each with the drill that runs in its place.
@@ -270,7 +271,7 @@ mod tests {
             "silent=5",
         ] {
             let error = text.parse::<Misbehaviour>().expect_err("no such drill");
-            assert!(error.to_string().contains("known are wrong-always, wrong-sometimes=P"), "{error}");
+            assert!(error.to_string().contains("the drills are wrong-always, wrong-sometimes=P"), "{error}");
         }
     }
 }

@@ -23,7 +23,7 @@ pub struct TlsArgs {
 
 /// Only some of the three TLS files are set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("--tls-cert, --tls-key and --tls-ca belong together, and {0} is missing")]
+#[error("--tls-cert, --tls-key and --tls-ca must be set together, but {0} is missing")]
 pub struct IncompleteTlsArgs(&'static str);
 
 impl TlsArgs {

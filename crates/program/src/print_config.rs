@@ -42,7 +42,7 @@ fn flag(key: &str, matches: &ArgMatches) -> Option<String> {
     Some(raw.map(|value| value.to_string_lossy()).collect::<Vec<_>>().join(","))
 }
 
-/// `computed` returns the machine-dependent defaults.
+/// Renders one row per setting. `computed` returns the machine-dependent default for a key.
 pub(crate) fn render(
     settings: &[Setting],
     matches: &ArgMatches,

@@ -55,7 +55,7 @@ impl Setting {
         self.arg.get_env().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// The declared default, or `None` if the default depends on the machine.
+    /// The declared default, or `None` if the setting has no default or a machine-dependent one.
     pub(crate) fn default(&self) -> Option<String> {
         match self.arg.get_default_values().first() {
             Some(value) => Some(value.to_string_lossy().into_owned()),

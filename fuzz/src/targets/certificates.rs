@@ -41,8 +41,8 @@ fn job_certificate_seeds() -> Vec<Vec<u8>> {
     lie_seeds().iter().filter_map(|parts| assembled(parts)).collect()
 }
 
-/// Splits the input into parts, each with a three-byte length prefix: the expression file, a part whose
-/// length is the number of entries, the entries, and the outcomes.
+/// Splits the input into parts, each with a three-byte length prefix. The first part is the expression file.
+/// The length of the second part is the number of entries. The entries follow, and then the outcomes.
 fn parts(bytes: &[u8]) -> Vec<&[u8]> {
     let mut rest = bytes;
     let mut parts = Vec::new();

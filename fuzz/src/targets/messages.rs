@@ -120,7 +120,7 @@ fn frame_seeds() -> Vec<Vec<u8>> {
     frames.into_iter().chain([together]).collect()
 }
 
-/// Also opens a bundle, and checks that every ballot it yields has a valid signature.
+/// Decodes a worker's message. If it is a bundle that opens, checks that every ballot has a valid signature.
 fn worker_message(bytes: &[u8]) -> FuzzResult {
     let result = message::<WorkerMessage>("message of a worker", bytes);
     if let Ok(WorkerMessage::Cast(bundle)) = &result {

@@ -83,7 +83,8 @@ static PLANS: LazyLock<Vec<Plan>> = LazyLock::new(|| {
 /// Outcomes to compare the input with.
 static SEEDS: LazyLock<Vec<Outcome>> = LazyLock::new(seeds::records::outcomes);
 
-/// Also feeds the outcome to every plan, because a majority may accept an outcome that does not fit its task.
+/// Decodes an outcome and feeds it to every plan, because a majority may accept an outcome that does not fit
+/// its task.
 fn outcome(bytes: &[u8]) -> FuzzResult {
     let result = Outcome::from_bytes(bytes, INPUT_BYTES_MAX);
     if let Ok(outcome) = &result {

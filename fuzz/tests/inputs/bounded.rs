@@ -56,7 +56,7 @@ fn inputs_of_all_lengths_come_up() {
 fn every_byte_counts_in_a_memory_bound() {
     for FuzzTarget { name, memory, .. } in fuzz::targets::ALL {
         assert!(memory.bytes_max(1000) > memory.bytes_max(0), "{name}");
-        // No input of the maximum size may be allowed 192 MiB or more.
+        // Even for the largest input, the bound must stay below 192 MiB.
         assert!(
             memory.bytes_max(INPUT_BYTES_MAX) < 192 << 20,
             "{name}: {}",

@@ -52,7 +52,7 @@ impl FuzzRunner {
         }
         assert!(values < inputs, "no input was damaged");
         println!(
-            "{}: {inputs} inputs, {values} of them values; most memory {} bytes (input {} of {} bytes); slowest {} us \
+            "{}: {inputs} inputs, {values} of them valid; most memory {} bytes (input {} of {} bytes); slowest {} us \
              (input {})",
             self.target.name,
             largest.0,

@@ -65,7 +65,7 @@ fn run(program: &[u8], bounds: Bounds, given: RunInput) -> Result<RunReport, Str
     match SandboxChild::start().send(&request(program, bounds, vec![given])) {
         SandboxResponse::Done(reports) => Ok(reports.into_iter().next().expect("one run")),
         SandboxResponse::Failed(reason) => Err(reason),
-        SandboxResponse::Compiled(_) => panic!("the order had a run"),
+        SandboxResponse::Compiled(_) => panic!("the request had a run"),
     }
 }
 
@@ -86,7 +86,7 @@ fn one_sandbox_runs_what_another_compiled() {
     );
     let mut compiler = SandboxChild::start();
     let SandboxResponse::Compiled(code) = compiler.send(&order) else {
-        panic!("an order without runs compiles")
+        panic!("a request without runs returns the compiled program")
     };
     (order.program, order.runs) = (None, vec![input(&[], "")]);
     let expected = compiler.send(&order);

@@ -28,12 +28,12 @@ pub enum JobFileFault {
     /// A name that cannot be used as a directory name.
     #[error(
         "`name` is `{value}`; use 1 to {NAME_BYTES_MAX} lowercase letters, digits and `-`, the first a letter or a \
-         digit: it names the results folder"
+         digit: it names the results directory"
     )]
     Name { value: String },
     /// A path that is malformed or leaves the job file's directory.
     #[error(
-        "`{key}` is `{value}`; write a path relative to the job file's folder, with `/` between names and without \
+        "`{key}` is `{value}`; write a path relative to the job file's directory, with `/` between names and without \
          `..`, of at most {TEXT_BYTES_MAX} bytes"
     )]
     Path { key: &'static str, value: String },

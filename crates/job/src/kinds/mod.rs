@@ -167,7 +167,7 @@ pub enum Attachment<'s> {
     Directory(&'s str),
 }
 
-/// The loaded contents of a [`Attachment`].
+/// The loaded contents of an [`Attachment`].
 #[derive(Debug)]
 pub enum AttachmentData {
     Text(String),
@@ -280,8 +280,9 @@ pub(crate) trait Assembler: fmt::Debug {
     fn push_digits(&mut self, digits: &str, value: &mut ValueWriter<'_>) -> io::Result<()> {
         self.push(Some(&Outcome::Digits(digits.to_owned())), value)
     }
-    /// The next `absent` tasks have no outcome. Returns how many of them a single `push(None)` can stand for,
-    /// and skips all but the last of those.
+    /// Skips tasks in bulk when the next `absent` tasks have no outcome. Returns a count n from 1 to
+    /// `absent`, after advancing past n - 1 tasks. The caller must then call `push(None)` once for the last
+    /// of the n tasks.
     fn skip_missing(&mut self, _absent: u64) -> u64 {
         1
     }
@@ -347,7 +348,7 @@ pub enum Weight {
 
 /// The behaviour common to all kinds of outcome.
 pub(crate) trait OutcomeKind {
-    /// Describes this outcome for a task that expects another kind.
+    /// Returns the message to show if a task expects another kind of outcome than this one.
     fn mismatch_message(&self) -> &'static str;
     /// Returns a well-formed outcome with different content, for drills.
     fn falsified(&self) -> Outcome;

@@ -46,7 +46,7 @@ pub enum PolicyFault {
     DistinctImpossible { axis: Axis },
     /// `distinct` needs at least two winning ballots.
     #[error(
-        "`distinct` asks winning ballots to differ, and `quorum` = 1 needs only one; set `quorum` to at least 2, \
+        "`distinct` needs two winning ballots, but `quorum` = 1 gives only one; set `quorum` to at least 2, \
          or remove `distinct`"
     )]
     DistinctWithQuorumOne,
@@ -79,10 +79,11 @@ pub enum PolicyFault {
     AuditedDistinct { axis: Axis },
     /// Audits are combined with `electorate = "all"`.
     #[error(
-        "`electorate` and audits do not go together: an auditor must see what it tests; remove one of them"
+        "`electorate = \"all\"` cannot be combined with audits, because an auditor must see the outcome; \
+         remove one of them"
     )]
     AuditWithFullElectorate,
-    #[error("`adaptive` and `{key}` do not go together; remove one of them")]
+    #[error("`adaptive` cannot be combined with `{key}`; remove one of them")]
     AdaptiveWith { key: &'static str },
     #[error("`{key}` must be above 0 and below {bound}, and needs `adaptive = true`")]
     AdaptiveBound { key: &'static str, bound: &'static str },

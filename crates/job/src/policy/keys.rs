@@ -39,8 +39,8 @@ pub const KEYS: [PolicyKey; 9] = [
     PolicyKey {
         name: "quorum",
         default: "`tolerate` + 1",
-        bounds: "more than `tolerate` and than half of `replicas`, at most `replicas`",
-        description: "how many equal answers decide",
+        bounds: "above `tolerate`, above half of `replicas`, at most `replicas`",
+        description: "how many equal ballots decide a task",
         example: "`quorum = 2`",
         read: |key, table, draft, faults| {
             put(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.quorum)
@@ -60,9 +60,9 @@ pub const KEYS: [PolicyKey; 9] = [
     },
     PolicyKey {
         name: "max_replicas",
-        default: "9, or what the others need",
+        default: "9, or more if the other keys need it",
         bounds: "`quorum` + `tolerate` to 1000",
-        description: "how many computations a disputed task may grow to",
+        description: "the maximum number of replicas of a disputed task",
         example: "`max_replicas = 9`",
         read: |key, table, draft, faults| {
             put(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.max_replicas)
@@ -82,7 +82,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "electorate",
         default: "`\"sample\"`",
         bounds: "or `\"all\"`",
-        description: "who is asked: as many workers as there are replicas, or every live one",
+        description: "which workers vote: one per replica, or every live worker",
         example: "`electorate = \"sample\"`",
         read: |key, table, draft, faults| {
             put(one_of(key, table, Electorate::ALL, Electorate::name, faults), &mut draft.electorate)
@@ -93,7 +93,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "lease",
         default: "`\"60s\"`",
         bounds: "`\"1s\"` to `\"1day\"`",
-        description: "how long a worker may be silent about a task",
+        description: "how long a worker may report no progress on a task",
         example: "`lease = \"60s\"`",
         read: |key, table, draft, faults| put(duration(key, table, faults), &mut draft.lease_ms),
         format: |policy| string(&format!("{}ms", policy.lease_ms)),
@@ -102,7 +102,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "mode",
         default: "`\"replicated\"`",
         bounds: "or `\"audited\"`",
-        description: "whether all compute, or one computes and others test its answer",
+        description: "whether every worker computes, or one computes and the others audit",
         example: "`mode = \"audited\"`",
         read: |key, table, draft, faults| {
             put(one_of(key, table, Mode::ALL, Mode::name, faults), &mut draft.mode)
@@ -113,7 +113,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "audit",
         default: "0",
         bounds: "0 to `max_replicas` - 1",
-        description: "how many tests an answer must pass",
+        description: "how many audits an outcome must pass",
         example: "`audit = 1`",
         read: |key, table, draft, faults| {
             put(table.number(key.name, 0..=REPLICAS_MAX, key.example, faults), &mut draft.audit)

@@ -7,8 +7,8 @@ use crate::{
 };
 
 impl JobSpec {
-    /// Formats the job as a job file with all defaults written out. [`JobSpec::parse`] returns the same job
-    /// for it.
+    /// Formats the job as a job file with all defaults written out. [`JobSpec::parse`] reads the result back
+    /// as the same job.
     #[must_use]
     pub fn to_toml(&self) -> String {
         let mut table = TableWriter::default();

@@ -200,7 +200,7 @@ impl<'t> Section<'t> {
                 TomlField::Valid(AtOffset { value: Section { keys, table, offset }, offset })
             }
             other => {
-                let example = "a table: its name in brackets, then one key a line";
+                let example = "a table: its name in brackets, then one key per line";
                 faults.push(offset, wrong_type(keys.key(), "a table", type_of(other), example));
                 TomlField::Invalid
             }
@@ -213,7 +213,7 @@ impl<'t> Section<'t> {
         keys: TableKeys<'t>,
         faults: &mut Faults<F>,
     ) -> TomlField<Vec<Section<'t>>> {
-        let example = "its name in double brackets, then one key a line";
+        let example = "its name in double brackets, then one key per line";
         let read = self.read(keys.key(), "a list of tables", example, faults, |value| match value {
             DeValue::Array(elements) => {
                 let tables = elements.iter().map(|element| match element.get_ref() {

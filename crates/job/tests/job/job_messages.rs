@@ -32,11 +32,11 @@ const WHOLE: &[Case] = &[
     ),
     (
         "name = \"\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 1\n",
-        "j:1:8: `name` is ``; use 1 to 64 lowercase letters, digits and `-`, the first a letter or a digit: it names the results folder",
+        "j:1:8: `name` is ``; use 1 to 64 lowercase letters, digits and `-`, the first a letter or a digit: it names the results directory",
     ),
     (
         "name = \"../etc\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 1\n",
-        "j:1:8: `name` is `../etc`; use 1 to 64 lowercase letters, digits and `-`, the first a letter or a digit: it names the results folder",
+        "j:1:8: `name` is `../etc`; use 1 to 64 lowercase letters, digits and `-`, the first a letter or a digit: it names the results directory",
     ),
     (
         "name = \"x\"\nkind = \"digits\"\n[digits]\nconstant = \"sqrt(0)\"\ndecimals = 1\n",
@@ -56,7 +56,7 @@ const WHOLE: &[Case] = &[
     ),
     (
         "name = \"x\"\nkind = \"digits\"\ndigits = 3\n",
-        "j:3:1: `digits` must be a table, not an integer; write a table: its name in brackets, then one key a line",
+        "j:3:1: `digits` must be a table, not an integer; write a table: its name in brackets, then one key per line",
     ),
     ("name = \"x\nkind = \"digits\"\n", "j:1:10: not valid TOML: invalid basic string, expected `\"`"),
     (
@@ -112,7 +112,7 @@ const HEX_DIGITS: &[Case] = &[
     ),
     (
         "constant = \"pi-squared\"\nafter = 1_000_000_000\ndigits = 8\n",
-        "j:5:9: `after` is 1000000000; the formula bbp of pi-squared reaches 759250059, where its denominators come to 2^63; ask for an earlier position",
+        "j:5:9: `after` is 1000000000; the limit for the formula bbp of pi-squared is 759250059, where its denominators reach 2^63; ask for an earlier position",
     ),
     (
         "constant = \"pi\"\nafter = 1\ndigits = 8\n[policy]\ndistinct = [\"formula\"]\n",
@@ -126,7 +126,7 @@ const EXPRESSIONS: &[Case] = &[
         "",
         "j:3:1: [expressions] names no expressions; add `check = [\"2 * 2 * 2 * 2 == 16\"]` or `file = \"lines.txt\"`",
     ),
-    ("check = []\n", "j:4:9: there is no expression in it; write at least one"),
+    ("check = []\n", "j:4:9: the job has no expressions; write at least one"),
     ("check = [\"1\"]\nfile = \"x\"\n", "j:5:1: [expressions] has both `check` and `file`; keep one of them"),
     (
         "check = \"1 == 1\"\n",
@@ -142,11 +142,11 @@ const EXPRESSIONS: &[Case] = &[
     ),
     (
         "file = \"../x\"\n",
-        "j:4:8: `file` is `../x`; write a path relative to the job file's folder, with `/` between names and without `..`, of at most 1024 bytes",
+        "j:4:8: `file` is `../x`; write a path relative to the job file's directory, with `/` between names and without `..`, of at most 1024 bytes",
     ),
     (
         "file = \"/etc/passwd\"\n",
-        "j:4:8: `file` is `/etc/passwd`; write a path relative to the job file's folder, with `/` between names and without `..`, of at most 1024 bytes",
+        "j:4:8: `file` is `/etc/passwd`; write a path relative to the job file's directory, with `/` between names and without `..`, of at most 1024 bytes",
     ),
     (
         "check = [\"for n in 1..=10^16: n == n\"]\n",
@@ -167,7 +167,7 @@ const PROGRAM: &[Case] = &[
     ("", "j:3:1: missing key `file` in [program]; add `file = \"search.wasm\"`"),
     (
         "file = \"../x\"\n",
-        "j:4:8: `file` is `../x`; write a path relative to the job file's folder, with `/` between names and without `..`, of at most 1024 bytes",
+        "j:4:8: `file` is `../x`; write a path relative to the job file's directory, with `/` between names and without `..`, of at most 1024 bytes",
     ),
     (
         "file = \"x\"\nfirst = 1\nlast = 2\nlines = \"y\"\n",
@@ -228,7 +228,7 @@ const POLICY: &[Case] = &[
     ),
     (
         "distinct = [\"operator\"]\nquorum = 1\nreplicas = 1\n",
-        "j:7:1: `distinct` asks winning ballots to differ, and `quorum` = 1 needs only one; set `quorum` to at least 2, or remove `distinct`",
+        "j:7:1: `distinct` needs two winning ballots, but `quorum` = 1 gives only one; set `quorum` to at least 2, or remove `distinct`",
     ),
     (
         "mode = \"audited\"\nquorum = 1\nreplicas = 1\n",

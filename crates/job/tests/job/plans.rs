@@ -44,7 +44,7 @@ fn tasks(plan: &Plan) -> Vec<Task> {
 fn batch_sizes(plan: &Plan) -> Vec<usize> {
     let size = |task| match task {
         Task::Expressions(Batch { expressions, .. }) => expressions.len(),
-        other => panic!("{other:?} is no batch"),
+        other => panic!("{other:?} is not a batch"),
     };
     tasks(plan).into_iter().map(size).collect()
 }
@@ -179,7 +179,7 @@ fn ranges_at_the_ends_of_the_integers_are_cut_without_overflow() {
         assert_eq!(plan.tasks(), pieces);
         let mut next = None;
         for task in tasks(&plan) {
-            let Task::Range(RangeTask { first, last, .. }) = task else { panic!("{task:?} is no range") };
+            let Task::Range(RangeTask { first, last, .. }) = task else { panic!("{task:?} is not a range") };
             assert!(first <= last && next.is_none_or(|next| next == first));
             next = last.checked_add(1);
         }
@@ -295,9 +295,9 @@ fn of_many_syntax_errors_the_first_twenty_are_shown() {
 #[test]
 fn a_file_without_expressions_and_a_file_that_is_not_there_are_errors() {
     let render = |plan: Result<Plan, JobFileErrors>| plan.expect_err("no plan").render("j.toml");
-    let empty = "sub/lines.txt:1:1: there is no expression in it; write at least one";
+    let empty = "sub/lines.txt:1:1: the job has no expressions; write at least one";
     assert_eq!(render(plan_of_file("# nothing\n\n")), empty);
-    let missing = "j.toml:1:1: the expressions are in `sub/lines.txt`, and its text was not given; submit it with the \
+    let missing = "j.toml:1:1: the expressions are in `sub/lines.txt`, which was not submitted; submit it with the \
                    job file";
     assert_eq!(render(Plan::new(&file_job(), None)), missing);
 }

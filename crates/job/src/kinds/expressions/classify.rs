@@ -26,7 +26,7 @@ pub(super) enum ExpressionClass {
 }
 
 impl ExpressionClass {
-    /// The number of tasks that only this expression uses.
+    /// The number of tasks that a range splits into, or 0 for a batched expression.
     pub(super) fn pieces(&self) -> u64 {
         match self {
             Self::Batched => 0,

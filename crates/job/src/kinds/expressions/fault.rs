@@ -15,9 +15,9 @@ pub(super) enum ExpressionsFault {
     )]
     NoSource,
     /// `check` is an empty list, or the file contains no expression.
-    #[error("there is no expression in it; write at least one")]
+    #[error("the job has no expressions; write at least one")]
     NoExpressions,
-    #[error("the expressions are in `{file}`, and its text was not given; submit it with the job file")]
+    #[error("the expressions are in `{file}`, which was not submitted; submit it with the job file")]
     FileNotGiven { file: String },
     #[error(
         "the file has {bytes} bytes and the limit is {EXPRESSION_FILE_BYTES_MAX}; split it into several jobs"

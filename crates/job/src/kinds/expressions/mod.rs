@@ -65,8 +65,8 @@ impl Table for Expressions {
     const KEYS: JobKeys =
         JobKeys { table: "expressions", known: &["check", "file", "agree_digits", "batch"] };
     const EXAMPLE: &'static str = "a table [expressions] with `check` or `file`";
-    // The contents of an expression file are not known here. A task that supports only one engine then
-    // requires only that one.
+    // The expression file has not been read yet, so assume both engines. If a task supports only one engine,
+    // the policy requires only that engine for the task.
     const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 1, engines: 2, audited: 1 };
 
     fn read(section: &Section<'_>, text: &str, faults: &mut JobFaults) -> Option<Self> {

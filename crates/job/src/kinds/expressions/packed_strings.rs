@@ -99,7 +99,7 @@ impl<'de> Visitor<'de> for PackedStringsVisitor {
     type Value = PackedStrings;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a list of texts")
+        f.write_str("a list of strings")
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<PackedStrings, A::Error> {
@@ -126,7 +126,7 @@ impl Visitor<'_> for AppendString<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a text")
+        f.write_str("a string")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {

@@ -247,7 +247,8 @@ impl Assembler for LineAssembler<'_> {
 
     fn skip_missing(&mut self, absent: u64) -> u64 {
         match self.plan.units.get(self.unit).map(|unit| unit.kind) {
-            // One missing subrange has the same effect on the range as many.
+            // Missing subranges can be skipped together: after the first, they do not change the range's
+            // answer.
             Some(UnitKind::Range(pieces)) => {
                 let together = u32::try_from(absent).unwrap_or(u32::MAX).min(pieces - self.pieces);
                 self.pieces += together - 1;

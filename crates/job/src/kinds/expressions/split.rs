@@ -121,8 +121,8 @@ struct ExpressionSplitter {
     open: Option<BatchCapacity>,
 }
 
-/// Free capacity in a batch. One normal expression, or one byte of its text, costs [`QUICK_PER_EXPRESSION`]
-/// parts.
+/// The free capacity of a batch, counted in parts. A quick expression costs one part of `expressions`, and
+/// one part of `bytes` per byte of text. A normal expression costs [`QUICK_PER_EXPRESSION`] times as much.
 #[derive(Debug, Clone, Copy)]
 struct BatchCapacity {
     expressions: usize,

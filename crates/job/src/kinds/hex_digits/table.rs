@@ -71,8 +71,8 @@ impl Table for HexDigits {
 /// A position beyond the formula's limit.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "`after` is {after}; the formula {formula} of {constant} reaches {reach}, where its denominators come to 2^63; \
-     ask for an earlier position"
+    "`after` is {after}; the limit for the formula {formula} of {constant} is {reach}, where its denominators \
+     reach 2^63; ask for an earlier position"
 )]
 struct OutOfReach {
     after: u64,
@@ -213,7 +213,7 @@ impl Assembler for SumAssembler<'_> {
     }
 
     fn skip_missing(&mut self, absent: u64) -> u64 {
-        // One missing partial sum invalidates the total just as many do.
+        // Missing partial sums can be skipped together, because the first one already invalidates the total.
         self.remaining -= absent - 1;
         absent
     }

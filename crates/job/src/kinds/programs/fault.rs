@@ -36,9 +36,9 @@ pub(super) enum ProgramFault {
     NoProgram { key: &'static str },
     #[error("the file is not WebAssembly, which begins with \\0asm as .wasm, and with ( as .wat: {hint}")]
     ForeignProgram { hint: &'static str },
-    #[error("it has {bytes} bytes and the limit is {PROGRAM_BYTES_MAX}; build it without debug information")]
+    #[error("the program has {bytes} bytes and the limit is {PROGRAM_BYTES_MAX}; build it without debug information")]
     ProgramTooLong { bytes: usize },
-    #[error("there is no input in it; each file or non-blank line is one input")]
+    #[error("the job has no inputs; each file or non-blank line is one input")]
     NoInputs,
     #[error("input {number} has {bytes} bytes and the limit is {PROGRAM_INPUT_BYTES_MAX}; split it")]
     InputTooLong { number: usize, bytes: usize },

@@ -84,7 +84,7 @@ impl ProgramFiles {
         &self.program
     }
 
-    /// The program that checks outcomes.
+    /// The program that checks the outputs, if the job has one.
     #[must_use]
     pub fn check(&self) -> Option<&Code> {
         self.check.as_ref()

@@ -27,7 +27,8 @@ pub struct SandboxRequest {
 pub enum ProgramImage {
     /// WebAssembly, binary or text.
     Source(#[serde(with = "serde_bytes")] Vec<u8>),
-    /// The bytes of [`SandboxResponse::Compiled`]. They are machine code and run unchecked, so they must never come from a job or a peer.
+    /// The bytes of [`SandboxResponse::Compiled`]. They are machine code and run unchecked, so they must
+    /// never come from a job or a peer.
     Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
@@ -42,7 +43,7 @@ pub struct RunInput {
     pub seed: [u8; 32],
 }
 
-/// The response to an [`SandboxRequest`].
+/// The response to a [`SandboxRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SandboxResponse {
     /// The result of each run, in order.

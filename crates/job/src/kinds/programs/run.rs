@@ -40,7 +40,7 @@ pub enum RunAbort {
 pub enum Trap {
     /// The `unreachable` instruction, which ends a panic or a failed assertion.
     Unreachable,
-    /// An out-of-bounds memory access.
+    /// An out-of-bounds access to memory or to a table.
     OutOfMemory,
     /// A call to a missing function, or with the wrong signature.
     Call,

@@ -82,7 +82,7 @@ impl ProgramTask {
 
 impl TaskKind for ProgramTask {
     fn audits(&self) -> AuditMethod {
-        // A fold has no check of its own.
+        // The check program does not apply to a fold, so the auditor repeats the fold instead.
         if self.is_checked { AuditMethod::Members } else { AuditMethod::Nothing }
     }
 

@@ -43,7 +43,7 @@ pub enum SeriesFault {
     #[error("not a polynomial in k; write integers and `k`, joined by `+ - * ^` and parentheses")]
     NotPolynomial,
     #[error(
-        "a polynomial is of degree above {SERIES_DEGREE_MAX} or has more than {SERIES_FACTORS_MAX} factors; take common \
+        "a polynomial has a degree above {SERIES_DEGREE_MAX} or has more than {SERIES_FACTORS_MAX} factors; take common \
          factors out of p and q"
     )]
     Degree,
@@ -55,10 +55,10 @@ pub enum SeriesFault {
     #[error("`first` is {first}; it must be from 0 to {SERIES_FIRST_MAX}")]
     First { first: u64 },
     /// All terms are zero.
-    #[error("`p` or `a` is 0 everywhere, so that there is nothing to sum; write polynomials that are not 0")]
+    #[error("`p` or `a` is 0 everywhere, so every term is 0; write nonzero polynomials")]
     AllTermsZero,
     /// A denominator has a zero.
-    #[error("`{name}` is 0 at k = {k}; begin after it with `first`, or take the factor out")]
+    #[error("`{name}` is 0 at k = {k}; set `first` above that index, or remove the factor")]
     Zero {
         /// The name of the polynomial.
         name: &'static str,
@@ -66,8 +66,8 @@ pub enum SeriesFault {
     },
     /// A denominator could not be proven nonzero within the search limit.
     #[error(
-        "the coefficients of `{name}` are too uneven to prove that it is nowhere 0: up to k = 2^{SERIES_ZEROS_LOG2_MAX} the \
-         leading one does not outweigh the others; write it as a product of simpler factors"
+        "cannot prove that `{name}` has no zero: its leading term does not dominate by \
+         k = 2^{SERIES_ZEROS_LOG2_MAX}; write it as a product of simpler factors"
     )]
     Uneven {
         /// The name of the polynomial.
@@ -75,8 +75,8 @@ pub enum SeriesFault {
     },
     /// The series diverges, or converges by less than the minimum rate.
     #[error(
-        "the series is not proven to converge by a quarter of a bit a term: |p / q| must come below 0.84 and stay there; \
-         take a faster series"
+        "the series is not proven to converge by a quarter of a bit per term: |p / q| must fall below 0.84 \
+         and stay there; use a faster series"
     )]
     Diverges,
     /// The series needs too many terms for the requested decimals.
