@@ -142,5 +142,5 @@ fn print(report: &AskBenchReport) {
         let [p50, p90, p99] = [times.p50_ms, times.p90_ms, times.p99_ms].map(shown);
         println!("  {name:24} p50 {p50:>7}   p90 {p90:>7}   p99 {p99:>7}");
     }
-    println!("  promised: p50 of the whole process under {:.0}", report.promised_p50_ms);
+    println!("  target: p50 of the whole process under {:.0}", report.promised_p50_ms);
 }

@@ -88,8 +88,7 @@ fn until_next_verdict(cluster: &mut BenchCluster, dir: &Path, items: u32) -> Res
         "name = \"load\"\nkind = \"expressions\"\n[expressions]\nfile = \"load.txt\"\nbatch = 1\n",
     )?;
     run(cluster.client(&["submit", "--detach"])?.arg(job))?;
-    // This second job shares the workers with the long one, so the long one is running when this call
-    // returns.
+    // This second job shares the workers with the long job, so the long job is running when the call returns.
     cluster.rate(LoadKind::Single, items)?;
     cluster.kill_coordinator();
     let began = Instant::now();

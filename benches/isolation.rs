@@ -23,7 +23,7 @@ use serde::Serialize;
 const USAGE: &str = "usage: isolation [--rounds N] [--items N] [--json]";
 /// A hundred times the quarter of a millisecond that a worker needs for a batch of 1,000 checks.
 const SLOW: &str = "slow=25ms";
-/// The fraction of throughput that the bad worker may cost at most.
+/// The maximum fraction of throughput that the bad worker may cost.
 const LOSS_MAX: f64 = 0.05;
 
 /// The behaviour of the fourth worker.
@@ -122,13 +122,13 @@ fn rate(fourth: FourthWorker, part: LoadKind, items: u32) -> Result<f64, Box<dyn
 
 fn print(rows: &[IsolationResult], rounds: usize) {
     println!(
-        "checks decided a second, ledger on the disk, medians of {rounds}; in brackets against three workers alone"
+        "checks per second, durable ledger, medians of {rounds}; in brackets the ratio to three workers"
     );
     let baseline = rows.first();
     for row in rows {
         let name = match row.fourth {
             FourthWorker::Absent => "three workers",
-            FourthWorker::Honest => "and a fourth, as good",
+            FourthWorker::Honest => "and an honest fourth",
             FourthWorker::Slow => "and one a hundred times slower",
             FourthWorker::Stopped => "and one that stops reading",
         };
@@ -142,5 +142,5 @@ fn print(rows: &[IsolationResult], rounds: usize) {
             shown(|row| row.batched_per_s)
         );
     }
-    println!("  promised: not below {:.2}", 1.0 - LOSS_MAX);
+    println!("  target: a ratio of at least {:.2}", 1.0 - LOSS_MAX);
 }

@@ -156,5 +156,5 @@ fn print(report: &OverheadBenchReport) {
     println!("pi, {} decimals, CPU seconds, medians of {} rounds", report.decimals, report.rounds);
     println!("{:>9}  embedded cluster, whole process", shown(report.cluster_cpu_s));
     println!("{:>9}  the same replicas alone: {}", shown(report.alone_cpu_s), report.formulas.join(", "));
-    println!("{:>9}  cluster / alone (promised: at most {:.2})", shown(report.ratio), report.promised);
+    println!("{:>9}  cluster / alone (target: at most {:.2})", shown(report.ratio), report.promised);
 }

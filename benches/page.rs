@@ -146,7 +146,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     let shown_ms = |fraction| 1e3 * quantile(&durations, fraction).unwrap_or(f64::NAN);
     println!("{} workers, {JOBS} jobs", processes * copies);
     println!(
-        "  what the page asks each second, all at once: p50 {:.0} ms, most {:.0} ms",
+        "  one page refresh, with concurrent requests: p50 {:.0} ms, max {:.0} ms",
         shown_ms(0.5),
         shown_ms(1.0)
     );

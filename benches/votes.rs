@@ -163,7 +163,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
         let each_open = leased_bytes.saturating_sub(joined_bytes) as f64 / open.max(1) as f64;
         println!(
             "{workers:>5} workers {tasks:>9} tasks {open:>8} open {left:>8} at the end {cast:>7} ballots {each_us:>6.2} us each; \
-             bytes a worker {each_worker:>6.0}, an open task with its leases {each_open:>5.0}",
+             bytes per worker {each_worker:>6.0}, per open task with its leases {each_open:>5.0}",
         );
     }
     Ok(())
@@ -176,7 +176,7 @@ fn campaign(referendums: u64) {
     while campaign.run_next() {}
     #[expect(clippy::cast_precision_loss, reason = "the figures are only printed")]
     let rate = campaign.totals().referendums as f64 / began.elapsed().as_secs_f64();
-    println!("{rate:.0} simulated referendums a second on one core, 3 to 12 nodes, without faults");
+    println!("{rate:.0} simulated referendums per second on one core, 3 to 12 nodes, without faults");
 }
 
 fn run(mut words: impl Iterator<Item = String>) -> Result<(), Box<dyn Error>> {

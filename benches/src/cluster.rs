@@ -98,7 +98,7 @@ impl BenchCluster {
         Ok(id)
     }
 
-    /// Returns the directory with the state of all nodes.
+    /// Returns the directory that holds the state of all nodes.
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.dir

@@ -159,7 +159,6 @@ fn forward_lines(output: impl Read + Send + 'static, lines: SyncSender<String>) 
 }
 
 impl BackgroundProcess {
-    /// Returns the process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.0.id()

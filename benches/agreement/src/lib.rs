@@ -30,7 +30,7 @@ const BATCHED_FACTOR: u32 = 20;
 const SWEEP_BATCHES: [u32; 6] = [1, 4, 16, 64, 256, 1024];
 /// The worker counts in a plot.
 const SWEEP_WORKERS: [u32; 4] = [3, 10, 30, 100];
-/// One point of a plot uses the normal number of checks divided by this.
+/// Each point of a plot divides the number of checks by this factor.
 const SWEEP_DIVISOR: u32 = 4;
 
 /// The client operations that the benchmark needs from a cluster.

@@ -52,15 +52,15 @@ pub fn draw(points: &[SweepPoint], path: &Path) -> DrawResult {
     let [rate_by_batch, latency_by_batch, rate_by_workers, latency_by_workers] = &areas[..] else {
         return Ok(());
     };
-    panel(rate_by_batch, ("checks decided a second", "checks in a task"), &rates(&of_batches, batch))?;
+    panel(rate_by_batch, ("checks per second", "checks per task"), &rates(&of_batches, batch))?;
     panel(
         latency_by_batch,
-        ("one task on an idle cluster, ms", "checks in a task"),
+        ("one task on an idle cluster, ms", "checks per task"),
         &times(&of_batches, batch),
     )?;
     panel(
         rate_by_workers,
-        ("checks decided a second, one in a task", "workers"),
+        ("checks per second, one per task", "workers"),
         &rates(&of_workers, worker_count),
     )?;
     panel(

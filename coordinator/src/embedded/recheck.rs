@@ -7,7 +7,7 @@ use job::{outcome::Outcome, plan::Plan, programs::RunReport, task::Task};
 pub use worker::estimate;
 use worker::programs::LocalPrograms;
 
-/// The runs of two executions of a task, and the duration of the second execution.
+/// The run reports of two executions of a task, and the duration of the second execution.
 pub type TrialRuns = ([Vec<RunReport>; 2], Duration);
 
 /// Recomputes the tasks of one job.

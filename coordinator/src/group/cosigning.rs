@@ -69,7 +69,7 @@ pub(super) async fn collect_signatures(
 ) -> Option<Cosigned> {
     let (ledger, members) = (disk.head().head.coordinator, voters(group));
     let own = key.map(|key| Cosignature::new(&key, ledger, tree, &members));
-    // The heartbeat of this check tells the followers the current commit index.
+    // Confirming the leadership sends a heartbeat, which gives the followers the current commit index.
     let _ = group.confirm_leadership().await;
     let mut requests = JoinSet::new();
     for member in other_members(group) {

@@ -167,7 +167,7 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
             Ok(SecretKey::from_seed(&seed))
         }
         GroupResponse::Refused(reason) => Err(CommandError::Refused(reason)),
-        _ => Err(CommandError::Broken("it did not give the key of the group".to_owned())),
+        _ => Err(CommandError::Broken("the response does not contain the group's key".to_owned())),
     }
 }
 

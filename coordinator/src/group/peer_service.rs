@@ -213,7 +213,7 @@ impl PeerService {
                 Some(MemberHandle { group, key }) => {
                     cosigning::sign((&group, key.as_ref()), &self.disk, tree).await
                 }
-                None => GroupResponse::Refused("this coordinator is alone".to_owned()),
+                None => GroupResponse::Refused("this coordinator belongs to no group".to_owned()),
             },
         };
         stream.writer.feed(&response).await?;
@@ -236,8 +236,8 @@ impl PeerService {
         let Some(group) = self.group() else {
             if is_unspecified(&self.address) {
                 let reason = format!(
-                    "the coordinator there says that it is reached at {}, which other machines cannot use; start it with \
-                     --advertise HOST:PORT",
+                    "that coordinator advertises the address {}, which other machines cannot use; \
+                     start it with --advertise HOST:PORT",
                     self.address
                 );
                 return GroupResponse::Refused(reason);
@@ -302,10 +302,10 @@ impl PeerService {
         group.connection(&leader)
     }
 
-    /// Fetches the files that peers have and this coordinator lacks. It queries enough peers to form a
-    /// majority with itself, so one of them has every file that a committed entry refers to. A peer that does
-    /// not list its files within `list_timeout` counts as unreachable. Returns `false` if too few peers respond
-    /// or a fetch fails.
+    /// Fetches the files that peers have and this coordinator lacks. The queried peers and this coordinator
+    /// form a majority, so every file that a committed entry refers to is on at least one of them. A peer
+    /// that does not list its files within `list_timeout` counts as unreachable. Returns `false` if too few
+    /// peers respond or a fetch fails.
     pub(super) async fn fetch_from_majority(&self, list_timeout: Duration) -> bool {
         let Some(group) = self.group() else { return true };
         let voters: Vec<Member> = other_members(&group).into_iter().filter(|member| member.votes).collect();
@@ -548,7 +548,7 @@ impl PeerGroup for PeerService {
     }
 
     fn hand_over(&self, address: &str) -> Result<(), String> {
-        let group = self.group().ok_or("this coordinator is alone")?;
+        let group = self.group().ok_or("this coordinator belongs to no group")?;
         let view = group.views().now();
         let Some(successor) = view.members.into_iter().find(|member| member.address == address) else {
             return describe_result(&group, address, Ok(false));
@@ -574,14 +574,14 @@ impl PeerGroup for PeerService {
 
     fn dismiss(&self, address: String) -> PeerFuture<Result<(), String>> {
         let Some(group) = self.group() else {
-            return Box::pin(std::future::ready(Err("this coordinator is alone".to_owned())));
+            return Box::pin(std::future::ready(Err("this coordinator belongs to no group".to_owned())));
         };
         Box::pin(async move { describe_result(&group, &address, group.dismiss(&address).await) })
     }
 
     fn promote(&self, address: String) -> PeerFuture<Result<(), String>> {
         let Some(group) = self.group() else {
-            return Box::pin(std::future::ready(Err("this coordinator is alone".to_owned())));
+            return Box::pin(std::future::ready(Err("this coordinator belongs to no group".to_owned())));
         };
         let files = self.files.clone();
         Box::pin(async move {

@@ -75,8 +75,8 @@ impl Committer for Proposer {
     }
 }
 
-/// Proposes one batch at a time. Each proposal builds on committed entries, so a member that skips it knows
-/// its base.
+/// Proposes one batch at a time and waits for its commit. Each proposal therefore builds only on committed
+/// entries, and every member can check whether it continues the ledger.
 struct ProposalTask {
     group: Group,
     disk: LocalLedger,

@@ -24,8 +24,8 @@ use crate::{
     },
 };
 
-/// Applies the member's whole Raft log to the ledger and leaves the group permanently. If interrupted, it
-/// must be run again, because the group may commit different entries.
+/// Applies the member's whole Raft log to the ledger and leaves the group permanently. An interrupted call
+/// must be repeated: the member cannot return to the group, which may commit different entries.
 ///
 /// # Errors
 /// Fails if the state cannot be used. The directory then still belongs to the group.
@@ -57,8 +57,8 @@ pub async fn force_standalone(home: StateLocation<'_>) -> Result<(), ServeError>
     Membership::delete(home.state_dir).map_err(failed())
 }
 
-/// Applies in memory the entries that [`force_standalone`] would add to the ledger of a stopped member. Returns the
-/// number of added entries.
+/// Applies in memory the entries that [`force_standalone`] would add to the ledger of a stopped member.
+/// Returns the number of added entries.
 ///
 /// # Errors
 /// Fails if the log or the key cannot be read, or if the log does not continue the ledger.

@@ -1,7 +1,7 @@
 //! Accepts connections, reads their hello, and serves each one in its own task until the server stops.
 //!
-//! The acceptor keeps running while the coordinator switches between leader and follower. It passes a new
-//! connection to the current term's vote, or redirects it to the leader.
+//! The acceptor keeps running while the coordinator switches between leader and follower. A leader admits new
+//! workers and clients. A follower serves read-only clients, and redirects the others to the leader.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -80,7 +80,7 @@ impl Acceptor {
             Ok(Err(lost)) => {
                 return debug!(peer = %peer.short(), %lost, "a connection ended before its hello");
             }
-            Err(_) => return connection.close(CloseCode::BadInput, "no hello came in time"),
+            Err(_) => return connection.close(CloseCode::BadInput, "timed out waiting for the hello"),
         };
         let hello = match stream.opening().await {
             Ok(Opening::Control(hello)) => hello,
@@ -113,7 +113,7 @@ impl Acceptor {
                     (None, Some(shared)) => {
                         follower::update_admission(shared).await.map(|()| Arc::clone(shared))
                     }
-                    (None, None) => Err("the coordinator stops".to_owned()),
+                    (None, None) => Err("the coordinator is stopping".to_owned()),
                 };
                 match known {
                     Ok(shared) => {
@@ -133,10 +133,10 @@ impl Acceptor {
                 }
                 let reason = leader.map_or_else(
                     || {
-                        "no coordinator of the group leads now: more than half of them must be there"
+                        "no coordinator of the group leads now: more than half of them must be up"
                             .to_owned()
                     },
-                    |leader| format!("the coordinator that leads is at {leader}"),
+                    |leader| format!("the leader is at {leader}"),
                 );
                 refuse(connection, stream, HelloRejection { reason, temporary: true, coordinators }).await;
             }
@@ -181,7 +181,7 @@ async fn unless_stopped(connection: &Connection, stop: &CancellationToken, work:
         () = stop.cancelled() => {}
         () = work => return,
     }
-    connection.close_and_flush(CloseCode::ShuttingDown, "the coordinator stops").await;
+    connection.close_and_flush(CloseCode::ShuttingDown, "the coordinator is stopping").await;
 }
 
 /// Checks a worker or client for admission and, if it passes, spawns the task that serves it.

@@ -99,7 +99,7 @@ impl Admission {
                     return Err(AdmissionError::Introduction("a worker needs from 1 to 64 engines"));
                 }
                 if worker.resumes.len() > RESUMES_MAX {
-                    return Err(AdmissionError::Introduction("it resumes more replicas than the limit"));
+                    return Err(AdmissionError::Introduction("the worker resumes too many replicas"));
                 }
                 Role::Worker
             }

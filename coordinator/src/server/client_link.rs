@@ -74,7 +74,7 @@ pub(crate) enum ClientRequestError {
     Frame(#[from] FrameError),
     #[error(transparent)]
     Stream(#[from] StreamError),
-    #[error("the coordinator stops")]
+    #[error("the coordinator is stopping")]
     Stopping,
     /// The reason is sent to the client.
     #[error("{0}")]
@@ -217,8 +217,8 @@ async fn handle_request(
             if !is_owner =>
         {
             Response::Error(
-                "only the coordinator's operator revokes keys, removes and readmits workers, changes the group, and \
-                 reads the ledger: run it where the coordinator's state directory is"
+                "only the coordinator's operator may revoke keys, remove and readmit workers, change the \
+                 group, or read the ledger: run the command on the machine with the state directory"
                     .to_owned(),
             )
         }
@@ -228,18 +228,18 @@ async fn handle_request(
         Request::Health => Response::Health(shared.peers.as_ref().map(|others| others.health()).unwrap_or_default()),
         Request::HandOver(address) => match &shared.peers {
             Some(peers) => peers.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
-            None => Response::Error("this coordinator is alone".to_owned()),
+            None => Response::Error("this coordinator belongs to no group".to_owned()),
         },
         Request::Archive { folder, before_ms } => return listing::archive(stream, folder, before_ms, &shared.ledger).await,
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
         Request::Dismiss(address) => match &shared.peers {
             Some(peers) => peers.dismiss(address).await.map_or_else(Response::Error, |()| Response::Done),
-            None => Response::Error("this coordinator is alone".to_owned()),
+            None => Response::Error("this coordinator belongs to no group".to_owned()),
         },
         Request::Promote(address) => match &shared.peers {
             Some(peers) => peers.promote(address).await.map_or_else(Response::Error, |()| Response::Done),
-            None => Response::Error("this coordinator is alone".to_owned()),
+            None => Response::Error("this coordinator belongs to no group".to_owned()),
         },
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
         Request::FollowLedger { copy, awaited_bytes } => {
@@ -422,7 +422,7 @@ fn plan(
     // The coordinator drops finished questions and cannot detect a resubmission, so each question gets a
     // fresh nonce.
     let nonce = if is_question(&text) {
-        crate::nonce::nonce().map_err(|error| format!("the system gives no random bytes: {error}"))?
+        crate::nonce::nonce().map_err(|error| format!("the OS supplied no random bytes: {error}"))?
     } else {
         nonce
     };

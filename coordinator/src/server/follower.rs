@@ -20,7 +20,7 @@ use crate::ledger::{Applied, LedgerError, unix_now_ms};
 /// Starts the task that serves read requests, and returns the context for their connections.
 ///
 /// # Errors
-/// If the state directory cannot be used.
+/// Fails if the state directory cannot be used.
 pub fn start(
     location: StateLocation<'_>,
     options: ServerOptions,

@@ -70,7 +70,7 @@ pub enum ServeError {
     #[error(transparent)]
     Restore(#[from] RestoreError),
     /// The OS supplied no seed for the RNG that makes the assignment of replicas unpredictable.
-    #[error("the system gives no random bytes: {0}")]
+    #[error("the OS supplied no random bytes: {0}")]
     Random(String),
 }
 

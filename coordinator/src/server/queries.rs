@@ -45,8 +45,7 @@ pub(super) fn jobs(
     old.drain(old.len().saturating_sub(OLD_JOBS_MAX)..).chain(recent).filter_map(status).collect()
 }
 
-/// Returns the status of a worker with the values of a disconnected one. Returns `None` if the worker is not
-/// listed.
+/// Returns the status of a worker as if it were disconnected, or `None` if the worker is not listed.
 pub(super) fn worker(state: &State, id: NodeId) -> Option<WorkerStatus> {
     let enrolment = state.members().workers.get(&id).filter(|_| !state.members().unlisted.contains(&id))?;
     let standing = state.standings().get(&id).copied().unwrap_or_default();

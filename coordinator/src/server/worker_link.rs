@@ -81,7 +81,7 @@ impl WorkerLink {
                 }
                 DisconnectReason::Stopped => {
                     return connection
-                        .close_and_flush(CloseCode::ShuttingDown, "the coordinator stops")
+                        .close_and_flush(CloseCode::ShuttingDown, "the coordinator is stopping")
                         .await;
                 }
             }
@@ -113,7 +113,7 @@ pub(crate) async fn find_duplicate_worker(worker: NodeId, shared: &ServerContext
 pub(crate) fn duplicate_key_message(other: SocketAddr) -> String {
     format!(
         "a worker with the same key is connected from {other}; if this machine has a copy of its state directory, delete \
-         {} in the copy and join with a token, and it becomes a worker of its own",
+         {} in the copy and join with a token to get a new key",
         identity::KEY_FILE
     )
 }
@@ -135,7 +135,7 @@ async fn read(reader: &mut FrameReader, worker: NodeId, shared: &ServerContext) 
         // Reserve the slot first. Holding the validated message across the wait would store it twice in this
         // future.
         let Ok(permit) = shared.events.reserve().await else {
-            return DisconnectReason::Gone("the coordinator stops".to_owned());
+            return DisconnectReason::Gone("the coordinator is stopping".to_owned());
         };
         match validate(worker, message) {
             Ok(Some(report)) => permit.send(CoreEvent::FromWorker { worker, report }),

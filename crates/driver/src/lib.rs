@@ -37,8 +37,8 @@ use orders::Outboxes;
 /// An action for the caller to execute now.
 #[derive(Debug)]
 pub enum DriverStep<Answer> {
-    /// An output of the vote. The caller must pass a record to [`Driver::append`] before it polls the
-    /// next step.
+    /// An output of the vote. The caller must pass the entry of an `Output::Record` to [`Driver::append`]
+    /// before it polls the next step.
     Output(Output),
     /// A value that was passed to [`Driver::when_durable`].
     Deferred(Answer),
@@ -128,7 +128,8 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
         self.queue.extra_data()
     }
 
-    /// Returns `answer` as a step once all earlier entries are durable, and makes their commit urgent.
+    /// Defers an action until all earlier entries are durable, and makes their commit urgent. The action is
+    /// then returned as a [`DriverStep::Deferred`].
     pub fn when_durable(&mut self, answer: Answer) {
         self.queue.defer(DriverStep::Deferred(answer), Urgency::Urgent);
     }

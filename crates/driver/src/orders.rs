@@ -160,11 +160,11 @@ mod tests {
         outboxes.add(WORKER, counted(0));
         assert!(outboxes.next_due(100).is_none());
         outboxes.add(WORKER, Order::Cancel(replica(1)));
-        let (_, orders) = outboxes.next_due(100).expect("a cancel is worth a message");
+        let (_, orders) = outboxes.next_due(100).expect("a cancellation is sent immediately");
         assert_eq!((orders.cancels.len(), orders.counted.len()), (1, 1));
         assert_eq!(outboxes.due_ms(), None, "nothing waits");
         (0..COUNTED_WAITING_MAX as u64).for_each(|index| outboxes.add(WORKER, counted(index)));
-        assert!(outboxes.next_due(100).is_some(), "enough for a message");
+        assert!(outboxes.next_due(100).is_some(), "a full batch is sent immediately");
     }
 
     #[test]

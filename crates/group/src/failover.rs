@@ -20,8 +20,8 @@ use crate::{
 
 /// Followers refuse to vote for this long after the leader's last message.
 const LEASE: Duration = Duration::from_millis(ELECTION_MS.end);
-/// This timeout and the next together expire before openraft's timer can fire, which is `ELECTION_MS.start`
-/// after the lease.
+/// `LEADER_TIMEOUT` and `PRE_VOTE_TIMEOUT` together expire before openraft's timer can fire, which is
+/// `ELECTION_MS.start` after the lease ends.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(150);
 const PRE_VOTE_TIMEOUT: Duration = Duration::from_millis(50);
 
@@ -56,7 +56,8 @@ impl Group {
             _ = self.storage.clone().compact(&self.raft) => {}
             () = async { while views.changed().await {} } => {}
         }
-        // `Group::close` waits for `heard` to be dropped, and the log must be closed by then.
+        // `Group::close` waits until the receiver of `leader_contact` is dropped, and the log must be closed
+        // by then.
         drop(self);
     }
 

@@ -1,5 +1,6 @@
-//! Transfers the leadership, which openraft 0.9 lacks (Ongaro's dissertation, section 3.10). The leader holds back proposals
-//! until the successor has its whole log, stops its heartbeats, and asks the successor to start an election.
+//! Implements leadership transfer (Ongaro's dissertation, section 3.10), which openraft 0.9 lacks. The leader
+//! holds back proposals until the successor has its whole log, stops its heartbeats, and asks the successor
+//! to start an election.
 //!
 //! The successor must win its first election. If it loses, the old leader becomes a follower with a running
 //! election timer, and any member may win the next one.
@@ -36,7 +37,8 @@ impl Group {
     /// Starts an election at the request of the leader of `term`.
     pub fn campaign(&self, term: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            // Among three voters the old leader's vote is enough. A larger group also needs the votes of followers.
+            // With three voters, the old leader's vote is enough. A larger group also needs the votes of
+            // followers, who refuse until their lease expires.
             let voters = self.views().now().members.iter().filter(|member| member.votes).count();
             if voters > 3 && timeout(HANDOVER_TIMEOUT, self.wait_lease_expired()).await.is_err() {
                 return;

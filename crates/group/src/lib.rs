@@ -2,8 +2,8 @@
 //! on disk.
 //!
 //! The implementation is [`openraft`], with its log in the [`journal`] and its messages on [`transport`]
-//! connections. Every member applies the same proposals to its [`ReplicatedState`] in the same order. Only the elected
-//! leader proposes, and the group tolerates the loss of any minority.
+//! connections. Every member applies the same proposals to its [`ReplicatedState`] in the same order. Only
+//! the elected leader proposes, and the group tolerates the loss of any minority.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -111,7 +111,8 @@ pub(crate) struct WasApplied(bool);
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct MemberAddress(String);
 
-/// The position of the state after a proposal, encoded by the `ReplicatedState`. It serves as the Raft snapshot.
+/// The position of the state after a proposal, encoded by the `ReplicatedState`. It serves as the Raft
+/// snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Position(#[serde(with = "serde_bytes")] Vec<u8>);
 
@@ -270,7 +271,8 @@ impl Group {
                 Ok(()) | Err(RaftError::APIError(_)) => {}
                 Err(RaftError::Fatal(error)) => return Err(GroupError::Stopped(error.to_string())),
             }
-            // The initial state is in no log entry. Purging the first entries makes new members install a snapshot.
+            // No log entry contains the initial state. Purging the first entries makes new members install a
+            // snapshot.
             let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
             let mut metrics = self.raft.metrics();
             if metrics.borrow().purged.is_some() {
@@ -469,11 +471,11 @@ impl Group {
     /// Shuts the member down and syncs its log.
     pub fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            self.upgrade_wait.stop("it stops".to_owned());
+            self.upgrade_wait.stop("it is shutting down".to_owned());
             // A failed shutdown also ends Raft.
             let _ = self.raft.shutdown().await;
             self.links.close();
-            // The watcher holds the log open.
+            // Wait for the `watch_leader` task to end, because it holds the log open.
             self.leader_contact.closed().await;
             let _ = self.storage.sync().await;
         })

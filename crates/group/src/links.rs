@@ -110,7 +110,7 @@ async fn stay_connected(
     address: String,
     current: watch::Sender<Option<Connection>>,
 ) {
-    // A restarted member must hear the leader before its election timeout.
+    // The delay is short because the leader must reach a restarted member before its election timeout.
     let (mut origin, mut backoff) = (ClientEndpoints::default(), Backoff::between_ms(50, 100));
     loop {
         // All members have the same key.

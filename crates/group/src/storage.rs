@@ -27,8 +27,8 @@ use crate::{
 
 /// The file extension of the [`AckMark`]. The rest of its path is that of the old log directory.
 const MARK_EXTENSION: &str = "mark";
-/// The bytes of applied entries that stay in memory for lagging members. A member that lags further copies
-/// the ledger.
+/// The total size of the applied entries that stay in memory for lagging members. A member that lags further
+/// copies the ledger.
 const RETAINED_BYTES: usize = 32 * 1024 * 1024;
 /// A member stops if its entries in memory exceed this size, which happens only while it cannot apply them.
 const HELD_BYTES_MAX: usize = 2 * 1024 * 1024 * 1024;
@@ -225,8 +225,8 @@ fn from_log_id(log_id: &LogId<u64>) -> (u64, u64) {
     (log_id.leader_id.term, log_id.index)
 }
 
-/// Flags a vote in the encoding of [`encode_vote`]. A vote without the flag has the legacy encoding, in which the
-/// highest bit of the member number also meant "elected".
+/// Marks a vote that [`encode_vote`] has encoded. A vote without this flag has the legacy encoding, in which
+/// the highest bit of the member number also meant "elected".
 const ORDERED: u64 = 1 << 63;
 
 /// Encodes a vote so that a later vote compares greater. The order is by term, and within a term: no
@@ -334,7 +334,7 @@ impl RaftLogStorage<Types> for RaftLogStore {
         };
         if self.journal.with_contents(JournalContents::payload_bytes) > HELD_BYTES_MAX {
             return Err(log_write_error(io::Error::other(
-                "2 GiB of changes wait to be applied; install the leader's version here",
+                "2 GiB of log entries are waiting to be applied; upgrade to the leader's version",
             )));
         }
         let append = |entry: &Entry<Types>| {

@@ -1,4 +1,4 @@
-//! Pauses a member that meets a proposal from a newer version, until the member is upgraded. This allows
+//! Pauses a member that receives a proposal from a newer version, until the member is upgraded. This allows
 //! rolling upgrades of a group.
 //!
 //! A paused member still appends to its log and counts towards the majority. It does not lead, because it
@@ -29,7 +29,7 @@ pub(crate) struct UpgradeWait(Arc<watch::Sender<ApplyStatus>>);
 impl UpgradeWait {
     /// Pauses the member and waits until it stops. Returns the reason for stopping.
     pub(crate) async fn pause(&self, reason: String) -> String {
-        warn!(%reason, "this coordinator keeps what it cannot read, and does not lead");
+        warn!(%reason, "this coordinator stores entries that it cannot read, and will not lead");
         let mut status = self.0.subscribe();
         self.0.send_if_modified(|status| {
             let is_applying = *status == ApplyStatus::Applying;

@@ -73,7 +73,7 @@ impl ViewWatch {
         }
     }
 
-    /// Waits until the view differs from the last call. Returns `false` if the member has stopped.
+    /// Waits until the view has changed since the last call. Returns `false` if the member has stopped.
     /// Cancel-safe.
     pub async fn changed(&mut self) -> bool {
         self.server.changed().await.is_ok()

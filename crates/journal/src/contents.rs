@@ -35,8 +35,8 @@ pub enum JournalOp {
     Truncate(u64),
     /// Drops the entries up to and including this one.
     Purge(EntryId),
-    /// Records that the database has the entries up to this one. They are dropped from the file, but stay in
-    /// memory until they are purged.
+    /// Records that the database contains all changes up to and including this entry. Those entries are
+    /// dropped from the file, but stay in memory until they are purged.
     Checkpoint(EntryId),
     Vote((u64, u64)),
     Commit(EntryId),

@@ -89,7 +89,7 @@ pub(crate) fn read(
     if records.any(|(other, _)| (other.generation, other.offset) > (end.generation, end.offset)) {
         return Err(io::Error::new(
             io::ErrorKind::InvalidData,
-            "a record before its last one cannot be read",
+            "a record before the last one is damaged",
         ));
     }
     Ok(Some(end))

@@ -24,7 +24,7 @@ pub use self::{
     direct::DirectFile,
 };
 
-/// After this many bytes, the caller should make its database durable and stage an [`JournalOp::Checkpoint`].
+/// After this many bytes, the caller should make its database durable and stage a [`JournalOp::Checkpoint`].
 const CHECKPOINT_BYTES: u64 = 4 * 1024 * 1024 - 256 * 1024;
 
 /// A journal that has been read from its file but is not yet open for writing.

@@ -111,7 +111,7 @@ pub(super) async fn decided(
         work => work,
     };
     let work = work.ok_or_else(|| refused(match &context.removed {
-        Some(why) => format!("{why}, and its expression file with it, without which there is neither report nor certificate"),
+        Some(why) => format!("{why}; its expression file was removed too, so there is no report or certificate"),
         None => "its submission is missing from the ledger; run `coordinator ledger verify`".to_owned(),
     }))?;
     Ok(JobResult { work, context, entries: None })

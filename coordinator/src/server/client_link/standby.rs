@@ -61,8 +61,8 @@ pub(crate) async fn follow(
     let reader = ledger.clone();
     let is_ours = task::spawn_blocking(move || is_prefix(&reader, &copy)).await;
     if !is_ours.map_err(|_| ClientRequestError::Stopping)?? {
-        let reason = "this coordinator's ledger does not continue that copy of it: make a new one with `coordinator \
-                      backup`, and let no coordinator run on it while this one does";
+        let reason = "this coordinator's ledger does not continue that copy of it: make a new copy with \
+                      `coordinator backup`, and run no coordinator on the copy while this one is running";
         stream.writer.send(&Response::Error(reason.to_owned())).await?;
         return Ok(stream.writer.finish().await?);
     }

@@ -28,7 +28,7 @@ impl Core {
         if let Some(setting) = setting {
             self.apply_setting(&setting);
         }
-        self.state().agreed().get(&key).cloned().ok_or_else(|| "the ledger has no room for it".to_owned())
+        self.state().agreed().get(&key).cloned().ok_or_else(|| "the value was not recorded".to_owned())
     }
 
     /// Notifies subscribers and enforces the storage limit after an agreed value is committed.
@@ -55,30 +55,31 @@ impl Core {
             }
         } else if client.is_some() {
             return Err(format!(
-                "`{key}` is among the settings of the cluster, which only its operator changes: run it where the coordinator's \
-                 state directory is"
+                "`{key}` is a setting of the cluster, which only its operator changes: run the command \
+                 on the machine with the coordinator's state directory"
             ));
         }
         let keep = ClusterSetting::Keep.key();
         let expected = match &setting {
             None => {
                 return Err(format!(
-                    "the cluster has no setting `{key}`; it has `{keep}`, and what `share`, `pause` and `drain` set"
+                    "the cluster has no setting `{key}`; it has `{keep}`, and the settings of `share`, \
+                     `pause` and `drain`"
                 ));
             }
             Some(_) if value.is_empty() => None,
             Some(ClusterSetting::Keep) => value
                 .parse::<ByteSize>()
                 .err()
-                .map(|error| format!("how much room the results may take: {error}")),
+                .map(|error| format!("a size limit for the results: {error}")),
             Some(ClusterSetting::Share(_)) => {
                 let is_share = value.parse::<u32>().is_ok_and(|share| (1..=SHARE_MAX).contains(&share));
-                (!is_share).then(|| format!("a whole number from 1 to {SHARE_MAX}"))
+                (!is_share).then(|| format!("an integer from 1 to {SHARE_MAX}"))
             }
             Some(ClusterSetting::Paused(_) | ClusterSetting::Drained(_)) => {
                 (value != ON).then(|| format!("`{ON}` or empty"))
             }
         };
-        expected.map_or(Ok(setting), |expected| Err(format!("`{key}` is {expected}")))
+        expected.map_or(Ok(setting), |expected| Err(format!("`{key}` must be {expected}")))
     }
 }

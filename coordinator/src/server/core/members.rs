@@ -76,7 +76,7 @@ impl Core {
         if let Some(present) = workers.iter().find(|worker| self.connected.contains_key(worker)) {
             let name = self.state().name_of(present);
             return Err(format!(
-                "worker {name} is connected, and only workers that are gone are taken off the list; stop it first"
+                "worker {name} is connected, and only disconnected workers can be removed; stop it first"
             ));
         }
         for worker in workers {

@@ -65,8 +65,8 @@ impl Core {
                 let running = work.and_then(|work| {
                     Some(Box::new(JobResult { work, context: self.report_context(job)?, entries: None }))
                 });
-                // The client uses this only after the job is decided, and that is reported only after the
-                // commit.
+                // Reply at once. The client treats this result as provisional until the job's verdicts are
+                // committed.
                 drop(reply.send(running));
             }
             CoreRequest::Result { job, reply } => {
@@ -137,12 +137,13 @@ impl Core {
         self.apply_input(Input::JobAbandoned { job }).map_err(|_| unknown(job))
     }
 
-    /// Checks that `by` is the job's submitter or the operator (`None`). `what` names the action in the error
-    /// message.
+    /// Checks that `by` is the job's submitter or the operator (`None`). The last argument names the action
+    /// in the error message.
     pub(super) fn check_permission(&self, job: JobId, by: Option<NodeId>, what: &str) -> Result<(), String> {
         let submitter = self.state().job(job).ok_or_else(|| unknown(job))?.submitter;
         if by.is_some_and(|by| by != submitter) {
-            return Err(format!("job {job} is another client's: only that one and the operator may {what}"));
+            return Err(format!("job {job} is another client's: only its submitter or the operator \
+                 may {what}"));
         }
         Ok(())
     }

@@ -39,7 +39,8 @@ pub enum RestoreError {
 }
 
 impl Core {
-    /// `seed` is the secret seed of the RNG that assigns replicas to workers.
+    /// Creates the core for a new term. `seed` is the secret seed of the RNG that assigns replicas to
+    /// workers.
     pub(in crate::server) fn take_over(
         options: ServerOptions,
         seed: [u8; 32],
