@@ -37,7 +37,7 @@ use crate::{
 /// The version of the entry format. A program refuses a ledger whose version it does not know.
 pub const LEDGER_VERSION: u32 = 1;
 
-/// A backward step of at least this size is taken to correct a wrong clock.
+/// A backward step in time of at least this size is assumed to correct a wrong clock.
 const CLOCK_CORRECTION_MS_MIN: u64 = 24 * 60 * 60 * 1000;
 
 /// Returns whether an entry dated `at_ms` may follow one dated `earlier_ms`. Small backward steps are clock
@@ -225,8 +225,8 @@ pub struct Decided {
     pub ways: Option<RecordedWays>,
 }
 
-/// The numbers of formulas and engines that could compute a task when it was decided. Later versions may have
-/// more.
+/// The numbers of formulas and engines that could compute a task when it was decided. Later versions may
+/// support more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedWays {
     pub formulas: usize,
@@ -234,7 +234,7 @@ pub struct RecordedWays {
 }
 
 impl RecordedWays {
-    /// Returns whether the current version has more formulas or more engines.
+    /// Returns whether the current version supports more formulas or more engines than were recorded.
     #[must_use]
     pub fn are_fewer_than(self, today: TaskCapabilities) -> bool {
         self.formulas < today.formulas || self.engines < today.engines

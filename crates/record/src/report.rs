@@ -70,7 +70,7 @@ pub struct DissenterReport {
     pub corrected: u64,
     /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
-    /// Always 0.
+    /// Always 0. Retained for compatibility.
     pub broken_seals: u64,
     /// The details of its first few dissents.
     pub where_first: Vec<Dissent>,

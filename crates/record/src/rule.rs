@@ -40,7 +40,8 @@ pub enum Shortfall {
     #[error("the ballots that agree show {values} of the {needed} values of {axis} that the policy asks for")]
     NotDiverse { axis: Axis, values: u32, needed: u32 },
     #[error(
-        "the answer did not pass the {needed} audits that the policy asks for, or more found it wrong than right"
+        "the answer did not pass the {needed} audits that the policy asks for, or more audits rejected it \
+         than passed it"
     )]
     NotAudited { needed: u32 },
 }
@@ -64,8 +65,8 @@ impl AcceptanceRule {
         Self { quorum, lead: 1, spread: Vec::new(), audit: None }
     }
 
-    /// Returns the ballots and audits that get the digest accepted, however the `open` outstanding ballots
-    /// turn out.
+    /// Checks that the digest wins regardless of the `open` outstanding ballots, and returns the ballots and
+    /// audits that support it.
     ///
     /// # Errors
     /// The condition that the digest does not meet.
@@ -98,8 +99,8 @@ impl AcceptanceRule {
         Ok(winners)
     }
 
-    /// Checks that the workers that computed the task decide for the digest, however the `open` outstanding
-    /// ballots turn out.
+    /// Checks that the digest wins among the ballots of the workers that computed the task, regardless of the
+    /// `open` outstanding ballots.
     ///
     /// # Errors
     /// The condition that the digest does not meet.
@@ -134,8 +135,8 @@ impl AcceptanceRule {
         })
     }
 
-    /// Returns the number of agreeing ballots that win against `others` dissenting and `open` outstanding
-    /// ballots.
+    /// Returns the number of agreeing ballots that are needed to win against `others` dissenting and `open`
+    /// outstanding ballots.
     #[must_use]
     pub fn needed(&self, others: u32, open: u32) -> u32 {
         let lead = if others > 0 { self.lead } else { 1 };

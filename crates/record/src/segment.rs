@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use wire::{digest::Digest, ids::JobId};
 
-/// The maximum size of a segment. A segment exceeds 1 MiB only through its last item or an older version's
-/// snapshot.
+/// The maximum size of a segment. A segment is normally about 1 MiB, but its last item or an older version's
+/// snapshot can make it larger.
 pub const SEGMENT_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 /// Consecutive ledger entries, with the outcomes that are stored outside the ledger.

@@ -65,7 +65,7 @@ pub enum ConnectionLost {
     #[error("the connection was closed on this side")]
     ClosedHere,
     /// The idle timeout expired.
-    #[error("nothing was heard from the peer for too long")]
+    #[error("the connection timed out: the peer sent nothing for too long")]
     TimedOut,
     /// The peer sent a stateless reset.
     #[error("the peer no longer knows this connection; it was probably restarted")]
@@ -120,8 +120,7 @@ pub(crate) fn printable(bytes: &[u8]) -> String {
 pub enum StreamError {
     #[error(transparent)]
     Connection(#[from] ConnectionLost),
-    /// The peer reset its sending side.
-    #[error("the peer broke off the stream (code {0})")]
+    #[error("the peer reset the stream (code {0})")]
     AbandonedByPeer(u64),
     #[error("the peer stopped reading the stream (code {0})")]
     StoppedByPeer(u64),

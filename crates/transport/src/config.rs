@@ -9,10 +9,10 @@ use wire::limits::{CLIENTS_MAX, WORKERS_MAX};
 
 use crate::organisation::CertificateFiles;
 
-/// The number of ack-eliciting packets that may arrive before an immediate acknowledgement is due. Otherwise
-/// the acknowledgement is sent with a response or after 25 ms. Most messages get a response, and a bare
-/// acknowledgement costs as much as a packet with data. The value stays below QUIC's initial congestion
-/// window of about ten packets, so the sender does not stall.
+/// The number of ack-eliciting packets that may arrive before they must be acknowledged at once. Below this
+/// number, the acknowledgement is sent with a response or after 25 ms. Delaying it pays, because most
+/// messages get a response and a bare acknowledgement costs as much as a packet with data. The value stays
+/// below QUIC's initial congestion window of about ten packets, so the sender does not stall.
 const UNACKNOWLEDGED_PACKETS_MAX: u32 = 8;
 
 /// The largest datagram that is sent or received, if the path allows it. A full batch of QUIC's datagrams
@@ -115,13 +115,13 @@ pub struct ListenerConfig {
     pub connections_max: usize,
 }
 
-/// The initial stream limit for a listener's peers. Every allowed stream costs memory for each of many peers,
-/// and a few are enough for a control stream and occasional blobs. Peers that need more get them after they
-/// are identified ([`Connection::allow_streams`](crate::Connection::allow_streams)).
+/// The initial stream limit for a listener's peers. Each allowed stream costs memory on every connection, and
+/// a few are enough for a control stream and occasional blobs. The limit is raised for a peer that needs
+/// more, once the peer is identified ([`Connection::allow_streams`](crate::Connection::allow_streams)).
 const LISTENER_STREAMS_MAX: u32 = 12;
 
-/// A listener's largest datagram. Each connection's buffer doubles until it can hold one, and this size is
-/// reached exactly by doubling.
+/// A listener's largest datagram. Each connection's buffer doubles until it can hold one datagram, and the
+/// doubling reaches this size exactly.
 const LISTENER_DATAGRAM_BYTES_MAX: u16 = 2400;
 
 impl Default for ListenerConfig {

@@ -34,7 +34,8 @@ use crate::{
 const STAGGER: Duration = Duration::from_millis(150);
 /// The maximum number of a name's addresses that are tried.
 const ADDRESSES_MAX: usize = 8;
-/// The time left for the other attempts once one server has responded but is wrong or full.
+/// The time left for the other attempts once one server has responded but cannot be used, for example because
+/// it has the wrong key or is full.
 const GRACE_AFTER_REFUSAL: Duration = Duration::from_secs(2);
 
 /// Why connecting failed. Each `address` is as the caller gave it.
@@ -49,8 +50,8 @@ pub enum ConnectError {
     )]
     NoAnswer { address: String, waited_ms: u64 },
     #[error(
-        "the coordinator at {address} shows the key {shown}, the token names {expected}; it may run with another state \
-         directory than before: start it with its own, or ask its operator for a new token, and do not \
+        "the coordinator at {address} shows the key {shown}, the token names {expected}; its state \
+         directory may have changed: start it with the original one, or ask its operator for a new token, and do not \
          continue if the change is unexplained"
     )]
     WrongKey { address: String, expected: NodeId, shown: NodeId },
@@ -59,7 +60,7 @@ pub enum ConnectError {
         String::from_utf8_lossy(ALPN)
     )]
     OtherVersion { address: String },
-    #[error("the coordinator at {address} takes no further connection now: {reason}")]
+    #[error("the coordinator at {address} cannot accept another connection now: {reason}")]
     Full {
         address: String,
         /// The reason that the server gave.
@@ -362,7 +363,7 @@ impl ConnectAttempt {
         if is_ours && code == Some(TransportErrorCode::crypto(ALERT_HANDSHAKE_FAILURE)) {
             return ConnectError::Certificate {
                 whose: format!("the connection to the coordinator at {address}"),
-                reason: "one side shows a certificate of its organisation and the other a key; start both with --tls-cert, \
+                reason: "only one side uses an organisation's certificate; start both with --tls-cert, \
                          --tls-key and --tls-ca, or neither",
             };
         }

@@ -18,10 +18,11 @@ use crate::{
 
 /// The longest time that [`Connection::close_and_flush`] waits for the close frame to be sent.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The number of times that it yields while polling for that, before it starts to sleep between polls.
+/// How often `close_and_flush` yields while it waits for the close frame, before it starts to sleep between
+/// polls.
 const CLOSE_YIELDS: u32 = 256;
 const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(1);
-/// The time that it waits if it cannot determine whether the close frame was sent.
+/// How long `close_and_flush` waits if it cannot determine whether the close frame was sent.
 const CLOSE_MARGIN: Duration = Duration::from_millis(5);
 
 /// The maximum number of concurrent blob fetches on one connection. Further fetches wait before they send
@@ -74,7 +75,7 @@ impl Connection {
         self.quic.remote_address()
     }
 
-    /// Returns the current estimate.
+    /// Returns QUIC's current estimate of the round-trip time.
     #[must_use]
     pub fn round_trip_time(&self) -> Duration {
         self.quic.rtt()

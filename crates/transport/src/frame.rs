@@ -27,18 +27,17 @@ pub enum FrameError {
     )]
     TooLong { claimed_bytes: u64 },
     /// The stream ended within a frame or within announced raw bytes.
-    #[error("the stream ended early: {received_bytes} of {expected_bytes} bytes arrived; ask again")]
+    #[error("the stream ended early: {received_bytes} of {expected_bytes} bytes arrived; try again")]
     Truncated { received_bytes: u64, expected_bytes: u64 },
     /// The stream ended cleanly, but another value was required.
-    #[error("the stream ended where a {what} was due; the peer may have stopped or run another version")]
+    #[error("the stream ended before the expected {what}; the peer may have stopped or run another version")]
     Ended { what: &'static str },
-    #[error("a frame was not understood: {0}")]
+    #[error("cannot decode a frame: {0}")]
     Undecodable(#[from] DecodeError),
     /// The peer announced more raw bytes than the reader allows.
-    #[error("the peer announced {claimed_bytes} bytes, over the limit of {limit_bytes} bytes for them")]
+    #[error("the peer announced {claimed_bytes} bytes, over the limit of {limit_bytes} bytes")]
     OverLimit { claimed_bytes: u64, limit_bytes: u64 },
-    /// The read timed out.
-    #[error("the peer said nothing for {waited_ms} ms where a {what} was due")]
+    #[error("the peer sent nothing for {waited_ms} ms while a {what} was expected")]
     Silent { what: &'static str, waited_ms: u64 },
     #[error(transparent)]
     Stream(#[from] StreamError),

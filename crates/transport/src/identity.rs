@@ -26,7 +26,7 @@ const FILE_BYTES_MAX: u64 = 1024;
 /// Why a key could not be loaded or created.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    #[error("cannot {action} {}: {source}; choose another place with --state-dir, or change its permissions", path.display())]
+    #[error("cannot {action} {}: {source}; choose another directory with --state-dir, or change its permissions", path.display())]
     Io { action: &'static str, path: PathBuf, source: io::Error },
     #[error(
         "the key file {} is damaged ({reason}); restore it from a copy, or move it away to become a new node", path.display()

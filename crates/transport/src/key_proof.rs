@@ -67,13 +67,13 @@ async fn receive_proof(
     if node.is_valid() && node.has_signed(&session_digest(connection, side)?, &signature) {
         Ok(node)
     } else {
-        Err("it does not prove its key".to_owned())
+        Err("its key proof is invalid".to_owned())
     }
 }
 
 fn session_digest(connection: &Connection, side: ProofSender) -> Result<Digest, String> {
     let mut secret = [0; 32];
     let exported = connection.export_keying_material(&mut secret, LABEL, &[side as u8]);
-    exported.map_err(|_| "this build of TLS derives no keys".to_owned())?;
+    exported.map_err(|_| "this build of TLS cannot export keying material".to_owned())?;
     Ok(Digest::of(Domain::Node, &secret))
 }

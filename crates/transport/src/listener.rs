@@ -290,7 +290,7 @@ impl Listener {
         let Some(slot) = self.try_acquire_slot() else {
             self.statistics.refused_full += 1;
             let limit = self.config.connections_max;
-            let reason = format!("all {limit} places for connections are taken; try again later");
+            let reason = format!("all {limit} connection slots are taken; try again later");
             connection.close(CloseCode::Full.to_quinn(), reason.as_bytes());
             return None;
         };

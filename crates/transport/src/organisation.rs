@@ -106,7 +106,7 @@ impl CertificateFiles {
         for root in required_pem_items::<CertificateDer<'static>>(authority, &trusted, "certificate")? {
             roots.add(root).map_err(|error| unfit(authority, &error))?;
         }
-        // The TLS library uses the first list of each CA, but users append the newest list last.
+        // The TLS library uses the first revocation list of each CA, but users append the newest list last.
         let mut revoked: Vec<CertificateRevocationListDer<'static>> = pem_items(authority, &trusted, "list")?;
         revoked.reverse();
         let mut keys: Vec<PrivateKeyDer<'static>> = required_pem_items(key, &read(key)?, "key")?;
@@ -182,13 +182,13 @@ pub(crate) const ALERT_HANDSHAKE_FAILURE: u8 = 40;
 /// rejected certificate is this node's.
 pub(crate) fn refusal(code: TransportErrorCode, is_ours: bool) -> Option<&'static str> {
     let foreign = if is_ours {
-        "it is not of the authority that the coordinator trusts, or signed in a way that is not supported"
+        "it was not issued by a CA that the coordinator trusts, or uses an unsupported signature"
     } else {
-        "it is not of the authority that this node trusts (--tls-ca), or signed in a way that is not supported"
+        "it was not issued by a CA that this node trusts (--tls-ca), or uses an unsupported signature"
     };
     let alerts = [
         (42, "it is damaged, or not for this address"),
-        (43, "it may not be used for this"),
+        (43, "it may not be used for this purpose"),
         (44, "it is revoked"),
         (45, "it has expired, or is not valid yet"),
         (46, "it cannot be used"),

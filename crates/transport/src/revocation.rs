@@ -32,7 +32,7 @@ pub(crate) fn warn_of_expired_lists(authority: &Path) {
     let now = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     for expiry in last.into_values().filter(|expiry| *expiry < now) {
         tracing::warn!(
-            "a list of revoked certificates in {} expired at {expiry}; it still counts, but later revocations are missing: \
+            "a list of revoked certificates in {} expired at {expiry}; it still applies, but later revocations are missing: \
              add the authority's current list",
             authority.display()
         );

@@ -18,7 +18,7 @@ use crate::frame::{FrameError, FrameReader, FrameWriter};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Opening {
     /// The connection's first stream. The response is a `Welcome`, after which a worker and the coordinator
-    /// exchange messages.
+    /// exchange messages. A leader watch receives `LeaderStatus` updates instead.
     Control(Hello),
     /// One request of a client and its `Response`s.
     Request(Request),

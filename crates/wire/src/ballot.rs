@@ -63,7 +63,8 @@ pub struct Ballot {
     /// if both it and `trace` are `None`.
     #[serde(default)]
     pub audit: Option<Audited>,
-    /// Set only in ballots of earlier versions, and ignored. The canonical encoding omits `None`.
+    /// Set only in ballots of earlier versions. It is signed but otherwise ignored. The canonical encoding
+    /// omits `None`.
     #[serde(default)]
     pub trace: Option<Box<Digest>>,
 }

@@ -59,7 +59,7 @@ pub enum BundleError {
         "a name in its ballot is too long: it has {length_bytes} bytes, and the limit is {NAME_BYTES_MAX}"
     )]
     LongName { length_bytes: usize },
-    #[error("a ballot in the bundle names failure domain {domain} of {domains}")]
+    #[error("a ballot refers to failure domain {domain}, but the bundle has only {domains}")]
     UnknownDomain { domain: u32, domains: usize },
     #[error(transparent)]
     Forged(#[from] ForgedBallot),
@@ -91,7 +91,7 @@ impl BallotBundle {
         self.ballots.len()
     }
 
-    /// An empty bundle cannot be opened.
+    /// [`BallotBundle::open`] rejects an empty bundle.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.ballots.is_empty()

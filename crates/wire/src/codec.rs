@@ -1,7 +1,8 @@
 //! Encodes and decodes MessagePack for all crates. Decoding checks the size limit before it allocates, and
 //! rejects trailing bytes.
 //!
-//! The generic functions are `#[inline(never)]`: rustc then reuses a dependency's copy for a type instead of compiling another.
+//! The generic functions are `#[inline(never)]` to shorten builds: a crate then reuses an instantiation from
+//! its dependencies instead of compiling its own.
 
 use std::io;
 
@@ -28,7 +29,7 @@ type SliceDeserializer<'b> = Deserializer<ReadRefReader<'b, [u8]>>;
 pub enum DecodeError {
     #[error("{what} of {actual_bytes} bytes exceeds the limit of {limit_bytes} bytes")]
     TooLong { what: &'static str, actual_bytes: usize, limit_bytes: usize },
-    #[error("{extra_bytes} bytes trail the {what}")]
+    #[error("the {what} is followed by {extra_bytes} extra bytes")]
     Trailing { what: &'static str, extra_bytes: usize },
     #[error("the {what} is not in its canonical encoding")]
     NotCanonical { what: &'static str },
@@ -86,8 +87,9 @@ fn malformed(what: &'static str, error: &Error) -> DecodeError {
     DecodeError::Malformed { what, reason: error.to_string() }
 }
 
-/// Counts the bytes after the first value. [`SliceDeserializer`] does not report its position, so a copying reader skips the value.
-/// Decoding it as its own type here would compile every decoder twice.
+/// Returns the error for trailing bytes, with their count. [`SliceDeserializer`] does not report its
+/// position, so a second, copying reader skips the first value. Decoding that value as its real type would
+/// compile every decoder twice.
 fn trailing(what: &'static str, bytes: &[u8]) -> DecodeError {
     let mut reader = Deserializer::new(bytes);
     reader.set_max_depth(DECODE_DEPTH_MAX);

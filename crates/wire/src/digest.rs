@@ -28,7 +28,7 @@ pub enum Domain {
     Certificate,
     /// A file that belongs to a job, as it was submitted.
     ExpressionFile,
-    /// The values behind an answer.
+    /// The values that an answer's checksum covers.
     Values,
     /// The secret in a join token.
     Token,
@@ -107,7 +107,8 @@ pub struct Digest(#[serde(with = "crate::hexadecimal")] pub [u8; 32]);
 impl Digest {
     #[must_use]
     pub fn of(domain: Domain, bytes: &[u8]) -> Self {
-        // Wrapping the state in a `Hasher` would copy its 2 KB.
+        // Use `blake3::Hasher` directly, because wrapping it in this module's `Hasher` would copy 2 KB of
+        // state.
         let mut hasher = blake3::Hasher::new_from_context_key(&CONTEXT_KEYS[domain as usize]);
         Self(*hasher.update(bytes).finalize().as_bytes())
     }
@@ -140,8 +141,8 @@ impl PartialOrd for Digest {
     }
 }
 
-/// Compares two ids lexicographically. This is a hot path, and most pairs either differ in their first eight
-/// bytes or are equal.
+/// Compares two ids lexicographically. This is a hot path, so it first tests the common cases: the ids differ
+/// in their first eight bytes, or are equal.
 #[inline]
 pub(crate) fn compare_bytes(left: &[u8; 32], right: &[u8; 32]) -> Ordering {
     let first = |bytes: &[u8; 32]| bytes.first_chunk().map(|first| u64::from_be_bytes(*first));

@@ -38,15 +38,15 @@ pub enum GroupRequest {
     Keep { file: BlobName, from: u64 },
     /// Requests the list of long outcomes and expression files. The response is [`GroupResponse::Files`].
     Files,
-    /// Requests the leader's snapshot of the applied state, unless the snapshot has this digest. The response
-    /// is [`GroupResponse::Memory`].
+    /// Sent only by members of older versions, to request a snapshot. The response is an empty
+    /// [`GroupResponse::Memory`].
     Memory(Digest),
     /// Requests a signature that the ledger had this tree at some point. The response is
     /// [`GroupResponse::Cosigned`].
     Cosign(TreeRoot),
     /// Requests a [`GroupResponse::Probed`]. Names the sender and the address that it was started with.
     Probe { member: u64, address: String },
-    /// The leader of this term transfers the leadership: the receiver starts an election.
+    /// Sent by the leader of `term` to transfer the leadership. The receiver starts an election.
     Campaign { term: u64 },
 }
 
@@ -62,25 +62,25 @@ pub enum GroupResponse {
     /// The seed of the group's shared key.
     Key([u8; 32]),
     Done,
-    /// The sender should retry later.
+    /// The requester should retry later.
     Wait,
-    /// Holds the reason.
+    /// The request is refused for this reason.
     Refused(String),
-    /// The encoded file names follow. `is_whole` is whether they are all of the group's files: a newly
-    /// elected leader may lack some.
+    /// The encoded file names follow. `is_whole` is whether the list has all of the group's files, because a
+    /// newly elected leader may lack some.
     Files {
         length_bytes: u64,
         is_whole: bool,
     },
-    /// The snapshot follows, or no bytes if it is unchanged. To install it, the receiver needs `entries`
-    /// ledger entries.
+    /// Both fields are always 0, which makes an older member read the ledger instead of installing a
+    /// snapshot.
     Memory {
         length_bytes: u64,
         entries: u64,
     },
     /// A signature with the member's own key.
     Cosigned(Cosignature),
-    /// The receiver's clock, and the sender's actual address if it differs from the recorded one.
+    /// The responder's clock, and the requester's actual address if it differs from the recorded one.
     Probed {
         now_ms: u64,
         moved_to: Option<String>,

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::status::format_estimate;
 
-/// A smaller offset may be only the round-trip time of the probe that measured it.
+/// The largest clock offset that raises no warning. A smaller offset may be only the round-trip time of the
+/// probe that measured it.
 const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
 const FREE_DISK_BYTES_MIN: u64 = 1_000_000_000;
 const QUESTION_MS_MAX: u64 = 60_000;
@@ -62,7 +63,7 @@ impl Health {
         }
         if self.ledger_ahead_ms > CLOCK_OFFSET_MS_MAX {
             let ahead = format_estimate(self.ledger_ahead_ms);
-            warnings.insert("ledger ahead of the clock".to_owned(), format!("a clock is or was wrong; new entries are dated {ahead} ahead, because their times may not go back"));
+            warnings.insert("ledger ahead of the clock".to_owned(), format!("a clock is or was wrong; new entries are dated {ahead} ahead, because timestamps must not decrease"));
         }
         if let Some(bytes) = self.free_disk_bytes.filter(|bytes| *bytes < FREE_DISK_BYTES_MIN) {
             warnings.insert(

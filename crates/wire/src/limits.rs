@@ -1,4 +1,4 @@
-//! Defines all limits on files, messages from peers and expressions.
+//! Defines the limits on all input: files, messages from peers, jobs and expressions.
 //!
 //! Each limit is checked before memory is allocated in proportion to the input. Error messages name the
 //! value, the limit and the remedy. Tests reach each limit through a public interface.
@@ -36,8 +36,8 @@ pub const BUNDLE_BALLOTS_MAX: u64 = 1 << 16;
 /// The maximum number of ballots, leases or replicas in one frame, chosen so that they fit regardless of
 /// their content.
 pub const FRAME_ITEMS_MAX: usize = 128;
-/// The maximum total size of the outcomes or tasks that are batched into one frame. A larger one gets its own
-/// frame.
+/// The maximum total size of the outcomes, tasks or list items that are batched into one frame. A larger item
+/// gets its own frame.
 pub const FRAME_GATHERED_BYTES_MAX: usize = 24 * 1024;
 pub const AGREED_KEY_BYTES_MAX: usize = 256;
 pub const AGREED_VALUE_BYTES_MAX: usize = 16 * 1024;
@@ -50,7 +50,7 @@ pub const LEDGER_HEAD_BYTES_MAX: usize = 512;
 pub const CERTIFICATE_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 pub const JOB_FILE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The maximum size of an invalid job file in which the parser continues after the first TOML error.
+/// The maximum size of a job file for which the parser continues after the first TOML error.
 pub const FILE_RECOVERY_BYTES_MAX: usize = 256 * 1024;
 /// The maximum number of errors shown for a job file, an expression file or a configuration file. Further
 /// errors are only counted.
@@ -92,7 +92,7 @@ pub const SERIES_POLYNOMIAL_BYTES_MAX: usize = 1024;
 pub const SERIES_COEFFICIENT_BITS_MAX: u32 = 96;
 /// The largest index at which a series may start.
 pub const SERIES_FIRST_MAX: u64 = 1 << 16;
-/// The search for zeros of a denominator evaluates it at each index up to at most 2 to this power.
+/// log2 of the maximum number of indices at which a denominator is evaluated in the search for its zeros.
 pub const SERIES_ZEROS_LOG2_MAX: u32 = 16;
 /// The minimum proven convergence rate of a series, in units of 2^-16 bits per term: a quarter of a bit.
 pub const SERIES_GAIN_MIN: i64 = 1 << 14;
@@ -106,7 +106,7 @@ pub const HEX_AFTER_MAX: u64 = 10_000_000_000_000_000;
 pub const HEX_DIGITS_MAX: u32 = 32;
 /// The minimum number of guard bits, which are computed in addition to the bits that truncation can affect.
 pub const HEX_GUARD_BITS_MIN: u32 = 8;
-/// See [`HEX_GUARD_BITS_MIN`].
+/// The maximum number of guard bits.
 pub const HEX_GUARD_BITS_MAX: u32 = 64;
 /// The largest index of a term in a series.
 pub const HEX_TERMS_MAX: u64 = 1 << 56;
@@ -175,7 +175,7 @@ pub const LEASE_RENEWALS_MAX: u32 = 1_000_000;
 
 /// The minimum interval between two heartbeats of a worker.
 pub const HEARTBEAT_MS_MIN: u64 = 100;
-/// See [`HEARTBEAT_MS_MIN`].
+/// The maximum interval between two heartbeats of a worker.
 pub const HEARTBEAT_MS_MAX: u64 = 60_000;
 /// The highest allowed phi threshold of the failure detector that marks silent workers as suspect.
 pub const SUSPICION_THRESHOLD_MAX: u8 = 16;
@@ -184,9 +184,9 @@ pub const LIVENESS_WINDOW_MAX: usize = 64;
 
 /// The maximum number of workers connected to one coordinator.
 pub const WORKERS_MAX: usize = 4096;
-/// The number of a worker's messages that may be rejected before it is disconnected. This is twice the number
-/// of replicas that a worker with the most slots can have in flight, all of which it may report late through
-/// no fault of its own.
+/// A worker is disconnected once this many of its messages have been rejected. An honest worker may report
+/// all of its replicas late, so the limit is twice the number of replicas that a worker with the most slots
+/// can have in flight.
 pub const REJECTED_MESSAGES_MAX: u32 = 8192;
 /// The maximum number of client connections to one coordinator.
 pub const CLIENTS_MAX: usize = 256;

@@ -5,8 +5,8 @@
 //! certificates, results) by name, and each such value is fetched on its own stream.
 //!
 //! Messages are encoded with field names ([`crate::codec::encode_message`]). A later version may add a field
-//! if it has a default for older peers. A new enum variant needs a new [`crate::limits::PROTOCOL_VERSION`],
-//! or a peer that has announced support for it.
+//! if the field has a default. A new enum variant needs a new [`crate::limits::PROTOCOL_VERSION`], unless it
+//! is sent only to peers that have announced support for it.
 
 use std::ops::Not;
 
@@ -45,8 +45,8 @@ pub enum Introduction {
     Worker(WorkerIntroduction),
     /// Submits jobs and sends other requests.
     Client,
-    /// Looks for the leader. It receives a [`LeaderStatus`](crate::group::LeaderStatus) at once and after every
-    /// change.
+    /// Watches for leader changes. The node receives a [`LeaderStatus`](crate::group::LeaderStatus) at once
+    /// and after every change, instead of a [`Welcome`].
     Lookout,
     /// A coordinator that belongs to the group or wants to join it.
     Coordinator,
@@ -251,11 +251,11 @@ pub enum Request {
         file_bytes: Option<u64>,
         /// Whether the client waits for the job to finish.
         follow: bool,
-        /// Random bytes chosen by the client. The job id is derived from them and the files, so a resent
-        /// submission is the same job. A resent question is a new one.
+        /// Random bytes chosen by the client. The job id is derived from the nonce and the files, so a
+        /// retried submission does not start a second job. A retried question is answered again.
         nonce: [u8; 16],
-        /// Distinguishes the users of one client, such as a gateway. They take turns within the client's
-        /// share.
+        /// Distinguishes the users of one client, such as a gateway. These users take turns within the
+        /// client's share.
         #[serde(default)]
         user: u64,
     },
@@ -263,7 +263,7 @@ pub enum Request {
     Watch(JobId),
     /// Stops a job.
     Abandon(JobId),
-    /// Lists all jobs.
+    /// Lists the open jobs and the most recently finished ones.
     Status,
     /// Lists all workers.
     Workers,
@@ -271,9 +271,9 @@ pub enum Request {
     /// announces.
     Result {
         job: JobId,
-        /// Whether to include the expression file, which the submitter already has.
+        /// Whether to include the expression file. The submitter already has it.
         file: bool,
-        /// Whether to include the brief of a long report.
+        /// Whether to include the brief, which is a long report cut to its first few verdicts.
         #[serde(default)]
         brief: bool,
         /// Whether to wait for a running job, so that most of the response can be written while it runs.
@@ -296,14 +296,14 @@ pub enum Request {
         #[serde(default)]
         awaited: bool,
     },
-    /// Bans this key permanently and closes its connection.
+    /// Operator only: bans this key permanently and closes its connection.
     Revoke(NodeId),
     /// Lists all clients that are admitted and not revoked.
     Clients,
-    /// Removes these disconnected workers from the list of workers. A worker is listed again when it
-    /// reconnects.
+    /// Operator only: removes these disconnected workers from the list of workers. A worker is listed again
+    /// when it reconnects.
     Remove(Vec<NodeId>),
-    /// Releases this worker's engines from quarantine.
+    /// Operator only: releases this worker's engines from quarantine.
     Readmit(NodeId),
     /// Deletes the value of a finished job. Its ledger entries remain.
     Forget(JobId),
@@ -324,9 +324,9 @@ pub enum Request {
     /// Streams the agreed values whose keys have this prefix, and then every change to them, each as a
     /// [`Response::Agreed`].
     FollowAgreed(String),
-    /// Operator only: streams the entries that a copy of the ledger lacks, and then every new entry. The
-    /// request is followed by the names of the accepted outcomes of unfinished jobs that the copy lacks. The
-    /// response is a sequence of [`Response::Stretch`], each followed by its bytes.
+    /// Operator only: streams the entries that a copy of the ledger lacks, and then every new entry. After
+    /// the request, the client sends the names of the accepted outcomes that its copy still lacks for
+    /// unfinished jobs. The response is a sequence of [`Response::Stretch`], each followed by its bytes.
     FollowLedger {
         copy: TreeRoot,
         /// The length of the encoded names.
@@ -396,17 +396,17 @@ pub enum Response {
     Progress(JobProgress),
     Status(Vec<JobStatus>),
     Workers(Vec<WorkerStatus>),
-    /// Entries of an awaited certificate or of a listing follow.
+    /// Encoded entries follow, as part of a job's certificate or of a listing.
     Entries {
         length_bytes: u64,
     },
     /// These parts follow, in order: the job file, the expression file if requested, the brief (JSON), the
     /// report (JSON), the signed ballots (JSON), and the outcome of each task, preceded by its length.
     ///
-    /// Two lengths are special. [`NO_OUTCOME`] marks a task without an accepted outcome. It is followed by an
-    /// integer of the same width that counts the consecutive such tasks, starting with this one.
-    /// [`OUTCOME_BY_NAME`] marks a long outcome. It is followed by the outcome's digest, and the client
-    /// fetches the outcome as a blob over the same connection.
+    /// Two lengths are special. [`NO_OUTCOME`] starts a run of tasks without an accepted outcome, and is
+    /// followed by the length of that run as an integer of the same width. [`OUTCOME_BY_NAME`] marks a long
+    /// outcome, and is followed by the outcome's digest. The client fetches that outcome as a blob over the
+    /// same connection.
     Result {
         /// The length of the job file.
         job_bytes: u64,
@@ -437,7 +437,7 @@ pub enum Response {
     },
     Agreed {
         value: AgreedValue,
-        /// Present if the request asked for a proof.
+        /// Present only in the response to [`Request::Agreed`].
         proof: Option<Box<ProvenEntry>>,
     },
     /// The bytes of a segment of the ledger follow.
@@ -455,7 +455,8 @@ pub enum Response {
         submitted_bytes: u64,
         file_bytes: Option<u64>,
     },
-    /// The data that a report needs in addition to the entries follows. It replaces any earlier context.
+    /// The encoded report context follows: the data that a report needs in addition to the entries. It
+    /// replaces any earlier context.
     Context {
         length_bytes: u64,
     },

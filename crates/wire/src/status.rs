@@ -140,7 +140,7 @@ pub struct WorkerStatus {
     pub dissents: u64,
     /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
-    /// Always 0.
+    /// Always 0. Retained for compatibility.
     pub broken_seals: u64,
     /// The number of bundles received on its connection.
     pub bundles: u64,
@@ -243,18 +243,18 @@ pub struct EngineStanding {
     pub confirmed: u64,
     /// The number of ballots against an accepted digest.
     pub dissents: u64,
-    /// The number of its outcomes that enough auditors rejected to disqualify the ballot.
+    /// The number of its outcomes that auditors disqualified.
     pub failed_audits: u64,
     /// How often it signed two different ballots for one replica.
     pub equivocations: u64,
-    /// Always 0.
+    /// Always 0. Retained for compatibility.
     pub broken_seals: u64,
     /// The estimated mean error rate over all its answers, in parts per million.
     pub error_ppm: u32,
     /// An upper bound on the error rate that holds with 95 % probability.
     pub error_ppm_max: u32,
     pub quarantine: Option<QuarantineStatus>,
-    /// Always `None`.
+    /// Always `None`. Retained for compatibility.
     #[serde(default)]
     pub awaits_test: Option<String>,
 }
@@ -262,9 +262,9 @@ pub struct EngineStanding {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuarantineStatus {
     pub reason: String,
-    /// Always 0.
+    /// Always 0. Retained for compatibility.
     pub right_in_a_row: u32,
-    /// Always 0.
+    /// Always 0. Retained for compatibility.
     pub needed: u32,
 }
 

@@ -32,7 +32,7 @@ pub const ALPN: &[u8] = b"quorate/1";
 pub const SEALED_WARNING: &str =
     "sealed ballots are retired: this is an ordinary vote, in which no worker sees another's ballot";
 
-/// The keys of `[policy]` that make a [`RetiredPolicy`].
+/// The keys of `[policy]` from which a [`RetiredPolicy`] is read.
 pub const RETIRED_KEYS: [&str; 4] = ["sealed", "adaptive", "error", "faulty"];
 
 /// The retired options in a job's policy.
@@ -108,8 +108,9 @@ impl Adaptive {
     }
 }
 
-/// Retired `--json` fields, which are still printed, without content, because scripts may read them. They
-/// belong to a job's result, `bench agreement` and a `simulate` campaign, respectively.
+/// These three constants name retired `--json` fields, which are printed with empty values because scripts
+/// may read them. The fields belong to a job's result, `bench agreement` and a `simulate` campaign,
+/// respectively.
 pub const RETIRED_RESULT: &str = "adaptive";
 pub const RETIRED_TERM: &str = "sealed";
 pub const RETIRED_COUNTS: [&str; 3] = ["broken_seals", "tests", "faults_located"];
@@ -201,7 +202,7 @@ impl fmt::Display for BrokenSeal {
     }
 }
 
-/// The terms `from <= k < to` of a series.
+/// The terms `from <= k < to` of the series with index `tree`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TracePlace {
     pub tree: u32,

@@ -26,7 +26,8 @@ use crate::{
 
 /// The maximum number of unaccepted tasks that the findings list.
 const UNACCEPTED_NAMED_MAX: usize = 16;
-/// The build is reported like an axis, although a policy cannot require it to differ.
+/// The name under which the findings list the build among the axes, although a policy cannot require builds
+/// to differ.
 const BUILD: &str = "build";
 
 /// A decided task.

@@ -28,11 +28,11 @@ pub enum CertificateFault {
     /// A part cannot be decoded.
     #[error("{part}: {source}")]
     Part { part: &'static str, source: DecodeError },
-    #[error("bytes trail the certificate's signature")]
+    #[error("the certificate has extra bytes after its signature")]
     Trailing,
     /// The signature at the end of the file is invalid.
     #[error(
-        "coordinator {coordinator} has not signed this certificate: it was changed, or made by somebody else"
+        "coordinator {coordinator} has not signed this certificate: it was changed or forged"
     )]
     Signature { coordinator: NodeId },
     #[error("coordinator {coordinator} has not signed the head of the ledger")]
@@ -41,14 +41,14 @@ pub enum CertificateFault {
     /// version.
     #[error("the coordinators' signatures on the head of the ledger are missing or invalid")]
     Cosignatures,
-    #[error("the ledger of {size} entries that the head names does not hold these entries")]
+    #[error("the certificate's entries are not in the ledger of {size} entries that its head names")]
     NotInLedger { size: u64 },
     #[error(
         "the entry at position {position} does not come after the one before, or is beyond the ledger's {size} entries"
     )]
     Position { position: u64, size: u64 },
     /// The inclusion proof has too many or too few digests before an entry.
-    #[error("before entry {position} of the ledger {given} digests are given and {needed} are needed")]
+    #[error("the proof has {given} digests before entry {position} of the ledger, but needs {needed}")]
     Digests { position: u64, given: usize, needed: usize },
     /// An entry belongs to another job or to no job.
     #[error("the entry at position {position} does not belong to job {job}")]
@@ -81,7 +81,7 @@ pub enum CertificateFault {
     Policy,
     #[error("the ledger decides task {index}, but the job has {tasks} tasks")]
     NoSuchTask { index: u64, tasks: u64 },
-    #[error("task {index} in the ledger is not the task that the job's text gives")]
+    #[error("task {index} in the ledger differs from the task that the job's text defines")]
     TaskDiffers { index: u64 },
     #[error("task {index} is decided twice")]
     DecidedTwice { index: u64 },

@@ -18,7 +18,7 @@ pub struct Findings {
     /// The ledger's key.
     pub coordinator: NodeId,
     pub ledger: TreeRoot,
-    /// `None` if the ledger belongs to a single coordinator.
+    /// `None` if the coordinator was alone or no member could cosign.
     pub cosigned: Option<Cosigners>,
     /// The time of the head, in milliseconds since the Unix epoch on the coordinator's clock.
     pub head_at_ms: u64,
@@ -45,8 +45,8 @@ pub struct Findings {
     /// The number of accepted tasks that rest on a single ballot without audits. Nothing in the certificate
     /// confirms them.
     pub alone: u64,
-    /// The number of accepted tasks that, according to the coordinator, had fewer formulas or engines when
-    /// they were decided than they have now. Less diversity was required of their winners.
+    /// The number of accepted tasks for which the coordinator recorded fewer formulas or engines than the
+    /// current version has. Less diversity was required of their winners.
     pub fewer_ways: u64,
     /// The smallest quorum of an accepted task.
     pub quorum_min: Option<u32>,
@@ -81,8 +81,8 @@ pub struct Cosigners {
     pub coordinators: usize,
     /// The keys of the coordinators that signed.
     pub signed: Vec<NodeId>,
-    /// The number of coordinators that would have to sign both histories for a conflicting history to get as
-    /// many signatures. This assumes that the member list is genuine.
+    /// The number of coordinators that would have to sign two conflicting histories for the second history to
+    /// get as many signatures as this one. This assumes that the member list is genuine.
     pub liars_needed: usize,
 }
 

@@ -52,7 +52,7 @@ const PROOF_BYTES_MAX: u64 = 4096;
 pub struct CertificateHead {
     /// Signed with the ledger's key, which all coordinators of a group share.
     pub head: SignedHead,
-    /// The members' individual signatures. `None` for a single coordinator.
+    /// The members' individual signatures. `None` if the coordinator is alone or no member could cosign.
     pub cosigned: Option<Cosigned>,
 }
 

@@ -21,7 +21,7 @@ use crate::{
     ledger::{Decided, NoteTopic, Submitted},
 };
 
-/// The maximum number of notes per job for each of: one dissenter's differences, failures and outvoted
+/// Limits three lists in a job's notes: the differences of each dissenter, the failures and the outvoted
 /// workers.
 pub const NOTES_MAX: usize = 16;
 

@@ -1,11 +1,11 @@
-//! Derives everything that outlives a crash from the entries of the ledger.
+//! Derives the cluster's durable state from the entries of the ledger.
 //!
-//! [`State::apply`] is the only function that changes the state. Every coordinator calls it for every committed entry. The leader
-//! also keeps a copy, to which it applies each entry as it proposes it, and discards that copy when it is deposed. A snapshot is
-//! the serialised state.
+//! [`State::apply`] is the only function that changes the state. Every coordinator calls it for every
+//! committed entry. The leader also has a second copy of the state, to which it applies each entry on
+//! proposing it. A deposed leader discards that copy. A snapshot is the serialised state.
 //!
-//! A ballot is in no entry before its verdict, so the state has no open votes and no leases. A task is either decided or not, and a
-//! new leader leases every task that is not.
+//! Ballots are recorded only with their verdict or after it, so the state has no open votes and no leases. A
+//! new leader leases every task that has no verdict.
 
 mod job;
 mod members;
@@ -35,11 +35,11 @@ use crate::{
     standing::Quarantined,
 };
 
-/// Late ballots are evaluated for this many of the most recently decided tasks. The same number of older
-/// tasks is retained for dissenters that have not been corrected yet.
+/// Late ballots are evaluated for this many of the most recently decided tasks. Up to this many older tasks
+/// are also retained while they have an uncorrected dissenter.
 pub const RECENT_TASKS_MAX: usize = 16 * 1024;
-/// This many finished questions, and the same number of other finished jobs, retain their [`JobVotes`]. Older
-/// questions are dropped from the state.
+/// The number of finished questions that remain in the state, and the number of other finished jobs that
+/// retain their [`JobVotes`].
 pub const RECENT_JOBS_MAX: usize = 256;
 
 /// The state after the first [`State::size`] entries of a ledger.
@@ -122,12 +122,13 @@ impl State {
             Record::Agreed(agreed) => {
                 violations.extend(self.agreed.apply(agreed, position, at_ms).err().map(Into::into));
             }
-            // The last three occur only in old ledgers and do not affect the state.
+            // `Tested`, `Located` and `SealBroken` occur only in old ledgers.
             Record::Founded { .. } | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => {}
         }
 
         if let Some(id) = entry.record.job() {
-            // Other entries may refer to a question that was dropped from the state.
+            // Only a verdict and a job's end require a known job. Other records may refer to a question that
+            // was dropped from the state.
             let needs_job = matches!(entry.record, Record::Decided(_) | Record::Over { .. });
             match self.jobs.get_mut(&id) {
                 Some(job) => (job.entries, job.last_entry_ms) = (job.entries + 1, at_ms),

@@ -1,4 +1,4 @@
-//! Counts how often each engine of a worker was wrong.
+//! Counts how often each engine of a worker was wrong, and determines when an engine must go into quarantine.
 //!
 //! An engine that is wrong several times in a row goes into quarantine, and so do both engines of a worker that signed two
 //! different ballots for one replica. An engine in quarantine gets no leases. Each quarantine lasts twice as long as the last.
@@ -119,8 +119,8 @@ impl EngineRecord {
 
     fn count_answer(&mut self, is_right: bool) {
         self.total.add(is_right);
-        // Answers that were in flight when the quarantine began are no new evidence, so they do not change
-        // the run.
+        // Answers that were in flight when the quarantine began are not new evidence, so they do not change
+        // `wrong_in_a_row`.
         if self.quarantine.is_none() {
             self.wrong_in_a_row = if is_right { 0 } else { self.wrong_in_a_row.saturating_add(1) };
         }

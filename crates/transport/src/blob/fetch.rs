@@ -18,10 +18,11 @@ use crate::{
 /// Why a blob could not be fetched.
 #[derive(Debug, thiserror::Error)]
 pub enum BlobError {
-    #[error("the peer does not have the {}; ask another one", describe(name))]
+    #[error("the peer does not have the {}; try another peer", describe(name))]
     Absent { name: BlobName },
     #[error(
-        "the {} would be {claimed_bytes} bytes long, over the limit of {limit_bytes} bytes for it; nothing was read",
+        "the peer claims that the {} has {claimed_bytes} bytes, over the limit of {limit_bytes} bytes; \
+         nothing was read",
         describe(name)
     )]
     OverLimit { name: BlobName, claimed_bytes: u64, limit_bytes: u64 },
@@ -37,8 +38,8 @@ pub enum BlobError {
     Long { name: BlobName, claimed_bytes: u64 },
     /// The claimed length differs from the one claimed in an earlier attempt.
     #[error(
-        "the peer claims {claimed_bytes} bytes for the {}, of which {held_bytes} of {known_bytes} bytes are already here; \
-         all of it was dropped, ask again",
+        "the peer claims {claimed_bytes} bytes for the {}, but the earlier claim was {known_bytes} bytes; \
+         the {held_bytes} bytes received so far were discarded; try again",
         describe(name)
     )]
     Contradiction {
@@ -53,7 +54,7 @@ pub enum BlobError {
     #[error("the bytes sent as the {} have the digest {}; they were dropped", describe(name), found.short())]
     WrongBytes { name: BlobName, found: Digest },
     /// The response was malformed.
-    #[error("the answer to a request for the {} was not understood: {reason}", describe(name))]
+    #[error("the response to a request for the {} is malformed: {reason}", describe(name))]
     BadReply { name: BlobName, reason: FrameError },
     /// The stream or the connection broke, or the peer stalled. The received bytes are retained, so the
     /// transfer can resume on another connection.

@@ -2,8 +2,9 @@
 //! for long outcomes, long tasks, witnesses and the files of jobs.
 //!
 //! A file gets its final name only when it is complete. Blobs are reference-counted and deleted when their
-//! last holder releases them. The counts are not persisted, so after a restart the owner must hold again the
-//! blobs that it still needs. The store does not check bytes against their digest.
+//! last holder releases them. The counts are not persisted, so after a restart the owner must call
+//! [`BlobStore::hold`] for each blob that it still needs. The store does not check bytes against their
+//! digest.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -307,7 +307,7 @@ async fn a_stalled_transfer_times_out_and_retains_its_bytes() {
     let (stalled, stream) =
         with_timeout(async { tokio::join!(partial.resume(&pair.client), stalling) }).await;
     let error = stalled.expect_err("it stalled");
-    assert!(error.is_resumable() && error.to_string().contains("said nothing for 80 ms"), "{error}");
+    assert!(error.is_resumable() && error.to_string().contains("sent nothing for 80 ms"), "{error}");
     assert_eq!(partial.held_bytes(), 400);
     drop(stream);
 

@@ -121,7 +121,7 @@ async fn both_sides_show_certificates_and_prove_their_keys() {
     let mut listener = server(Some(authority.issue("server", &VALID)));
     let client = authority.issue("client", &VALID);
     let connected = attempt(&mut listener, Some(client.clone()), key(1).node_id()).await;
-    let (client_side, server_side) = connected.expect("both are of the authority");
+    let (client_side, server_side) = connected.expect("the CA issued both certificates");
     assert_eq!((client_side.peer(), server_side.peer()), (key(1).node_id(), key(2).node_id()));
     let error = attempt(&mut listener, Some(client), key(9).node_id()).await;
     assert!(
@@ -145,8 +145,8 @@ async fn an_invalid_certificate_is_refused_on_both_sides_with_the_reason() {
     for (server_shows, client_shows, whose, reason) in [
         (expired(), valid(), "of the coordinator", "expired"),
         (valid(), expired(), "this node's", "expired"),
-        (foreign(), valid(), "of the coordinator", "not of the authority"),
-        (valid(), foreign(), "this node's", "not of the authority"),
+        (foreign(), valid(), "of the coordinator", "not issued by a CA"),
+        (valid(), foreign(), "this node's", "not issued by a CA"),
         (revoked(), informed.clone(), "of the coordinator", "revoked"),
         (informed, revoked(), "this node's", "revoked"),
         (elsewhere, valid(), "of the coordinator", "not for this address"),

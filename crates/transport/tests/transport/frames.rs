@@ -185,7 +185,7 @@ async fn a_stream_without_an_opening_is_given_up() {
     with_timeout(ours.writer.send_bytes(Bytes::from_static(&[0, 0]))).await.expect("it is sent");
     let error = with_timeout(theirs.opening()).await.expect_err("there is none");
     assert!(matches!(error, FrameError::Silent { what: "Opening", waited_ms: 50 }), "{error:?}");
-    assert!(error.to_string().contains("said nothing for 50 ms"), "{error}");
+    assert!(error.to_string().contains("sent nothing for 50 ms"), "{error}");
 }
 
 #[tokio::test]

@@ -166,12 +166,12 @@ async fn a_full_listener_refuses_until_a_slot_is_free() {
     let (first_key, second_key) = (key(2), key(3));
     let first = connect(&first_key, key(1).node_id(), &address, TIMEOUT);
     let (first, accepted) = with_timeout(async { tokio::join!(first, listener.accept()) }).await;
-    let _first = first.expect("there is one place");
+    let _first = first.expect("one slot is free");
 
     let error = with_timeout(async {
         tokio::select! {
             result = connect(&second_key, key(1).node_id(), &address, TIMEOUT) => result.expect_err("it is taken"),
-            connection = listener.accept() => panic!("there is no second place: {connection:?}"),
+            connection = listener.accept() => panic!("there is no second slot: {connection:?}"),
         }
     })
     .await;
@@ -182,8 +182,8 @@ async fn a_full_listener_refuses_until_a_slot_is_free() {
     drop(accepted);
     let second = connect(&second_key, key(1).node_id(), &address, TIMEOUT);
     let (second, accepted) = with_timeout(async { tokio::join!(second, listener.accept()) }).await;
-    second.expect("the place is free again");
-    assert_eq!(accepted.expect("and is given").peer(), key(3).node_id());
+    second.expect("the slot is free again");
+    assert_eq!(accepted.expect("the listener accepts it").peer(), key(3).node_id());
 }
 
 #[tokio::test]

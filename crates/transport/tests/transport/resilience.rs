@@ -128,7 +128,7 @@ async fn a_peer_that_vanishes_is_noticed_on_both_sides() {
         with_timeout(async { tokio::join!(pair.client.closed(), pair.server.closed()) }).await;
     assert_eq!((client, server), (ConnectionLost::TimedOut, ConnectionLost::TimedOut));
     let text = pair.client.close_reason().expect("it is gone").to_string();
-    assert_eq!(text, "nothing was heard from the peer for too long");
+    assert_eq!(text, "the connection timed out: the peer sent nothing for too long");
     assert!(with_timeout(pair.client.open_stream(&ANY)).await.is_err());
     assert!(with_timeout(pair.server.accept_stream()).await.is_err());
 }
