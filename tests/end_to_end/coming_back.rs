@@ -30,7 +30,7 @@ fn workers_wait_while_another_coordinator_uses_the_address_and_then_rejoin() {
     let mut workers = cluster.honest_workers(&["ada", "bea"]);
     cluster.replace_coordinator("another");
     for worker in &mut workers {
-        worker.wait_for("it may run with another state directory than before");
+        worker.wait_for("its state directory may have changed");
     }
     cluster.replace_coordinator(STATE);
     for worker in &mut workers {

@@ -354,7 +354,7 @@ fn without_a_leader_a_survivor_serves_results_but_no_agreed_values() {
     let read_stale = |arguments: &[&str]| {
         let output = group.run_on_member(left, arguments);
         let who = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(who.contains(&format!("the one at {} has", group.address(left))), "{who}");
+        assert!(who.contains(&format!("the state of the follower at {}", group.address(left))), "{who}");
         succeeds(&output)
     };
     let status = read_stale(&["status"]);
